@@ -170,8 +170,8 @@ const secrets: readonly { readonly of: string; readonly knownTo: readonly string
     of: `${slots}shorthand.ts`,
     knownTo: [slots, ...inStreams('loggedWrites', 'table'), 'actors/replication/leader/followUps.ts'],
   },
-  { of: slots, knownTo: [slots, ...inStreams('storedStreams', 'table', 'image')] },
-  { of: 'actors/protocol/streams/storedStreams.ts', knownTo: inStreams('streamMap', 'table') },
+  { of: slots, knownTo: [slots, ...inStreams('storedStreams', 'draftStreams', 'streamMap', 'table', 'image')] },
+  { of: 'actors/protocol/streams/storedStreams.ts', knownTo: inStreams('streamMap', 'draftStreams', 'table') },
   { of: 'actors/protocol/streams/cachedRows.ts', knownTo: inStreams('storedStreams') },
 ];
 const readersOfShorthand = [

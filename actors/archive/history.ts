@@ -90,7 +90,7 @@ export class History {
   /** Puts archived writes in front of the newest ones, until there are enough for a reader that goes backwards. */
   *#withOlder(
     archive: ArchiveState,
-    range: Required<StreamRange>,
+    range: StreamRange & Required<Pick<StreamRange, 'backFrom'>>,
     newest: readonly StreamChunk[],
   ): Task<readonly StreamChunk[]> {
     const { last } = range.backFrom;

@@ -40,6 +40,13 @@ export class Changes<K, V> {
     this.changes.set(key, change);
     this.#history.push(change);
   }
+  /** The newest change of a key, if that has not been forgotten. */
+  of(key: K): Change<K, V> | undefined {
+    return this.changes.get(key);
+  }
+  get newest(): Iterable<Change<K, V>> {
+    return this.changes.values();
+  }
   lookUp(key: K, below: { get(key: K): V | undefined }): V | undefined {
     const change = this.changes.get(key);
     return change ? change.value : below.get(key);

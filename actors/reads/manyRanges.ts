@@ -1,15 +1,48 @@
 /** Reads several ranges for one caller, without holding much more in memory than that caller has asked for. */
 import type { RangeResult } from '../facade.ts';
 import type { StreamRange } from '../protocol/streams/reading.ts';
+import type { StreamId } from '../protocol/streams/rows.ts';
 import { bytesOf } from '../protocol/streams/steps.ts';
 
 /** The store runs no more searches at once. Each further read could only add a large message to the result. */
 const readsAtOnce = 4;
 
+/** From this many neighbours on, one read of the disk is cheaper than finding each in the pieces that have been read ahead. */
+const minNeighbours = 16;
+/** The search for them nests one call for each. */
+const maxNeighbours = 256;
+
 export type ReadRange = (range: StreamRange, reply: (result: RangeResult) => void) => void;
 
 /** Yields the results of the first ranges, in their order. It begins no further read once it has found `maxBytes`. */
 export function readMany(
+  read: ReadRange,
+  ranges: readonly StreamRange[],
+  maxBytes: number,
+  done: (results: readonly RangeResult[]) => void,
+): void {
+  const [first] = ranges;
+  const neighbours = neighboursIn(ranges);
+  if (!first || neighbours.length < minNeighbours) return readEach(read, ranges, maxBytes, done);
+  read({ ...first, maxBytes, neighbours }, (chunks) => {
+    // A part of a copy has such a range too, but other offsets in it.
+    if ('kind' in chunks || chunks.length === 0 || chunks.some(({ at }, i) => at !== ranges[i]?.id))
+      return readEach(read, ranges, maxBytes, done);
+    done(chunks.map((chunk) => [chunk]));
+  });
+}
+
+/** The ids after the first range, for as long as all ranges are first writes, in the order of the log. The jobs of a claim usually are. */
+function neighboursIn(ranges: readonly StreamRange[]): StreamId[] {
+  const ids: StreamId[] = [];
+  for (const { id, after, tail, backFrom } of ranges) {
+    if (after !== id || tail !== id + 1 || backFrom || id <= (ids.at(-1) ?? 0) || ids.length > maxNeighbours) break;
+    ids.push(id);
+  }
+  return ids.slice(1);
+}
+
+function readEach(
   read: ReadRange,
   ranges: readonly StreamRange[],
   maxBytes: number,

@@ -21,14 +21,20 @@ export function receiptText(receipt: Receipt): string {
 }
 
 /** Five numbers without leading zeros. */
-const pattern = new RegExp(`^${Array(5).fill('(0|[1-9a-z][\\da-z]{0,10})').join('\\.')}$`);
+const pattern = /^(?:(?:0|[1-9a-z][\da-z]{0,10})\.){4}(?:0|[1-9a-z][\da-z]{0,10})$/;
+const dot = 0x2e;
 
 /** Returns undefined unless `receiptText` would write exactly this text. */
 export function parseReceipt(text: string): Receipt | undefined {
-  const match = pattern.exec(text);
-  if (!match) return undefined;
-  const numberAt = (i: number): number => Number.parseInt(match[i] as string, 36);
-  const receipt = { stream: numberAt(1), lease: numberAt(2), offset: numberAt(3), count: numberAt(4) };
+  if (!pattern.test(text)) return undefined;
+  let at = 0;
+  const next = (): number => {
+    let number = 0;
+    for (let code = text.charCodeAt(at++); code > dot; code = text.charCodeAt(at++))
+      number = 36 * number + (code <= 0x39 ? code - 0x30 : code - 0x57);
+    return number;
+  };
+  const receipt = { stream: next(), lease: next(), offset: next(), count: next() };
   const isSafe = Math.max(receipt.stream, receipt.lease, receipt.offset, receipt.count) <= Number.MAX_SAFE_INTEGER;
-  return isSafe && numberAt(5) === checkOf(receipt) ? receipt : undefined;
+  return isSafe && next() === checkOf(receipt) ? receipt : undefined;
 }

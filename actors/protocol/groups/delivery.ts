@@ -6,6 +6,7 @@ import type { Lamport } from '../epoch.ts';
 import type { StreamChunk } from '../streams/chunks.ts';
 import { rangeFor, type StreamRange } from '../streams/reading.ts';
 import type { StreamRow } from '../streams/rows.ts';
+import type { StreamMap } from '../streams/streamMap.ts';
 import { hasUsedAllTries } from './failures.ts';
 import type { GroupSettings, Point, Position } from './rows.ts';
 
@@ -38,6 +39,13 @@ const overheadBytes = 160;
 
 export const expectedBytesOf = (row: StreamRow, messages: number): number =>
   Math.min(maxLeaseBytes, messages * (Math.ceil(row.bytes / (row.count - row.cut.count || 1)) + overheadBytes));
+
+/** The same for the lease on a position. */
+export function expectedBytesIn(streams: StreamMap, { stream, lease }: Position): number {
+  const job = streams.plainJob(stream);
+  if (job && !job.keep) return Math.min(maxLeaseBytes, job.bytes + overheadBytes);
+  return expectedBytesOf(streams.get(stream)?.row as StreamRow, lease?.size ?? 0);
+}
 
 export class Delivery {
   readonly #settings: GroupSettings;

@@ -132,7 +132,13 @@ export interface Position extends Point {
 }
 
 /** The position of a group that has no row for this stream. */
-export const startOf = (group: GroupId, stream: StreamId, offset = 0, count = 0): Position => ({
+export const startOf = (
+  group: GroupId,
+  stream: StreamId,
+  offset = 0,
+  count = 0,
+  lease: Lease | null = null,
+): Position => ({
   group,
   stream,
   offset,
@@ -141,7 +147,7 @@ export const startOf = (group: GroupId, stream: StreamId, offset = 0, count = 0)
   singleTo: 0,
   isBackingOff: false,
   error: null,
-  lease: null,
+  lease,
   backoff: null,
   isPaused: false,
   isDead: false,

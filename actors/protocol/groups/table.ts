@@ -41,6 +41,9 @@ export class GroupTable {
   #lastName = '';
   #lastFolder: string | undefined;
   #lastGroups = noGroups;
+  /** The same for `soleReaderOf`. */
+  #lastPrefix: string | undefined;
+  #lastReader: Group | undefined;
 
   /** With `source`, this is a copy of that table. */
   constructor(streams: StreamMap, sizes: StreamSizes, source?: GroupTable) {
@@ -93,12 +96,15 @@ export class GroupTable {
     this.#lastGroups = groups;
     return groups;
   }
-  /** Whether no group can tell the streams of this folder apart by their names, or has limits. */
-  treatAlike(folder: string): boolean {
-    if (this.#mixedFolders.has(folder)) return false;
-    for (const { row, isFromNow, needsSweep } of this.covering(folder))
-      if (row.limits || isFromNow || needsSweep) return false;
-    return true;
+  /** The queue whose streams have this prefix, if no other group reads any stream in that folder, and it has no limits. */
+  soleReaderOf(prefix: string): Group | undefined {
+    if (prefix !== this.#lastPrefix) {
+      const [group, other] = this.#mixedFolders.has(prefix) ? noGroups : this.covering(prefix);
+      this.#lastPrefix = prefix;
+      this.#lastReader = !other && group?.row.streams === `${prefix}*` ? group : undefined;
+    }
+    const group = this.#lastReader;
+    return group?.row.queue && !group.row.limits && !group.isFromNow && !group.needsSweep ? group : undefined;
   }
   /** The positions of all groups in this stream, with `moved` in place of its group's. Those of deleted groups are left out. */
   positionsIn(stream: Stream, moved?: Position): Position[] {
@@ -176,6 +182,7 @@ export class GroupTable {
     this.#lastName = '';
     this.#lastFolder = undefined;
     this.#lastGroups = noGroups;
+    this.#lastPrefix = undefined;
   }
 
   changed(before: Stream | undefined, after: Stream | undefined): void {

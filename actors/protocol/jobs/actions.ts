@@ -14,6 +14,7 @@ import { type Consequence, logWithConsequences } from './consequences.ts';
 import { inDueOrder } from './dueOrder.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
 import { JobLifecycle } from './lifecycle.ts';
+import { plainMark } from './marks.ts';
 import { statesFor } from './names.ts';
 import { recordOfLetter, recreateRecord, reopen } from './replay.ts';
 import type { ActionRequest } from './requests.ts';
@@ -23,7 +24,7 @@ export { statesFor } from './names.ts';
 
 export function isChosen(
   { action, state, upTo }: Pick<ActionRequest, 'action' | 'state' | 'upTo'>,
-  { id, job }: JobRow,
+  { id, job }: Pick<JobRow, 'id' | 'job'>,
 ): boolean {
   const hasState = (state ?? job.state) === job.state && statesFor[action].some((each) => each === job.state);
   // A call that cancels in any state also means the older jobs that move from one to the next meanwhile.
@@ -50,6 +51,8 @@ export function planAction(
   const letters = planLetters(table, group, request, moment, limits);
   if (typeof letters === 'string') return letters;
   const ids = [...new Set(request.jobs)].filter((id) => {
+    if (request.action === 'cancel' && table.streams.plainJob(id)?.state === 'waiting')
+      return isChosen(request, { id, job: plainMark('waiting') });
     const record = asJob(table.get(id));
     if (!record || !isChosen(request, record)) return false;
     return request.action === 'cancel' || record.job.state !== 'delayed' || timerOf(table, record) !== undefined;

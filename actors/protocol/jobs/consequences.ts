@@ -25,6 +25,7 @@ import { isOpen, withOutcome } from './marks.ts';
 import { deadOutcome, failedAttempt, outcomeStateOf, repeatable } from './messages.ts';
 import { folderOf, isLine, type OutcomeState, siblingOf } from './names.ts';
 import { asJob, asOpenJob, type JobRow, jobAt, keepsJobs, queueNamed, queueOf, timerOf } from './state.ts';
+import type { QueueStats } from './stats.ts';
 
 /** It is made before the write is applied, and remembers what it needs of the earlier rows. It is called afterwards. */
 export type Consequence = (journal: Journal) => void;
@@ -49,7 +50,8 @@ export function consequencesOf(write: Write, firstAt: Lamport): Consequence[] {
 }
 
 /** New copies must be linked to their jobs before anything advances their line, and a line must advance with its job's outcome. */
-const rankOf = (head: Operation): number => (head.kind !== 'append' ? 2 : isLine(folderOf(head.name)) ? 0 : 1);
+const rankOf = (head: Operation): number =>
+  head.kind !== 'append' ? 2 : !head.job && isLine(folderOf(head.name)) ? 0 : 1;
 
 /** Logs operations of the leader's own as if a client had asked for them. */
 export function logWithConsequences(journal: Journal, steps: readonly Step<Operation>[]): void {
@@ -68,7 +70,7 @@ function consequenceOf(write: Write, { head, messages }: Step<Operation>, at: La
     case 'position':
       return ofPosition(write, head);
     case 'delete':
-      return ofDeletion(table, table.get(head.id));
+      return table.streams.plainJob(head.id)?.keep ? undefined : ofDeletion(table, table.get(head.id));
     case 'truncate':
       return ofTruncation(table, table.get(head.id), head.cut);
     case 'group':
@@ -105,6 +107,8 @@ function ofAppend(
     const owner = ownerOfLetters(table, head.name);
     return owner && ((journal) => drainCompanion(journal, owner));
   }
+  const plain = head.job && !isOpen(head.job) && request?.kind !== 'ack' ? table.streams.plainJob(head.id) : undefined;
+  if (plain && !plain.keep) return () => table.jobs.statsOf(group.row.name).outcomes[head.job?.state as OutcomeState]++;
   const folder = folderOf(head.name);
   if (isLine(folder)) return ofAppendToLine(table, group, head, messages, at);
   if (folder === 'progress')
@@ -170,6 +174,8 @@ function ofPosition(write: Write, { position, finished }: PositionOperation): Co
   const { table } = write;
   const group = table.groups.get(position.group);
   if (!keepsJobs(group)) return undefined;
+  const plain = position.lease && !position.letter ? table.streams.plainJob(position.stream) : undefined;
+  if (plain?.state === 'waiting') return () => noteWait(table.jobs.statsOf(group.row.name), plain, position);
   const before = group.positionIn(position.stream);
   const record = jobAt(table, position.lease && !before.lease ? position : before);
   const stream = table.get(position.stream);
@@ -177,7 +183,7 @@ function ofPosition(write: Write, { position, finished }: PositionOperation): Co
   const hasPassed = finished !== undefined || position.count > before.count;
   return (journal) => {
     const lifecycle = new JobLifecycle(journal, group);
-    if (record && position.lease && !before.lease) noteWait(lifecycle, record, position);
+    if (record && position.lease && !before.lease) noteWait(lifecycle.stats, record, position);
     if (record && before.lease && !position.lease) noteTry(lifecycle, write, record, before, hasPassed);
     if (record && hasPassed) endPassedJob(lifecycle, write, record, before);
     if (!isInLine) return;
@@ -186,7 +192,11 @@ function ofPosition(write: Write, { position, finished }: PositionOperation): Co
   };
 }
 
-function noteWait({ stats }: JobLifecycle, record: JobRow, { lease, letter, error, failures, place }: Position): void {
+function noteWait(
+  stats: QueueStats,
+  record: Pick<JobRow, 'time'>,
+  { lease, letter, error, failures, place }: Position,
+): void {
   const isFirst = !letter && error === null && failures + place === 0;
   if (isFirst && lease?.startedAt) stats.waiting.add(lease.startedAt - record.time);
 }

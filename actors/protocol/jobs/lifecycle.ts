@@ -19,8 +19,9 @@ import type { StreamTable } from '../streams/table.ts';
 import { isOpen, type JobMark, type QueueSettings, withOutcome, withState } from './marks.ts';
 import { cancelledOutcome, maxAttempts, repeatable, skippedOutcome } from './messages.ts';
 import { folderOf, type OutcomeState, siblingOf } from './names.ts';
-import { asJob, asOpenJob, isLinked, type JobRow, jobAt, stateOf, timerOf } from './state.ts';
-import { QueueStats } from './stats.ts';
+import { plainEnd } from './plain.ts';
+import { asJob, asOpenJob, canEndPlainly, isLinked, type JobRow, jobAt, stateOf, timerOf } from './state.ts';
+import type { QueueStats } from './stats.ts';
 
 /** A stream that is finished with these gets no lease, and is not cleaned up by itself. */
 export const noCleanup: FinishLimits = { keepSeconds: null, keepStreams: null };
@@ -41,10 +42,7 @@ export class JobLifecycle {
   }
 
   get stats(): QueueStats {
-    const { stats } = this.table.jobs;
-    const { name } = this.group.row;
-    if (!stats.has(name)) stats.set(name, new QueueStats());
-    return stats.get(name) as QueueStats;
+    return this.table.jobs.statsOf(this.group.row.name);
   }
 
   mark({ id }: StreamRow, job: JobMark): void {
@@ -86,7 +84,12 @@ export class JobLifecycle {
     this.ended(record, state, outcome);
   }
   cancel(record: JobRow): void {
-    this.end(record, 'cancelled', cancelledOutcome);
+    const { journal } = this;
+    if (!canEndPlainly(this.table, record.id, cancelledOutcome, journal.limits))
+      return this.end(record, 'cancelled', cancelledOutcome);
+    const { keep } = this.group.row.queue as QueueSettings;
+    journal.log(plainEnd(record.name, record.id, journal.moment.now, 'cancelled', keep), [cancelledOutcome]);
+    this.stats.outcomes.cancelled++;
   }
   #close(record: JobRow, state: OutcomeState, messages: readonly Buffer[], letter?: Point): void {
     const mark = withOutcome(record.job, state, letter);

@@ -46,7 +46,8 @@ export const isOpen = (mark: JobMark | null | undefined): boolean =>
 
 /** Most marks are only a state, so their rows share these. */
 const plainMarks: readonly JobMark[] = storedStates.map((state) => ({ state }));
-export const plainMark = (state: StoredState): JobMark => plainMarks[storedStates.indexOf(state)] as JobMark;
+const plainMarkByState = Object.fromEntries(plainMarks.map((mark) => [mark.state, mark]));
+export const plainMark = (state: StoredState): JobMark => plainMarkByState[state] as JobMark;
 
 /** The mark of an open job that has this state from now on. Its first lease frees its unique key for good. */
 export function withState(mark: JobMark, state: StoredState, at: Lamport): JobMark {

@@ -84,9 +84,18 @@ export const outcomeFor = (result: string | undefined): Buffer =>
 
 /** `outcome` is what the worker's node has built. The try is part of it, so that a success needs no further write. */
 export function doneOutcome(outcome: Buffer, { worker, startedAt }: Lease, now: number): Buffer {
-  const attempt = `,"attempt":[${JSON.stringify(worker)},${startedAt ?? now},${now}]}`;
-  return Buffer.concat([outcome.subarray(0, -1), Buffer.from(attempt)]);
+  if (worker !== lastTry.worker || startedAt !== lastTry.startedAt || now !== lastTry.now) {
+    const bytes = Buffer.from(`,"attempt":[${JSON.stringify(worker)},${startedAt ?? now},${now}]}`);
+    lastTry = { worker, startedAt, now, bytes };
+  }
+  const length = Math.max(0, outcome.length - 1);
+  const message = Buffer.allocUnsafe(length + lastTry.bytes.length);
+  message.set(outcome);
+  message.set(lastTry.bytes, length);
+  return message;
 }
+/** The jobs of one claim often end in one batch, and then their tries are equal. */
+let lastTry = { worker: '', startedAt: undefined as number | undefined, now: -1, bytes: Buffer.alloc(0) };
 
 export const deadOutcome = ({ failures, error }: Pick<Position, 'failures' | 'error'>, letter: Point): Buffer =>
   Buffer.from(JSON.stringify({ state: 'dead', error: error ?? noReason, failures, letter: offsetText(letter.offset) }));

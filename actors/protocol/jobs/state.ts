@@ -2,7 +2,8 @@
 import type { Group } from '../groups/group.ts';
 import { deadLettersOf, type Point, type Position } from '../groups/rows.ts';
 import { type LimitCause, tenantWaitOf } from '../groups/waits.ts';
-import type { StreamRow } from '../streams/rows.ts';
+import type { StreamLimits } from '../streams/limits.ts';
+import type { StreamId, StreamRow } from '../streams/rows.ts';
 import { nextAfter, rangeBelow } from '../streams/streamMap.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { Timer } from '../streams/timers.ts';
@@ -47,6 +48,12 @@ export function jobAt(table: Table, { stream, count, letter }: Position): JobRow
   }
   const id = letter ? table.jobs.withLetter(letter.offset) : table.jobs.withCopy(stream, count + 1);
   return id === undefined ? undefined : asOpenJob(table.get(id));
+}
+
+/** Whether the job is open and plain, and its record has room for this outcome. */
+export function canEndPlainly({ streams }: Table, id: StreamId, outcome: Buffer, { keptBytes }: StreamLimits): boolean {
+  const job = streams.plainJob(id);
+  return job !== undefined && !job.keep && job.bytes + outcome.length <= keptBytes;
 }
 
 /** The group's position in the stream from which an open job is delivered. */

@@ -1,56 +1,70 @@
 /**
- * Applies shorthand (R97) straight to the slots, with the same effect as its expansion. That saves building and looking up each job's name.
+ * Applies the operations for plain jobs straight to their slots, with the same effect as the rest of the table would have (R97). That
+ * saves building and looking up each job's name and row.
  *
- * The streams that this shows to the rest of the table have only their queue's prefix as their name. So it applies only while every
- * group treats all names with that prefix alike, and has no limits.
+ * It applies only while the queue's own group is the only one that reads the job, and has no limits.
  */
 import type { Lamport } from '../epoch.ts';
+import type { Position } from '../groups/rows.ts';
 import type { GroupTable } from '../groups/table.ts';
 import type { Activity } from '../jobs/activity.ts';
-import type { Stream } from '../streams/packing.ts';
-import type { StreamId } from '../streams/rows.ts';
-import type { AddSlots, EndSlots, LeaseSlots, Shorthand } from './operations.ts';
-import type { QueueSlots } from './queueSlots.ts';
-import { isSlotKey, type Slot, streamOf } from './shape.ts';
-import { leasedPositionOf } from './shorthand.ts';
-import type { Slots } from './slots.ts';
+import type { JobTable } from '../jobs/table.ts';
+import type { Operation } from '../streams/operations.ts';
+import type { StreamId, StreamRow } from '../streams/rows.ts';
+import type { AddSlots, EndSlots, Shorthand } from './operations.ts';
+import { isSlotKey, rowOf, type Slot, type SlotStore } from './shape.ts';
+import { kindFor, leasedPositionOf } from './shorthand.ts';
 
-/** What the committed table offers besides its slots. */
+/** What a table has besides its streams. */
 export interface SlotOwner {
   readonly groups: GroupTable;
-  readonly activity: Activity;
-  /** Updates all that follows from the streams. */
-  recount(before: Stream | undefined, after: Stream | undefined): void;
-  /** Removes the timers and producers of a stream that is being deleted. */
-  forget(id: StreamId): void;
+  readonly jobs: JobTable;
+  /** A draft notes none. */
+  readonly activity: Activity | undefined;
+  /** Adds a row to the table's sums, or subtracts it. Its name does not matter. */
+  count(row: StreamRow, sign: 1 | -1): void;
 }
 
+type Ending = Pick<EndSlots, 'state' | 'time' | 'keep'>;
+
 export class SlotChanges {
-  readonly #slots: Slots;
+  readonly #slots: SlotStore;
   readonly #owner: SlotOwner;
 
-  constructor(slots: Slots, owner: SlotOwner) {
+  constructor(slots: SlotStore, owner: SlotOwner) {
     this.#slots = slots;
     this.#owner = owner;
   }
 
   /** Applies one job of the shorthand at the time `at`. Returns false, and changes nothing, if that job needs its expansion. */
-  apply(head: Shorthand, contents: readonly Buffer[], at: Lamport, job: number): boolean {
-    if (head.kind === 'addSlots') return this.#add(head, contents[2 * job] as Buffer, at + 2 * job, job);
-    const id = head.ids[job] as StreamId;
-    const queue = this.#slots.queueWith(id);
-    if (!queue || !this.#owner.groups.treatAlike(queue.prefix)) return false;
-    const slot = queue.slot(id) as Slot;
-    if (head.kind === 'leaseSlots') return this.#lease(queue, slot, head, at, job);
-    if (head.kind === 'endSlots') return this.#end(queue, slot, head, contents[2 * job] as Buffer, at + 2 * job + 1);
-    return this.#drop(queue, slot);
+  applyJob(head: Shorthand, contents: readonly Buffer[], at: Lamport, job: number): boolean {
+    switch (head.kind) {
+      case 'addSlots':
+        return this.#add(head, head.keys[job] as string, contents[2 * job] as Buffer, at + 2 * job);
+      case 'leaseSlots':
+        return this.#lease(leasedPositionOf(head, at, job));
+      case 'endSlots':
+        return this.#end(head.ids[job] as StreamId, head, contents[2 * job] as Buffer, at + 2 * job + 1);
+      case 'dropSlots':
+        return this.#drop(head.ids[job] as StreamId);
+    }
   }
 
-  #add({ prefix, keys, time }: AddSlots, message: Buffer, id: StreamId, job: number): boolean {
-    const key = keys[job] as string;
-    const queue = this.#slots.queueOf(prefix);
-    if (queue?.prefix !== prefix || !isSlotKey(key) || !this.#owner.groups.treatAlike(queue.prefix)) return false;
+  /** The same for an operation that the leader has yet to fold. */
+  applyOperation(head: Operation, messages: readonly Buffer[], at: Lamport): boolean {
+    const kind = kindFor(head, messages, at);
+    if (!kind) return false;
+    if (head.kind === 'position') return this.#lease(head.position);
+    if (head.kind === 'delete') return this.#drop(head.id);
+    if (head.kind !== 'append' || !head.finish) return false;
+    const ending = { state: head.job?.state as Ending['state'], time: head.time, keep: head.finish };
+    return this.#end(head.id, ending, messages[0] as Buffer, at + 1);
+  }
+
+  #add({ prefix, time }: AddSlots, key: string, message: Buffer, id: StreamId): boolean {
+    const group = this.#owner.groups.soleReaderOf(prefix);
     const slot: Slot = {
+      prefix,
       id,
       state: 'waiting',
       time,
@@ -59,29 +73,37 @@ export class SlotChanges {
       position: undefined,
       keep: undefined,
     };
-    if (!queue.add(key, slot)) return false;
-    const added = streamOf(queue.prefix, slot);
-    this.#owner.activity.note(added.row, message, added.row);
-    this.#owner.recount(undefined, added);
+    if (!group || !isSlotKey(key) || !this.#slots.addSlot(key, slot)) return false;
+    const row = rowOf(prefix, slot);
+    this.#owner.activity?.note(row, message, row);
+    this.#owner.count(row, 1);
+    this.#owner.jobs.moved(group.row.name, undefined, 'waiting');
+    group.jobAdded(id);
     return true;
   }
 
-  #lease(queue: QueueSlots, slot: Slot, head: LeaseSlots, at: Lamport, job: number): boolean {
-    const { id, state, time, bytes, tail } = slot;
-    const group = this.#owner.groups.covering(queue.prefix).find(({ row }) => row.id === head.group);
-    if (state !== 'waiting' || !group?.row.queue) return false;
-    const position = leasedPositionOf(head, at, job);
-    const leased: Slot = { id, state: 'running', time, bytes, tail, position, keep: undefined };
-    queue.put(leased);
-    this.#owner.recount(streamOf(queue.prefix, slot), streamOf(queue.prefix, leased));
+  #lease(position: Position): boolean {
+    const slot = this.#slots.slot(position.stream);
+    if (slot?.state !== 'waiting') return false;
+    const { prefix, id, time, bytes, tail } = slot;
+    const group = this.#owner.groups.soleReaderOf(prefix);
+    if (group?.row.id !== position.group || group.letters.countWaitingIn(id) > 0) return false;
+    this.#slots.putSlot(slot, { prefix, id, state: 'running', time, bytes, tail, position, keep: undefined });
+    this.#owner.jobs.moved(group.row.name, 'waiting', 'running');
+    group.jobLeased(position);
     return true;
   }
 
-  #end(queue: QueueSlots, slot: Slot, head: EndSlots, outcome: Buffer, tail: Lamport): boolean {
-    const { groups, activity } = this.#owner;
-    const { state, time, keep } = head;
+  #end(id: StreamId, { state, time, keep }: Ending, outcome: Buffer, tail: Lamport): boolean {
+    const slot = this.#slots.slot(id);
+    if (!slot || slot.keep) return false;
+    const { prefix, position } = slot;
+    const group = this.#owner.groups.soleReaderOf(prefix);
+    if (!group || group.letters.countWaitingIn(id) > 0) return false;
+    if (position && (position.group !== group.row.id || position.count > 0 || position.isPaused)) return false;
     const ended: Slot = {
-      id: slot.id,
+      prefix,
+      id,
       state,
       time,
       bytes: slot.bytes + outcome.length,
@@ -89,21 +111,25 @@ export class SlotChanges {
       position: undefined,
       keep,
     };
-    if (slot.keep || slot.position?.isPaused || !queue.put(ended)) return false;
-    const before = streamOf(queue.prefix, slot);
-    const after = streamOf(queue.prefix, ended);
-    activity.note(after.row, outcome, before.row);
-    for (const group of groups.covering(queue.prefix)) group.noteOutcome(after.row);
-    this.#owner.recount(before, after);
+    if (!this.#slots.putSlot(slot, ended)) return false;
+    const before = rowOf(prefix, slot);
+    const after = rowOf(prefix, ended);
+    this.#owner.activity?.note(after, outcome, before);
+    this.#owner.count(before, -1);
+    this.#owner.count(after, 1);
+    this.#owner.jobs.moved(group.row.name, slot.state, state);
+    group.noteOutcome(after);
+    group.jobEnded(id);
     return true;
   }
 
-  #drop(queue: QueueSlots, slot: Slot): boolean {
-    if (!slot.keep || this.#owner.groups.covering(queue.prefix).some(({ letters }) => letters.replaying > 0))
-      return false;
-    this.#owner.forget(slot.id);
-    this.#slots.removeFrom(queue, slot.id);
-    this.#owner.recount(streamOf(queue.prefix, slot), undefined);
+  #drop(id: StreamId): boolean {
+    const slot = this.#slots.slot(id);
+    const group = slot?.keep && this.#owner.groups.soleReaderOf(slot.prefix);
+    if (!group || group.letters.countWaitingIn(id) > 0) return false;
+    this.#slots.removeSlot(slot);
+    this.#owner.count(rowOf(slot.prefix, slot), -1);
+    this.#owner.jobs.moved(group.row.name, slot.state, undefined);
     return true;
   }
 }

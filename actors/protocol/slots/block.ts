@@ -111,11 +111,12 @@ export class Block {
     return this.#states.subarray(0, this.used).includes(slotStates.indexOf(state));
   }
   /** `running` has the positions of the slots that run. */
-  slotAt(place: number, running: ReadonlyMap<StreamId, Position>): Slot {
+  slotAt(place: number, prefix: string, running: ReadonlyMap<StreamId, Position>): Slot {
     const id = this.idAt(place);
     const code = this.#states[place] as number;
     const state = slotStates[code] as SlotState;
     return {
+      prefix,
       id,
       state,
       time: this.#times[place] as number,

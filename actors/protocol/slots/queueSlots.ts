@@ -96,7 +96,7 @@ export class QueueSlots {
         if (block.isGone(place)) continue;
         this.#totals.keyBytes += block.keyLengthAt(place);
         this.#idByHash.set(this.#hashAt(block, place), block.idAt(place));
-        this.#count(block.slotAt(place, positions), 1);
+        this.#count(block.slotAt(place, this.prefix, positions), 1);
       }
     }
   }
@@ -107,20 +107,23 @@ export class QueueSlots {
     return this.#find(id) !== undefined;
   }
   slot(id: StreamId): Slot | undefined {
-    return this.#find(id)?.slotAt(this.#place, this.#running);
+    return this.#find(id)?.slotAt(this.#place, this.prefix, this.#running);
   }
   get(id: StreamId): Stream | undefined {
     if (this.#built?.row.id === id) return this.#built;
     const block = this.#find(id);
     if (!block) return undefined;
-    this.#built = streamOf(this.prefix + block.keyAt(this.#place), block.slotAt(this.#place, this.#running));
+    this.#built = streamOf(
+      this.prefix + block.keyAt(this.#place),
+      block.slotAt(this.#place, this.prefix, this.#running),
+    );
     return this.#built;
   }
   named(name: string): Stream | undefined {
     const key = name.slice(this.prefix.length);
     const block = this.#find(this.#idByHash.get(hashOfKey(key, this.#sizes.hashSeed)) ?? 0);
     return block?.compare(key, this.#place) === 0
-      ? streamOf(name, block.slotAt(this.#place, this.#running))
+      ? streamOf(name, block.slotAt(this.#place, this.prefix, this.#running))
       : undefined;
   }
 
@@ -130,7 +133,7 @@ export class QueueSlots {
     const low = name.startsWith(prefix) ? name.slice(prefix.length) : '';
     if ((low === '' && name > prefix) || (state && this.#totals.byState[state] === 0)) return;
     for (const { block, place, key } of inKeyOrder(this.#blocks, low, state))
-      yield streamOf(prefix + key, block.slotAt(place, this.#running));
+      yield streamOf(prefix + key, block.slotAt(place, this.prefix, this.#running));
   }
 
   /** Adds the slots from the name `low` up to but not including `high` to the sums of a range of streams. */
@@ -180,29 +183,26 @@ export class QueueSlots {
     return true;
   }
 
-  /** Returns false, and changes nothing, if there is no slot with this id, or its block cannot hold the new one. */
-  put(slot: Slot): boolean {
+  /** Returns false, and changes nothing, if the block cannot hold the new slot. */
+  put(before: Slot, slot: Slot): boolean {
     const block = this.#findEditable(slot.id);
     if (!block?.canHold(slot)) return false;
-    this.#count(block.slotAt(this.#place, this.#running), -1);
+    this.#count(before, -1);
     block.put(this.#place, slot);
     this.#count(slot, 1);
     return true;
   }
 
-  /** Returns false if there is no slot with this id. */
-  remove(id: StreamId): boolean {
-    const block = this.#findEditable(id);
-    if (!block) return false;
+  remove(slot: Slot): void {
+    const block = this.#findEditable(slot.id) as Block;
     const place = this.#place;
-    this.#count(block.slotAt(place, this.#running), -1);
+    this.#count(slot, -1);
     this.#totals.keyBytes -= block.keyLengthAt(place);
     this.#forgetHash(this.#hashAt(block, place));
     block.remove(place);
     if (block.size === 0) this.#blocks.splice(this.#at, 1);
     else if (block.used === block.capacity && block.size <= minShareLeft * block.capacity)
       this.#blocks[this.#at] = block.copy(block.size);
-    return true;
   }
 
   #count({ id, state, bytes, position }: Slot, sign: 1 | -1): void {

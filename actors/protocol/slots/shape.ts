@@ -4,7 +4,7 @@
  *   waiting --lease--> running --success--> done
  *      \__________________\______cancel___> cancelled
  *
- * Invariant: if `slotOf(stream)` is a slot, then `streamOf` gives an equal stream for it.
+ * Invariant: if `slotOf` gives a slot for a stream, then `streamOf` gives an equal stream for it.
  */
 import type { Lamport } from '../epoch.ts';
 import type { Position } from '../groups/rows.ts';
@@ -16,8 +16,10 @@ import { isUsual, type StreamId, type StreamRow, uncut, usualSettings } from '..
 export const slotStates = ['waiting', 'running', 'done', 'cancelled'] as const;
 export type SlotState = (typeof slotStates)[number];
 
-/** All in which the streams of two plain jobs can differ, besides their names. */
+/** All in which the streams of two plain jobs can differ, besides the last parts of their names. None has a timer or a producer. */
 export interface Slot {
+  /** The prefix of its queue's streams. */
+  readonly prefix: string;
   readonly id: StreamId;
   readonly state: SlotState;
   readonly time: number;
@@ -28,6 +30,14 @@ export interface Slot {
   readonly position: Position | undefined;
   /** Once the job has ended, the limits that it is kept by. */
   readonly keep: FinishLimits | undefined;
+}
+
+/** Where a table keeps its slots. A change that returns false has had no effect. */
+export interface SlotStore {
+  slot(id: StreamId): Slot | undefined;
+  addSlot(key: string, slot: Slot): boolean;
+  putSlot(before: Slot, after: Slot): boolean;
+  removeSlot(slot: Slot): void;
 }
 
 /** A slot stores its size and the distance to its tail in 32 bits. */
@@ -66,14 +76,14 @@ const hasNothingRare = (row: StreamRow): boolean =>
   isUsualKept(row.settings);
 
 /** Returns undefined unless the stream is the record of a plain job. */
-export function slotOf({ row, positions }: Stream): Slot | undefined {
+export function slotOf(prefix: string, { row, positions }: Stream): Slot | undefined {
   const { id, job, time, bytes, tail, count, finish } = row;
   if (!job || !hasNothingRare(row)) return undefined;
   const { state } = job;
   if (state === 'done' || state === 'cancelled') {
     const endsWithOutcome = count === 2 && finish?.count === 2 && finish.offset === tail && finish.at === tail;
     const isPlain = endsWithOutcome && positions.length === 0 && isPlainMark(job, state);
-    return isPlain ? { id, state, time, bytes, tail, position: undefined, keep: finish } : undefined;
+    return isPlain ? { prefix, id, state, time, bytes, tail, position: undefined, keep: finish } : undefined;
   }
   if (count !== 1 || tail !== row.first || finish) return undefined;
   const [position] = positions;
@@ -81,11 +91,16 @@ export function slotOf({ row, positions }: Stream): Slot | undefined {
     state === 'running'
       ? positions.length === 1 && codeOf(job) === runningCode && job.since === position?.lease?.number
       : positions.length === 0 && isPlainMark(job, 'waiting');
-  return isPlain ? { id, state: state as SlotState, time, bytes, tail, position, keep: undefined } : undefined;
+  return isPlain ? { prefix, id, state: state as SlotState, time, bytes, tail, position, keep: undefined } : undefined;
 }
 
-export function streamOf(name: string, { id, state, time, bytes, tail, position, keep }: Slot): Stream {
-  const row = {
+export const streamOf = (name: string, slot: Slot): Stream => ({
+  row: rowOf(name, slot),
+  positions: slot.position ? [slot.position] : noPositions,
+});
+
+export function rowOf(name: string, { id, state, time, bytes, tail, position, keep }: Slot): StreamRow {
+  return {
     id,
     name,
     time,
@@ -106,5 +121,4 @@ export function streamOf(name: string, { id, state, time, bytes, tail, position,
     isClosed: false,
     isDeleted: false,
   };
-  return { row, positions: position ? [position] : noPositions };
 }

@@ -12,11 +12,10 @@
 import type { Lamport } from '../epoch.ts';
 import type { PositionOperation } from '../groups/operations.ts';
 import { type Position, startOf } from '../groups/rows.ts';
-import { plainMark } from '../jobs/marks.ts';
+import { plainAdd, plainEnd } from '../jobs/plain.ts';
 import type { AppendOperation, DeleteOperation, LoggedOperation, Operation } from '../streams/operations.ts';
-import { type StreamId, usualSettings } from '../streams/rows.ts';
+import type { StreamId } from '../streams/rows.ts';
 import type { Step } from '../streams/steps.ts';
-import { noTimers } from '../streams/timers.ts';
 import {
   type AddSlots,
   type EndSlots,
@@ -67,31 +66,15 @@ export function stepOfJob(head: Shorthand, contents: readonly Buffer[], at: Lamp
 }
 
 function appendOf(head: AddSlots | EndSlots, job: number, id: StreamId): AppendOperation {
-  const isNew = head.kind === 'addSlots';
-  return {
-    kind: 'append',
-    name: head.prefix + head.keys[job],
-    id,
-    previous: isNew ? id : id + 1,
-    earlier: isNew ? 0 : 1,
-    settings: isNew ? usualSettings.kept : null,
-    close: false,
-    producer: null,
-    seq: null,
-    time: head.time,
-    usedAt: 0,
-    timers: noTimers,
-    keeps: false,
-    routing: undefined,
-    due: undefined,
-    finish: isNew ? undefined : head.keep,
-    job: plainMark(isNew ? 'waiting' : head.state),
-  };
+  const name = head.prefix + head.keys[job];
+  return head.kind === 'addSlots'
+    ? plainAdd(name, id, head.time)
+    : plainEnd(name, id, head.time, head.state, head.keep);
 }
 
 export function leasedPositionOf({ group, ids, worker, time }: LeaseSlots, at: Lamport, job: number): Position {
   const lease = { number: at + job, size: 1, worker, sharing: 'shared', isSupervised: true, startedAt: time } as const;
-  return Object.assign(startOf(group, ids[job] as StreamId), { lease });
+  return startOf(group, ids[job] as StreamId, 0, 0, lease);
 }
 
 // -------------------------------------------------------------------------------------------------------- folding
@@ -104,7 +87,7 @@ export function fold(steps: readonly Step<Operation>[], firstAt: Lamport): reado
   let run: Run | undefined;
   let at = firstAt;
   for (const step of steps) {
-    const kind = kindFor(step, at);
+    const kind = kindFor(step.head, step.messages, at);
     if (kind && kind === run?.head.kind && jobCountOf(run.head) < maxJobsInOperation && belongsTo(run.head, step.head))
       join(run, step);
     else {
@@ -117,7 +100,7 @@ export function fold(steps: readonly Step<Operation>[], firstAt: Lamport): reado
 }
 
 /** The kind of shorthand that could stand for this step, if any. */
-function kindFor({ head, messages }: Step<Operation>, at: Lamport): Shorthand['kind'] | undefined {
+export function kindFor(head: Operation, messages: readonly Buffer[], at: Lamport): Shorthand['kind'] | undefined {
   if (head.kind === 'position') return isPlainLease(head, at) ? 'leaseSlots' : undefined;
   if (head.kind === 'delete') return head.removed.length === 1 && head.removed[0] === head.id ? 'dropSlots' : undefined;
   if (head.kind !== 'append' || !head.job || messages.length !== 1 || !hasNoExtras(head)) return undefined;

@@ -8,7 +8,7 @@ import { prefixOf, queueNameOf } from '../jobs/names.ts';
 import type { Stream } from '../streams/packing.ts';
 import type { StreamId } from '../streams/rows.ts';
 import { QueueSlots, type QueueSlotsImage, type SlotSizes } from './queueSlots.ts';
-import { isSlotKey, type SlotState, slotOf } from './shape.ts';
+import { isSlotKey, type Slot, type SlotState, slotOf } from './shape.ts';
 
 export class Slots {
   readonly #sizes: SlotSizes;
@@ -61,34 +61,37 @@ export class Slots {
   }
 
   /** Makes a new stream a slot. Returns false if it cannot be one. */
-  add(stream: Stream): boolean {
+  addStream(stream: Stream): boolean {
     const { name, job } = stream.row;
-    const queueName = job?.state === 'waiting' && this.#sizes.slotsInBlock > 0 ? queueNameOf(name) : undefined;
-    if (queueName === undefined) return false;
-    const known = this.#byName.get(queueName);
-    const prefix = known?.prefix ?? prefixOf(queueName);
+    const queue = job?.state === 'waiting' ? queueNameOf(name) : undefined;
+    if (queue === undefined) return false;
+    const prefix = prefixOf(queue);
     const key = name.slice(prefix.length);
-    const slot = isSlotKey(key) && slotOf(stream);
-    return !!slot && (known ?? this.#adopt(new QueueSlots(prefix, this.#sizes))).add(key, slot);
+    const slot = isSlotKey(key) && slotOf(prefix, stream);
+    return !!slot && this.add(key, slot);
   }
-  has({ row }: Stream): boolean {
-    return this.queueOf(row.name)?.has(row.id) ?? false;
+  slotOf({ row }: Stream): Slot | undefined {
+    return this.queueOf(row.name)?.slot(row.id);
   }
-  /** Changes a stream's slot. If the stream no longer fits, this removes the slot instead, and returns false. */
-  replace(stream: Stream): boolean {
-    const slot = slotOf(stream);
-    if (slot && this.queueOf(stream.row.name)?.put(slot)) return true;
-    this.remove(stream);
-    return false;
+
+  /** The slot's prefix must be that of a queue. */
+  add(key: string, slot: Slot): boolean {
+    if (this.#sizes.slotsInBlock === 0) return false;
+    return (this.#queueWithPrefix(slot.prefix) ?? this.#adopt(new QueueSlots(slot.prefix, this.#sizes))).add(key, slot);
   }
-  remove({ row }: Stream): void {
-    this.removeFrom(this.queueOf(row.name) as QueueSlots, row.id);
+  put(before: Slot, after: Slot): boolean {
+    return (this.#queueWithPrefix(before.prefix) as QueueSlots).put(before, after);
   }
-  removeFrom(queue: QueueSlots, id: StreamId): void {
-    queue.remove(id);
+  remove(slot: Slot): void {
+    const queue = this.#queueWithPrefix(slot.prefix) as QueueSlots;
+    queue.remove(slot);
     if (queue.size > 0) return;
     this.#byName.delete(queueNameOf(queue.prefix));
     this.#queues.splice(this.#queues.indexOf(queue), 1);
+  }
+  #queueWithPrefix(prefix: string): QueueSlots | undefined {
+    const last = this.#queues[0];
+    return last?.prefix === prefix ? last : this.queueOf(prefix);
   }
 
   /** Puts the slots from the name `low` on between rows that are sorted by name. With a state, it takes only the slots that have it. */

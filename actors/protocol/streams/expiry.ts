@@ -8,11 +8,11 @@
 
 import { Heap } from '../heap.ts';
 import { isOpen } from '../jobs/marks.ts';
-import { finishGraceMs, finishOf } from './finish.ts';
+import { type FinishLimits, finishGraceMs, finishOf } from './finish.ts';
 import { formatOfSharedLeases } from './limits.ts';
 import type { Stream } from './packing.ts';
 import type { StreamId, StreamRow } from './rows.ts';
-import { type NameRange, rangeBelow } from './streamMap.ts';
+import { type NameRange, type PlainJob, rangeBelow } from './streamMap.ts';
 import { type Clocks, Surplus } from './surplus.ts';
 import type { StreamTable } from './table.ts';
 
@@ -52,6 +52,9 @@ const restMsAfter = (sweepMs: number): number => Math.max(minRestMs, Math.min(9 
 const gatherMs = 100;
 const minRecheckMs = 1_000;
 
+const keptMsOf = (limits: FinishLimits | null | undefined): number =>
+  limits?.keepSeconds == null ? Number.POSITIVE_INFINITY : Math.max(finishGraceMs, limits.keepSeconds * 1000);
+
 interface Check {
   readonly id: StreamId;
   readonly at: number;
@@ -84,6 +87,11 @@ export class Expiry {
     if (canExpire(row)) this.#usedAt?.set(row.id, clocks.clock);
     this.#watch(row, clocks);
   }
+  /** This is `used` for a plain job that has got its outcome. */
+  ended({ id, prefix, time, tail, keep }: PlainJob, clocks: Clocks): void {
+    this.#checkIn(id, keptMsOf(keep) + time - clocks.wallNow, clocks.clock);
+    this.#surplus.note({ id, name: prefix, time }, tail, keep?.keepStreams, clocks.clock);
+  }
   /** The stream got an append that does not finish it. If that had no message, the next sweep counts the stream again. */
   appended(id: StreamId): void {
     this.#surplus.forget(id);
@@ -102,9 +110,9 @@ export class Expiry {
   }
 
   /** Looks at up to `max` streams, and returns those that have expired. Only a fixed expiry time ignores a group's lag. */
-  takeExpired(clocks: Clocks, max: number, format = formatOfSharedLeases): StreamRow[] {
+  takeExpired(clocks: Clocks, max: number, format = formatOfSharedLeases): StreamId[] {
     const [table, { clock }] = [this.#table, clocks];
-    const expired: StreamRow[] = [];
+    const expired: StreamId[] = [];
     if (!this.isDue(clocks)) return expired;
     if (clock >= this.#stepAt) this.#sweep(clocks);
     for (let seen = 0; seen < max && (this.#heap.first?.at ?? Number.POSITIVE_INFINITY) <= clock; seen++) {
@@ -119,7 +127,7 @@ export class Expiry {
       else if (waitsForLag ? isBusy(table, stream, format) : isPinned(table, row, format)) this.#checkAgain(row, clock);
       else {
         this.#surplus.forget(id);
-        expired.push(row);
+        expired.push(id);
       }
     }
     this.#takeSurplus(expired, clocks, max, format);
@@ -133,14 +141,20 @@ export class Expiry {
   }
 
   /** A stream that is busy stays, and the next sweep counts it again. */
-  #takeSurplus(expired: StreamRow[], clocks: Clocks, max: number, format: number): void {
+  #takeSurplus(expired: StreamId[], clocks: Clocks, max: number, format: number): void {
     for (let seen = expired.length; seen < max; seen++) {
       const id = this.#surplus.firstAt(clocks);
       if (id === undefined) return;
       this.#surplus.forget(id);
-      const stream = this.#table.streams.get(id);
-      if (stream && finishOf(stream.row) && !isBusy(this.#table, stream, format)) expired.push(stream.row);
+      if (this.#isFinishedAndIdle(id, format)) expired.push(id);
     }
+  }
+  #isFinishedAndIdle(id: StreamId, format: number): boolean {
+    const { streams, groups } = this.#table;
+    const job = streams.plainJob(id);
+    if (job?.keep && groups.soleReaderOf(job.prefix)?.letters.countWaitingIn(id) === 0) return true;
+    const stream = streams.get(id);
+    return !!stream && !!finishOf(stream.row) && !isBusy(this.#table, stream, format);
   }
 
   #sweep(clocks: Clocks): void {
@@ -152,8 +166,7 @@ export class Expiry {
   }
 
   #leftMsOf(row: StreamRow, clocks: Clocks): number {
-    const keepSeconds = row.isDeleted ? null : finishOf(row)?.keepSeconds;
-    const keptMs = keepSeconds == null ? Number.POSITIVE_INFINITY : Math.max(finishGraceMs, keepSeconds * 1000);
+    const keptMs = keptMsOf(row.isDeleted ? null : finishOf(row));
     return Math.min(row.time + keptMs - clocks.wallNow, this.#lifeLeftMsOf(row, clocks));
   }
   #lifeLeftMsOf(row: StreamRow, { clock, wallNow }: Clocks): number {
@@ -165,7 +178,7 @@ export class Expiry {
   #watch(row: StreamRow, clocks: Clocks): void {
     const { clock } = clocks;
     this.#checkIn(row.id, this.#leftMsOf(row, clocks), clock);
-    if (row.finish && !row.isDeleted) this.#surplus.note(row, clock);
+    if (row.finish && !row.isDeleted) this.#surplus.note(row, row.finish.at, finishOf(row)?.keepStreams, clock);
   }
   /** A check that comes too early does no harm, so an earlier one stays. */
   #checkIn(id: StreamId, ms: number, clock: number): void {

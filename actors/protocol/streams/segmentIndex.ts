@@ -35,7 +35,8 @@ export interface Entry {
   readonly crc: number;
 }
 const numbersInEntry = 4;
-const numbersInFirst = 2 + numbersInEntry;
+/** A stream's id and previous tail, and room for two entries. Most jobs have no more. An unused entry has the tail 0. */
+const numbersInFirst = 2 + 2 * numbersInEntry;
 
 export interface StreamEntries {
   /** The offset of the stream's last message before this segment, or 0 if it has none. */
@@ -64,7 +65,7 @@ export const indexHeaderBytes = 12;
 const blockBytes = 16 * 1024;
 
 export class SegmentIndex {
-  /** Each stream's id, previous tail and first entry, outside the heap. A segment may have some hundred thousand streams. */
+  /** The first entries of each stream, outside the heap. A segment may have some hundred thousand streams. */
   #firsts = new Float64Array(16 * numbersInFirst);
   #streams = 0;
   readonly #placeOfFirst = new NumberMap();
@@ -78,6 +79,7 @@ export class SegmentIndex {
     this.from ||= batch.baseLamport;
     const writes = streamWritesOf(batch);
     releaseWrites(batch);
+    const { buffer, byteOffset } = batch.bytes;
     for (const { storedSteps, contentsAt, firstAt } of writes) {
       const from = new ByteReader(batch.bytes, contentsAt);
       let at = firstAt;
@@ -89,13 +91,9 @@ export class SegmentIndex {
       const list = (id: StreamId, previous: Lamport, messages: number): void => {
         const begin = from.at;
         skip(1 + messages);
-        const bytes = batch.bytes.subarray(begin, from.at);
-        this.#addEntry(id, previous, {
-          tail: at - 1,
-          fileOffset: fileOffset + begin,
-          bytes: bytes.length,
-          crc: crc32(bytes),
-        });
+        const bytes = from.at - begin;
+        const crc = crc32(new Uint8Array(buffer, byteOffset + begin, bytes));
+        this.#addEntry(id, previous, { tail: at - 1, fileOffset: fileOffset + begin, bytes, crc });
       };
       for (const { head, messages } of storedSteps) {
         if (head.kind === 'addSlots') for (let left = head.keys.length; left > 0; left--) list(at, 0, 1);
@@ -107,17 +105,30 @@ export class SegmentIndex {
     }
   }
   #addEntry(id: StreamId, previous: Lamport, { tail, fileOffset, bytes, crc }: Entry): void {
-    const entries = this.find(id);
-    if (entries?.numbers.length === numbersInEntry) this.#longer.set(id, entries);
-    if (entries) return void entries.numbers.push(tail, fileOffset, bytes, crc);
+    const known = this.#placeOfFirst.get(id);
+    if (known !== undefined && this.#firsts[known + 2 + numbersInEntry] !== 0) {
+      const entries = this.find(id) as StreamEntries;
+      if (countOf(entries) === 2) this.#longer.set(id, entries);
+      return void entries.numbers.push(tail, fileOffset, bytes, crc);
+    }
+    const at = known === undefined ? this.#addStream(id, previous) + 2 : known + 2 + numbersInEntry;
+    const firsts = this.#firsts;
+    firsts[at] = tail;
+    firsts[at + 1] = fileOffset;
+    firsts[at + 2] = bytes;
+    firsts[at + 3] = crc;
+  }
+  #addStream(id: StreamId, previous: Lamport): number {
     const at = numbersInFirst * this.#streams++;
     if (at === this.#firsts.length) {
       const grown = new Float64Array(2 * at);
       grown.set(this.#firsts);
       this.#firsts = grown;
     }
-    this.#firsts.set([id, previous, tail, fileOffset, bytes, crc], at);
+    this.#firsts[at] = id;
+    this.#firsts[at + 1] = previous;
     this.#placeOfFirst.set(id, at);
+    return at;
   }
 
   find(id: StreamId): StreamEntries | undefined {
@@ -125,7 +136,9 @@ export class SegmentIndex {
     const at = longer ? undefined : this.#placeOfFirst.get(id);
     if (at === undefined) return longer;
     const field = (n: number): number => this.#firsts[at + n] as number;
-    return { previous: field(1), numbers: [field(2), field(3), field(4), field(5)] };
+    const numbers = [field(2), field(3), field(4), field(5)];
+    if (field(6) !== 0) numbers.push(field(6), field(7), field(8), field(9));
+    return { previous: field(1), numbers };
   }
 
   encode(bounds: IndexBounds): Buffer {

@@ -8,7 +8,7 @@
 import type { StoredState } from '../jobs/marks.ts';
 import type { PageImage, ReadonlySortedMap, Snapshot } from '../packedMap.ts';
 import type { QueueSlotsImage } from '../slots/queueSlots.ts';
-import { slotStates } from '../slots/shape.ts';
+import { type Slot, type SlotStore, slotOf, slotStates } from '../slots/shape.ts';
 import { Slots } from '../slots/slots.ts';
 import { CachedRows } from './cachedRows.ts';
 import type { StreamSizes } from './limits.ts';
@@ -49,7 +49,7 @@ class BothForms<Rows extends ReadonlySortedMap<string, Stream>> implements Reado
   }
 }
 
-export class StoredStreams extends BothForms<CachedRows> {
+export class StoredStreams extends BothForms<CachedRows> implements SlotStore {
   constructor(sizes: StreamSizes) {
     super(new CachedRows(sizes.cachedRows), new Slots(sizes));
   }
@@ -84,17 +84,47 @@ export class StoredStreams extends BothForms<CachedRows> {
   }
 
   set(stream: Stream): void {
-    const { id } = stream.row;
-    if (this.slots.has(stream) ? !this.slots.replace(stream) : this.rows.hasId(id) || !this.slots.add(stream))
+    const slot = this.slots.slotOf(stream);
+    if (slot ? !this.#replace(slot, stream) : this.rows.hasId(stream.row.id) || !this.slots.addStream(stream))
       this.rows.set(stream);
   }
   /** The streams of a checkpoint come in the order of their names, and slots can only be added in that of their ids. */
   setEncoded(stream: Stream, encoded: Buffer): void {
-    if (!this.slots.has(stream) || !this.slots.replace(stream)) this.rows.setEncoded(stream, encoded);
+    const slot = this.slots.slotOf(stream);
+    if (!slot || !this.#replace(slot, stream)) this.rows.setEncoded(stream, encoded);
+  }
+  /** If the stream no longer fits, this removes its slot instead, and returns false. */
+  #replace(slot: Slot, stream: Stream): boolean {
+    const after = slotOf(slot.prefix, stream);
+    if (after && this.slots.put(slot, after)) return true;
+    this.slots.remove(slot);
+    return false;
+  }
+  promote(stream: Stream): void {
+    const slot = this.slots.slotOf(stream);
+    if (!slot) return;
+    this.slots.remove(slot);
+    this.rows.set(stream);
   }
   remove(stream: Stream): void {
-    if (this.slots.has(stream)) this.slots.remove(stream);
+    const slot = this.slots.slotOf(stream);
+    if (slot) this.slots.remove(slot);
     else this.rows.delete(stream.row.name);
+  }
+
+  slot(id: StreamId): Slot | undefined {
+    const { queues } = this.slots;
+    const slot = queues[0]?.slot(id);
+    return slot || queues.length < 2 || this.rows.hasId(id) ? slot : this.slots.queueWith(id)?.slot(id);
+  }
+  addSlot(key: string, slot: Slot): boolean {
+    return this.slots.add(key, slot);
+  }
+  putSlot(before: Slot, after: Slot): boolean {
+    return this.slots.put(before, after);
+  }
+  removeSlot(slot: Slot): void {
+    this.slots.remove(slot);
   }
 
   snapshot(): Snapshot<ReadonlySortedMap<string, Stream>> {

@@ -5,7 +5,7 @@
  */
 import type { Lamport } from '../epoch.ts';
 import { Heap } from '../heap.ts';
-import { finishGraceMs, finishOf } from './finish.ts';
+import { finishGraceMs } from './finish.ts';
 import type { StreamId, StreamRow } from './rows.ts';
 
 /** The stream clock and the wall clock. */
@@ -37,18 +37,22 @@ export class Surplus {
   readonly #lists = new Map<string, List>();
   /** The lists that have more than their `max`. */
   readonly #overfull = new Set<List>();
-  /** Streams of one folder often finish together. */
+  /** Plain jobs often finish together, and only name their folder. */
   #lastList: List | undefined;
 
-  /** Call this when a stream may have become finished, or may have ceased to be. */
-  note(row: StreamRow, clock: number): void {
-    const finish = finishOf(row);
-    if (finish?.keepStreams == null) return this.forget(row.id);
+  /** Call this when a stream may have become finished, or may have ceased to be. Only one that is finished has a `max`. */
+  note(
+    row: Pick<StreamRow, 'id' | 'name' | 'time'>,
+    finishedAt: Lamport,
+    max: number | null | undefined,
+    clock: number,
+  ): void {
+    if (max == null) return this.forget(row.id);
     const known = this.#entries.get(row.id);
-    if (known?.finishedAt === finish.at) return;
+    if (known?.finishedAt === finishedAt) return;
     if (known) this.forget(row.id);
-    const list = this.#listFor(row.name, finish.keepStreams);
-    const entry = { id: row.id, finishedAt: finish.at, writtenAt: row.time, notedAt: clock, list };
+    const list = this.#listFor(row.name, max);
+    const entry = { id: row.id, finishedAt, writtenAt: row.time, notedAt: clock, list };
     this.#entries.set(row.id, entry);
     list.oldest.add(entry);
     if (++list.size > list.max) this.#overfull.add(list);
@@ -76,8 +80,7 @@ export class Surplus {
 
   #listFor(name: string, max: number): List {
     const last = this.#lastList;
-    if (last?.size && last.max === max && name.startsWith(last.folder) && !name.includes('/', last.folder.length))
-      return last;
+    if (last?.size && last.max === max && name === last.folder) return last;
     const folder = name.slice(0, name.lastIndexOf('/') + 1);
     const key = `${max} ${folder}`;
     this.#lastList = this.#lists.get(key) ?? this.#newList(key, folder, max);

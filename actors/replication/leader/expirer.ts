@@ -6,7 +6,7 @@
  */
 import { Expiry } from '../../protocol/streams/expiry.ts';
 import type { Operation } from '../../protocol/streams/operations.ts';
-import type { StreamRow } from '../../protocol/streams/rows.ts';
+import type { StreamId } from '../../protocol/streams/rows.ts';
 import type { StreamTable } from '../../protocol/streams/table.ts';
 import type { Core } from '../core.ts';
 
@@ -49,7 +49,7 @@ export class Expirer {
     return this.#expiry.isDue(this.#clocks) || this.needsTick;
   }
 
-  takeExpired(max: number): StreamRow[] {
+  takeExpired(max: number): StreamId[] {
     return this.#expiry.takeExpired(this.#clocks, max, this.#core.configuration.format);
   }
 
@@ -58,6 +58,8 @@ export class Expirer {
     if (head.kind === 'delete') return this.#expiry.deleted(head.id);
     if (head.kind === 'append' && !head.finish) this.#expiry.appended(head.id);
     if (this.#table.expiring === 0) return;
+    const job = head.kind === 'append' && head.finish ? this.#table.streams.plainJob(head.id) : undefined;
+    if (job) return this.#expiry.ended(job, this.#clocks);
     // A plain append to an existing stream cannot bring its end closer, so only a leader that remembers uses must hear of it.
     const isUse = head.kind === 'append' || head.kind === 'touch';
     const setsEnd = head.kind === 'change' || (head.kind === 'append' && (head.settings || head.finish));

@@ -7,6 +7,7 @@
 
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { StreamRange } from '../../protocol/streams/reading.ts';
+import type { StreamId } from '../../protocol/streams/rows.ts';
 import {
   countOf,
   type Entry,
@@ -20,12 +21,17 @@ export interface Located extends Entry {
 }
 /** Both take a position in the list of segments that hold streams. `PlaceOf` returns -1 for a time before all of them. */
 type PlaceOf = (time: Lamport) => number;
-export type LookUp = (at: number, take: (segment: number, entries: StreamEntries | undefined) => void) => void;
+export type LookUp = (
+  at: number,
+  id: StreamId,
+  take: (segment: number, entries: StreamEntries | undefined) => void,
+) => void;
 
 export function search(range: StreamRange, placeOf: PlaceOf, lookUp: LookUp, done: (found: Located[]) => void): void {
-  const { id, after, tail, backFrom } = range;
+  const { id, after, tail, backFrom, neighbours } = range;
+  if (neighbours) return searchFirsts([id, ...neighbours], range.maxBytes, placeOf(id), lookUp, done);
   const visit = (at: number, later: Located[], onMiss: () => void): void =>
-    lookUp(at, (segment, entries) => {
+    lookUp(at, id, (segment, entries) => {
       if (!entries) return onMiss();
       const found = backFrom ? newest(range, segment, entries, later) : oldest(range, segment, entries, later);
       if (backFrom && isEnough(range, found)) done(found);
@@ -45,13 +51,38 @@ export function search(range: StreamRange, placeOf: PlaceOf, lookUp: LookUp, don
   const first = Math.max(0, placeOf(Math.max(after + 1, id)));
   const tryAt = (at: number): void => {
     if (at > first + 1 || at >= placeOf(tail)) return goBack(tail, []);
-    lookUp(at, (segment, entries) => {
+    lookUp(at, id, (segment, entries) => {
       const found = entries ? oldest(range, segment, entries, []) : [];
       if (found.length > 0) done(found);
       else tryAt(at + 1);
     });
   };
   tryAt(first);
+}
+
+/** Finds the first writes of these streams, for as long as one segment has them, and they fit into `maxBytes`. */
+function searchFirsts(
+  ids: readonly StreamId[],
+  maxBytes: number,
+  at: number,
+  lookUp: LookUp,
+  done: (found: Located[]) => void,
+): void {
+  const found: Located[] = [];
+  let bytes = 0;
+  const take = (segment: number, entries: StreamEntries | undefined): void => {
+    const entry = entries && entryAt(entries, 0, segment);
+    if (entry?.tail !== (ids[found.length] as StreamId) + 1) return done(found);
+    found.push(entry);
+    bytes += entry.bytes;
+    next();
+  };
+  const next = (): void => {
+    const id = ids[found.length];
+    if (id === undefined || at < 0 || bytes >= maxBytes) done(found);
+    else lookUp(at, id, take);
+  };
+  next();
 }
 
 /** The first `maxBytes` of this segment's entries in the range, followed by those of later segments. */

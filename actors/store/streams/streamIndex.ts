@@ -76,12 +76,12 @@ export class StreamIndex {
   /** Yields the entries of the range that still exist, or the number of a segment that cannot be read. */
   locate(range: StreamRange, files: IndexFiles, rebuild: Rebuild, done: (found: Located[] | number) => void): void {
     const segments = this.#segments;
-    const lookUp: LookUp = (at, take) => {
+    const lookUp: LookUp = (at, id, take) => {
       const { segment, source } = segments[at] as Indexed;
-      if (source instanceof SegmentIndex) return take(segment, source.find(range.id));
-      files.find(segment, source, range.id, (found) => {
+      if (source instanceof SegmentIndex) return take(segment, source.find(id));
+      files.find(segment, source, id, (found) => {
         if (found !== 'malformed') return take(segment, found);
-        rebuild(segment, (index) => (index ? take(segment, index.find(range.id)) : done(segment)));
+        rebuild(segment, (index) => (index ? take(segment, index.find(id)) : done(segment)));
       });
     };
     search(range, (time) => placeOf(segments, time), lookUp, done);

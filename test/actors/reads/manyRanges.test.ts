@@ -1,6 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RangeResult } from '../../../actors/facade.ts';
+import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
+import { rangeOfFirst } from '../../../actors/protocol/streams/reading.ts';
 import { type ReadRange, readMany } from '../../../actors/reads/manyRanges.ts';
 
 const ManyRanges = suite('reading many ranges');
@@ -25,6 +27,23 @@ ManyRanges('begins no further read once it has found enough bytes', () => {
   const read: ReadRange = ({ id }, reply) => reply(tenBytesOf(id));
   readMany(read, rangesUpTo(100), 25, (results) => calls.push(results));
   assert.equal(calls, [[0, 1, 2].map(tenBytesOf)]);
+});
+
+const firstWrites = Array.from({ length: 20 }, (_, i) => rangeOfFirst(2 * i + 1));
+
+ManyRanges('reads the first writes of many streams at once, and yields as many as that has found', () => {
+  const calls: unknown[] = [];
+  const read: ReadRange = ({ id, neighbours = [] }, reply) =>
+    reply([id, ...neighbours.slice(0, 17)].flatMap((each) => tenBytesOf(each) as StreamChunk[]));
+  readMany(read, firstWrites, 1000, (results) => calls.push(results));
+  assert.equal(calls, [firstWrites.slice(0, 18).map(({ id }) => tenBytesOf(id))]);
+});
+
+ManyRanges('reads each range alone if they turn out to be parts of copies', () => {
+  const calls: unknown[] = [];
+  const read: ReadRange = ({ id }, reply) => reply(tenBytesOf(id + 1000));
+  readMany(read, firstWrites, 1000, (results) => calls.push(results));
+  assert.equal(calls, [firstWrites.map(({ id }) => tenBytesOf(id + 1000))]);
 });
 
 ManyRanges.run();

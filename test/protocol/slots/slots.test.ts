@@ -6,6 +6,7 @@ import type { Group } from '../../../actors/protocol/groups/group.ts';
 import { noLimits, type Position } from '../../../actors/protocol/groups/rows.ts';
 import { consequencesOf } from '../../../actors/protocol/jobs/consequences.ts';
 import { decideWithJobs } from '../../../actors/protocol/jobs/decide.ts';
+import { countsOf } from '../../../actors/protocol/jobs/state.ts';
 import { newestFormat } from '../../../actors/protocol/membership/configuration.ts';
 import { hashOfBytes, hashOfKey } from '../../../actors/protocol/slots/keyHash.ts';
 import { expand, fold } from '../../../actors/protocol/slots/shorthand.ts';
@@ -22,7 +23,7 @@ import { StreamTable, type TableImage } from '../../../actors/protocol/streams/t
 import { noCleanup, step } from '../../simulation/jobs/queueWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { byDepth } from '../../support/seeds.ts';
-import { change, create, forkOf, putGroup, remove } from '../../support/streamWorld.ts';
+import { change, contentsOf, create, forkOf, putGroup, remove } from '../../support/streamWorld.ts';
 import { miscountsOf } from '../../support/tableAudit.ts';
 import { differencesOf, listingsOf, slotCountOf, tableWithoutSlots } from '../../support/tableReadings.ts';
 
@@ -41,21 +42,16 @@ function reloaded(table: StreamTable): StreamTable {
   return loaded;
 }
 
-/** A leader that decides on the table without slots. The other table gets each write as a follower would. */
-class Twins implements Journal {
+/** Decides writes on one table, as a leader does. */
+class Decider implements Journal {
   readonly table: StreamTable;
   readonly limits = streamLimits;
-  withSlots: StreamTable;
-  /** The kinds of the operations that have been logged. */
-  readonly kinds = new Set<string>();
+  readonly steps: Step<Operation>[] = [];
   at = 1;
   now = 1_000_000;
-  #steps: Step<Operation>[] = [];
 
-  constructor(slotsInBlock: number, readyStreams = 3) {
-    const sizes = { ...streamSizes, sweepRows: 2, readyStreams, cachedRows: 3, slotsInBlock };
-    this.table = tableWithoutSlots(sizes);
-    this.withSlots = new StreamTable(sizes);
+  constructor(table: StreamTable) {
+    this.table = table;
   }
   get moment() {
     return { at: this.at, now: this.now, format: newestFormat, clock: this.now, start: 0 };
@@ -63,25 +59,66 @@ class Twins implements Journal {
 
   log(head: Operation, messages: readonly Buffer[] = []): void {
     this.table.apply([{ head, messages }], this.at);
-    this.#steps.push({ head, messages });
+    this.steps.push({ head, messages });
     this.at += 1 + messages.length;
   }
-  decide(...requests: Step<StreamRequest>[]): void {
+  decide(requests: Step<StreamRequest>[]): void {
     const { steps, afterwards } = decideWithJobs(this.table, requests, this.moment, this.limits);
     const consequences = consequencesOf({ table: this.table, steps, request: requests[0]?.head }, this.at);
     for (const { head, messages } of steps) this.log(head, messages);
     for (const consequence of consequences) consequence(this);
     afterwards?.(this);
   }
-  /** Makes one write of all that has been logged since the last one. */
-  commit(): void {
-    const steps = this.#steps.splice(0);
+}
+
+/** Two leaders that get the same requests. One has a table without slots, and the other a draft of a table with them. */
+class Twins {
+  readonly table: StreamTable;
+  readonly withSlots: StreamTable;
+  readonly draft: StreamTable;
+  /** The kinds of the operations that have been logged. */
+  readonly kinds = new Set<string>();
+  readonly #deciders: readonly [Decider, Decider];
+  readonly #uncommitted: [steps: Step<LoggedOperation>[], firstAt: number][] = [];
+
+  constructor(slotsInBlock: number, readyStreams = 3) {
+    const sizes = { ...streamSizes, sweepRows: 2, readyStreams, cachedRows: 3, slotsInBlock };
+    this.table = tableWithoutSlots(sizes);
+    this.withSlots = new StreamTable(sizes);
+    this.draft = this.withSlots.draft();
+    this.#deciders = [new Decider(this.table), new Decider(this.draft)];
+  }
+  get moment() {
+    return this.#deciders[0].moment;
+  }
+  get now(): number {
+    return this.moment.now;
+  }
+  set now(now: number) {
+    for (const decider of this.#deciders) decider.now = now;
+  }
+
+  log(head: Operation): void {
+    for (const decider of this.#deciders) decider.log(head);
+  }
+  decide(...requests: Step<StreamRequest>[]): void {
+    for (const decider of this.#deciders) decider.decide(requests);
+  }
+  /** Makes one write of all that has been logged since the last one. Both leaders must have logged the same. */
+  append(): void {
+    const [steps = [], drafted = []] = this.#deciders.map(({ steps }) => steps.splice(0));
+    assert.equal(bytesOf(drafted), bytesOf(steps));
     if (steps.length === 0) return;
-    const firstAt = this.at - bytesOf(steps).length;
+    const firstAt = this.moment.at - bytesOf(steps).length;
     const logged = operationCodec.decode(operationCodec.encode(fold(steps, firstAt))) as Step<LoggedOperation>[];
     assert.equal(bytesOf(expand(logged, firstAt)), bytesOf(steps));
     for (const { head } of logged) this.kinds.add(head.kind);
-    this.withSlots.apply(logged, firstAt);
+    this.#uncommitted.push([logged, firstAt]);
+  }
+  /** Applies the oldest writes to the table with slots, as a follower would. */
+  commit(count = Infinity): void {
+    this.append();
+    for (const [steps, firstAt] of this.#uncommitted.splice(0, count)) this.withSlots.apply(steps, firstAt);
   }
 
   declare(name: string, keepStreams: number | null = null): void {
@@ -112,6 +149,14 @@ const leasesOf = (group: Group): Position[] => [...group.held.values()].filter((
 /** The order of delivery, and what only the committed table counts. */
 const progressOf = ({ groups, activity }: StreamTable, now: number) =>
   groups.all.map((group) => [group.image(), group.handled, group.row.queue && activity.of(group).day.stepAt(now)]);
+
+/** What a leader decides by, and what it counts. */
+const draftedIn = (table: StreamTable) => [
+  contentsOf(table),
+  listingsOf(table),
+  table.groups.all.map((group) => [group.image(), group.row.queue && countsOf(table, group)]),
+  [...table.jobs.stats],
+];
 
 /** Returns the plain moves, and then the rare ones. */
 function movesIn(twins: Twins, random: SeededRandom): (() => unknown)[][] {
@@ -167,7 +212,8 @@ function movesIn(twins: Twins, random: SeededRandom): (() => unknown)[][] {
     },
     () => onlooker && twins.claim(onlooker),
     () => {
-      for (const { groups } of [table, twins.withSlots]) groups.named('onlooker')?.sweep();
+      twins.commit();
+      for (const { groups } of [table, twins.withSlots, twins.draft]) groups.named('onlooker')?.sweep();
     },
     () => {
       for (const checkpoint = new Checkpoint(table, 500); !checkpoint.isComplete; ) twins.log(checkpoint.nextPart());
@@ -178,39 +224,44 @@ function movesIn(twins: Twins, random: SeededRandom): (() => unknown)[][] {
 
 const Slots = suite('slots');
 
-Slots('read like rows and are delivered in the same order, whatever happens to them', () => {
-  const kinds = new Set<string>();
-  let slots = 0;
-  for (let seed = 1; seed <= byDepth({ quick: 3, ci: 6, full: 400 }); seed++) {
-    const random = new SeededRandom(`slots ${seed}`);
-    const twins = new Twins(random.pick([1, 4, 16]), random.pick([3, 1_000]));
-    for (const name of ['q', 'q-2']) twins.declare(name);
-    twins.commit();
-    const share = random.pick([0.1, 0.4]);
-    let held = { snapshot: twins.withSlots.snapshot(), listings: listingsOf(twins.table) };
-    for (let move = 1; move <= 150; move++) {
-      twins.now += random.int(2);
-      const [plain, rare] = movesIn(twins, random) as [(() => unknown)[], (() => unknown)[]];
-      random.pick(random.chance(share) ? rare : plain)();
+Slots(
+  'read like rows, are delivered in the same order and lead to the same decisions, whatever happens to them',
+  () => {
+    const kinds = new Set<string>();
+    let slots = 0;
+    for (let seed = 1; seed <= byDepth({ quick: 3, ci: 6, full: 400 }); seed++) {
+      const random = new SeededRandom(`slots ${seed}`);
+      const twins = new Twins(random.pick([1, 4, 16]), random.pick([3, 1_000]));
+      for (const name of ['q', 'q-2']) twins.declare(name);
       twins.commit();
-      const { table, withSlots, now } = twins;
-      const where = `seed ${seed}, move ${move}`;
-      assert.equal(progressOf(withSlots, now), progressOf(table, now), where);
-      if (move % 5 > 0) continue;
-      if (move % 15 === 0) {
-        assert.equal(asJson(listingsOf(held.snapshot)), asJson(held.listings), where);
-        held.snapshot.release();
-        assert.equal(differencesOf(reloaded(withSlots), table), [], where);
+      const share = random.pick([0.1, 0.4]);
+      let held = { snapshot: twins.withSlots.snapshot(), listings: listingsOf(twins.table) };
+      for (let move = 1; move <= 150; move++) {
+        twins.now += random.int(2);
+        const [plain, rare] = movesIn(twins, random) as [(() => unknown)[], (() => unknown)[]];
+        random.pick(random.chance(share) ? rare : plain)();
+        twins.commit(random.int(3));
+        const { table, withSlots, draft, now } = twins;
+        const where = `seed ${seed}, move ${move}`;
+        if (random.chance(0.3)) assert.equal(asJson(draftedIn(draft)), asJson(draftedIn(table)), where);
+        if (move % 5 > 0) continue;
+        twins.commit();
+        assert.equal(progressOf(withSlots, now), progressOf(table, now), where);
+        if (move % 15 === 0) {
+          assert.equal(asJson(listingsOf(held.snapshot)), asJson(held.listings), where);
+          held.snapshot.release();
+          assert.equal(differencesOf(reloaded(withSlots), table), [], where);
+        }
+        assert.equal([differencesOf(withSlots, table), miscountsOf(withSlots)], [[], []], where);
+        if (move % 15 === 0) held = { snapshot: withSlots.snapshot(), listings: listingsOf(table) };
+        slots += slotCountOf(withSlots);
       }
-      assert.equal([differencesOf(withSlots, table), miscountsOf(withSlots)], [[], []], where);
-      if (move % 15 === 0) held = { snapshot: withSlots.snapshot(), listings: listingsOf(table) };
-      slots += slotCountOf(withSlots);
+      for (const kind of twins.kinds) kinds.add(kind);
     }
-    for (const kind of twins.kinds) kinds.add(kind);
-  }
-  assert.ok(slots > 500, `only ${slots} slots were compared`);
-  for (const kind of ['addSlots', 'leaseSlots', 'endSlots', 'dropSlots']) assert.ok(kinds.has(kind), kind);
-});
+    assert.ok(slots > 500, `only ${slots} slots were compared`);
+    for (const kind of ['addSlots', 'leaseSlots', 'endSlots', 'dropSlots']) assert.ok(kinds.has(kind), kind);
+  },
+);
 
 Slots('hold a plain job for all its life, also through a checkpoint and an image', () => {
   const twins = new Twins(16);
@@ -264,7 +315,7 @@ Slots('have shorthand that is malformed unless its tags agree with its head', ()
   twins.declare('q');
   const jobs = ['a', 'b'].map((key) => ({ name: `jobs/q/${key}`, routing: null }));
   const { steps } = decideWithJobs(twins.table, [step({ kind: 'addJobs', jobs }, 1, 2)], twins.moment, streamLimits);
-  const [, , head, first, tag, second] = operationCodec.encode(fold(steps, twins.at)) as Buffer[] as [
+  const [, , head, first, tag, second] = operationCodec.encode(fold(steps, twins.moment.at)) as Buffer[] as [
     Buffer,
     Buffer,
     Buffer,

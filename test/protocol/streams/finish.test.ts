@@ -19,7 +19,7 @@ const control = (world: GroupWorld, action: 'pause' | 'resume'): string =>
 function cleanedAfter(world: StreamWorld, ms: number, expiry = new Expiry(world.table, 100, true)): string[] {
   world.now += ms;
   world.clock += ms;
-  const rows = expiry.takeExpired({ clock: world.clock, wallNow: world.now }, 100);
+  const rows = expiry.takeExpired({ clock: world.clock, wallNow: world.now }, 100).map((id) => world.table.get(id)!);
   for (const row of rows) world.own(deletionOf(world.table, row, world.now));
   return rows.map(({ name }) => name);
 }

@@ -18,7 +18,7 @@ Search('looks at no segment that is older than the stream', () => {
   search(
     { id: 910, after: 0, tail: 911, maxBytes: 1 },
     placeOf,
-    (at, take) => take(visited.push(at), undefined),
+    (at, _id, take) => take(visited.push(at), undefined),
     () => {},
   );
   assert.equal(visited, [9]);
@@ -77,5 +77,31 @@ Search('finds the messages if a trim deletes an earlier segment while the search
   store.index.dropBefore(firstKept);
   assert.equal(await read, { kind: 'chunks', chunks: chunks.slice(1) });
 });
+
+Search(
+  'finds the first writes of neighbours, up to one that the segment lacks, has in another form, or has no room for',
+  () => {
+    const tailsOf = (neighbours: number[], maxBytes = 100): number[] => {
+      const tails: Record<number, number> = { 1: 2, 3: 4, 5: 6, 7: 9 };
+      let found: number[] = [];
+      search(
+        { id: 1, after: 1, tail: 2, maxBytes, neighbours },
+        () => 0,
+        (_at, id, take) => take(0, tails[id] ? { previous: 0, numbers: [tails[id], 10 * id, 10, 0] } : undefined),
+        (entries) => (found = entries.map(({ tail }) => tail)),
+      );
+      return found;
+    };
+    assert.equal(
+      [tailsOf([3, 5]), tailsOf([3, 4, 5]), tailsOf([5, 7]), tailsOf([3, 5], 20)],
+      [
+        [2, 4, 6],
+        [2, 4],
+        [2, 6],
+        [2, 4],
+      ],
+    );
+  },
+);
 
 Search.run();
