@@ -71,11 +71,12 @@ class Decider implements Journal {
   }
 }
 
-/** Two leaders that get the same requests. One has a table without slots, and the other a draft of a table with them. */
+/** Two leaders that get the same requests. The table of one has slots, and that of the other has none. */
 class Twins {
   readonly table: StreamTable;
   readonly withSlots: StreamTable;
   readonly draft: StreamTable;
+  readonly draftWithSlots: StreamTable;
   /** The kinds of the operations that have been logged. */
   readonly kinds = new Set<string>();
   readonly #deciders: readonly [Decider, Decider];
@@ -85,8 +86,9 @@ class Twins {
     const sizes = { ...streamSizes, sweepRows: 2, readyStreams, cachedRows: 3, slotsInBlock };
     this.table = tableWithoutSlots(sizes);
     this.withSlots = new StreamTable(sizes);
-    this.draft = this.withSlots.draft();
-    this.#deciders = [new Decider(this.table), new Decider(this.draft)];
+    this.draft = this.table.draft();
+    this.draftWithSlots = this.withSlots.draft();
+    this.#deciders = [new Decider(this.draft), new Decider(this.draftWithSlots)];
   }
   get moment() {
     return this.#deciders[0].moment;
@@ -115,10 +117,13 @@ class Twins {
     for (const { head } of logged) this.kinds.add(head.kind);
     this.#uncommitted.push([logged, firstAt]);
   }
-  /** Applies the oldest writes to the table with slots, as a follower would. */
+  /** Applies the oldest writes to the committed tables. */
   commit(count = Infinity): void {
     this.append();
-    for (const [steps, firstAt] of this.#uncommitted.splice(0, count)) this.withSlots.apply(steps, firstAt);
+    for (const [steps, firstAt] of this.#uncommitted.splice(0, count)) {
+      this.withSlots.apply(steps, firstAt);
+      this.table.apply(expand(steps, firstAt), firstAt);
+    }
   }
 
   declare(name: string, keepStreams: number | null = null): void {
@@ -160,7 +165,7 @@ const draftedIn = (table: StreamTable) => [
 
 /** Returns the plain moves, and then the rare ones. */
 function movesIn(twins: Twins, random: SeededRandom): (() => unknown)[][] {
-  const { table } = twins;
+  const table = twins.draft;
   // The names of these queues sort the other way round than their prefixes.
   const queue = random.pick(['q', 'q', 'q-2']);
   const group = table.groups.named(queue) as Group;
@@ -213,7 +218,8 @@ function movesIn(twins: Twins, random: SeededRandom): (() => unknown)[][] {
     () => onlooker && twins.claim(onlooker),
     () => {
       twins.commit();
-      for (const { groups } of [table, twins.withSlots, twins.draft]) groups.named('onlooker')?.sweep();
+      for (const { groups } of [twins.table, twins.withSlots, twins.draft, twins.draftWithSlots])
+        groups.named('onlooker')?.sweep();
     },
     () => {
       for (const checkpoint = new Checkpoint(table, 500); !checkpoint.isComplete; ) twins.log(checkpoint.nextPart());
@@ -241,9 +247,9 @@ Slots(
         const [plain, rare] = movesIn(twins, random) as [(() => unknown)[], (() => unknown)[]];
         random.pick(random.chance(share) ? rare : plain)();
         twins.commit(random.int(3));
-        const { table, withSlots, draft, now } = twins;
+        const { table, withSlots, draft, draftWithSlots, now } = twins;
         const where = `seed ${seed}, move ${move}`;
-        if (random.chance(0.3)) assert.equal(asJson(draftedIn(draft)), asJson(draftedIn(table)), where);
+        if (random.chance(0.3)) assert.equal(asJson(draftedIn(draftWithSlots)), asJson(draftedIn(draft)), where);
         if (move % 5 > 0) continue;
         twins.commit();
         assert.equal(progressOf(withSlots, now), progressOf(table, now), where);
@@ -267,11 +273,11 @@ Slots('hold a plain job for all its life, also through a checkpoint and an image
   const twins = new Twins(16);
   twins.declare('q');
   const keys = Array.from({ length: 300 }, (_, i) => `${(i * 7) % 300}`);
-  const group = twins.table.groups.named('q') as Group;
+  const group = twins.draft.groups.named('q') as Group;
   twins.add('q', keys);
   for (let i = 0; i < 200; i++) twins.claim(group);
   twins.complete(group, leasesOf(group).slice(50));
-  for (const checkpoint = new Checkpoint(twins.table); !checkpoint.isComplete; ) twins.log(checkpoint.nextPart());
+  for (const checkpoint = new Checkpoint(twins.draft); !checkpoint.isComplete; ) twins.log(checkpoint.nextPart());
   twins.commit();
   const loaded = reloaded(twins.withSlots);
   assert.equal([slotCountOf(twins.withSlots), slotCountOf(loaded), differencesOf(loaded, twins.table)], [300, 300, []]);
@@ -292,7 +298,7 @@ Slots('leave nothing of a deleted job in an image (R78)', () => {
 Slots('have an image whose bytes change only together with the number of its layout', () => {
   const twins = new Twins(16);
   twins.declare('q');
-  const group = twins.table.groups.named('q') as Group;
+  const group = twins.draft.groups.named('q') as Group;
   twins.add('q', ['c', 'a', 'b']);
   for (const _ of 'ca') twins.claim(group);
   twins.complete(group, leasesOf(group).slice(1));
@@ -314,7 +320,7 @@ Slots('have shorthand that is malformed unless its tags agree with its head', ()
   const twins = new Twins(16);
   twins.declare('q');
   const jobs = ['a', 'b'].map((key) => ({ name: `jobs/q/${key}`, routing: null }));
-  const { steps } = decideWithJobs(twins.table, [step({ kind: 'addJobs', jobs }, 1, 2)], twins.moment, streamLimits);
+  const { steps } = decideWithJobs(twins.draft, [step({ kind: 'addJobs', jobs }, 1, 2)], twins.moment, streamLimits);
   const [, , head, first, tag, second] = operationCodec.encode(fold(steps, twins.moment.at)) as Buffer[] as [
     Buffer,
     Buffer,
