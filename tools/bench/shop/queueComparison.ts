@@ -51,8 +51,10 @@ const rows: Readonly<Record<string, Contest>> = {
 const working = ['queue bill 10', 'queue bill 100'];
 const aims: readonly Contest[] = [
   judging(['queue place 64'], [ours.name, comparedRelease], { least: 1.6 }),
-  judging(working, [ours.name, comparedRelease], { least: 1.4 }),
-  judging(['queue place 64', ...working], [ours.name, rabbitmq.name], { least: 1 }),
+  judging(working, [ours.name, comparedRelease], { least: 2.5 }),
+  judging(working, [ours.name, 'bullmq'], { least: 1.3 }),
+  judging(working, [ours.name, rabbitmq.name], { least: 1 }),
+  judging(['queue place 64'], [ours.name, rabbitmq.name], { least: 1.3 }),
   judging(['queue place 1'], [ours.name, comparedRelease], noWorse('high')),
 ];
 
