@@ -5,8 +5,7 @@
  */
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
-import { finishGraceMs } from '../../actors/protocol/streams/finish.ts';
-import { maxStreamsInWrite, maxTextBytes, streamLimits, timerLimits } from '../../actors/protocol/streams/limits.ts';
+import { maxStreamsInWrite, maxTextBytes, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import { defaultPriority, maxTenantBytes } from '../../actors/protocol/streams/rows.ts';
 import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
 import type { ErrorCode } from '../answer/errors.ts';
@@ -17,31 +16,12 @@ import { shownOffset } from './envelopes.ts';
 import { example } from './examples.ts';
 import { Fault } from './faults.ts';
 import * as field from './fields.ts';
+import { finishLimits } from './finish.ts';
 import type { Schema } from './jsonSchema.ts';
 import { atMostOne, type Rule } from './rules.ts';
 import * as shape from './shapes.ts';
+import { handledBy, takenBy, takenLeases } from './shortcuts.ts';
 import { newTimer, timerText } from './timers.ts';
-
-export const maxKeepSeconds = timerLimits.delayMs / 1000;
-export const maxKeepStreams = streamLimits.streams;
-
-export const finishLimits = shape.named(
-  'FinishLimits',
-  field.object(
-    `When a finished stream is deleted. Without a limit it stays. It always stays for ${finishGraceMs / 1000} seconds, and while it ` +
-      'has a timer, a pause or a waiting replay. A later message ends the limits.',
-    {
-      keep_seconds: field.optional(field.integer('Deletes it this long after its last write.', 0, maxKeepSeconds)),
-      keep_streams: field.optional(
-        field.integer(
-          'Deletes it once this many streams of its folder, with the same `keep_streams`, have finished after it.',
-          0,
-          maxKeepStreams,
-        ),
-      ),
-    },
-  ),
-);
 
 export const newRouting = {
   tenant: field.optional(
@@ -141,9 +121,12 @@ export const streamAppend = shape.named(
         ),
       ),
       unique: field.optional(uniqueKey),
+      take: field.optional(takenBy),
+      handled: field.optional(handledBy),
       ...newRouting,
     },
     atMostOne('values', 'base64'),
+    atMostOne('take', 'handled'),
     doesSomething,
     timersNeedJson,
   ),
@@ -168,6 +151,7 @@ export const appendOutcome = {
       shape.text(''),
     ),
   ),
+  taken: shape.optional(takenLeases),
 };
 
 /** The hint for a header that sets up one stream, on a call that appends to several. */

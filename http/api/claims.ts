@@ -47,7 +47,7 @@ const leasedMessage = shape.object('An envelope with a receipt.', {
 
 const mark = (description: string) => shape.optional(shape.constant(description, true));
 
-const leaseMembers = {
+export const leaseMembers = {
   lease: shape.integer('The number of the lease. A later lease always has a higher one.'),
   receipt: shape.text("The lease's own receipt, which stands before its first message."),
   failures,

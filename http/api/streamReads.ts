@@ -3,7 +3,6 @@ import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import { grantFor } from '../auth/covers.ts';
 import { parsePosition } from '../request/offsets.ts';
 import { restoreZonePlus } from '../request/times.ts';
-import { finishLimits } from './appends.ts';
 import { call } from './call.ts';
 import { lineLimit, offset, queryText, readQuery, wallTime } from './common.ts';
 import { linesAnswer, mediaTypes, otherAnswer } from './content.ts';
@@ -11,6 +10,7 @@ import { envelope, envelopePlace, listedRouting, shownOffset } from './envelopes
 import { exampleTime } from './examples.ts';
 import type { Field } from './fields.ts';
 import * as field from './fields.ts';
+import { finishLimits } from './finish.ts';
 import { listedGroups, listedPosition } from './groupStatus.ts';
 import { ifNoneMatch } from './headers.ts';
 import * as shape from './shapes.ts';

@@ -14,6 +14,7 @@ import type { WriteOptions } from '../request/writes.ts';
 import { answered, type Input, route } from '../routing/route.ts';
 import type { Result, WriteNeeds } from '../streams/calls.ts';
 import { answerParts, type Each, mapParts, partsIn, writeParts } from '../streams/parts.ts';
+import { type Shortcuts, shortcutsOf } from '../streams/shortcuts.ts';
 import { denialToAppend, outcomesOf, type Written } from '../streams/transactions.ts';
 import { errorFor, groupFor } from './calls.ts';
 import { waitForLetters } from './deaths.ts';
@@ -21,6 +22,7 @@ import { acknowledgementOf, failureOf, renewalOf, type Settlement } from './sett
 
 interface ReceiptPart {
   readonly settlement: Settlement;
+  readonly shortcuts?: Shortcuts;
   readonly key: string | undefined;
 }
 
@@ -68,7 +70,13 @@ function settling<Body>(
     const parts = partsIn(edge, ctx, write, (body, key) => {
       try {
         const settlement = settlementOf(parseBody(field, body));
-        return denialToSettle(edge, ctx, name, settlement) ?? { settlement, key };
+        return (
+          denialToSettle(edge, ctx, name, settlement) ?? {
+            settlement,
+            shortcuts: shortcutsOf(edge, ctx, settlement.appends),
+            key,
+          }
+        );
       } catch (error) {
         if (error instanceof HttpError) return error;
         throw error;
@@ -99,8 +107,13 @@ const afterOutcome = { steps: 2, contents: 3 };
 const writtenOf = (name: string, parts: Each<ReceiptPart>, results: Each<Result>): Each<Written> =>
   mapParts(results, (result, i) => {
     if (result.head?.kind === 'refused') return errorFor(result.head, name);
-    const { appends, outcome } = (parts[i] as ReceiptPart).settlement;
-    return { appends, result, earlier: outcome ? afterOutcome : afterReceipt };
+    const { settlement, shortcuts } = parts[i] as ReceiptPart;
+    return {
+      appends: settlement.appends,
+      shortcuts,
+      result,
+      earlier: settlement.outcome ? afterOutcome : afterReceipt,
+    };
   });
 
 /** A worker that has reported a last failure finds its dead letter, and the stream's next message. */
@@ -149,8 +162,9 @@ async function writeToGroup(
   return results.map((result) => (missesGroup(result) ? (repeated.shift() as Result | HttpError) : result));
 }
 
-function requestOf(group: GroupId, { settlement, key }: ReceiptPart): Part {
-  const { outcome, appends } = settlement;
+function requestOf(group: GroupId, { settlement, shortcuts = [], key }: ReceiptPart): Part {
+  const { outcome } = settlement;
+  const appends = [...settlement.appends, ...shortcuts];
   const first = { head: settlement.requestTo(group), messages: [] };
   if (!outcome) return { steps: [first, ...appends], key };
   return { steps: [first, { head: { kind: 'complete' }, messages: [outcomeFor(outcome.result)] }, ...appends], key };

@@ -324,6 +324,13 @@ const requests: Draws<StreamRequest> = {
   beginSuspect: record({ kind: kind('beginSuspect'), group: number, receipt }),
   rest: record({ kind: kind('rest'), group: number, receipt, ms: number }),
   endWait: record({ kind: kind('endWait'), group: number, claim: text }),
+  take: record({ kind: kind('take'), group: number, stream: text, worker: text, isOutOfTurn: flag }),
+  pass: record({
+    kind: kind('pass'),
+    group: number,
+    stream: text,
+    report: maybe(record({ stream: text, json: text })),
+  }),
   expire: record({ kind: kind('expire'), group: number, receipt }),
   linger: record({ kind: kind('linger'), group: number, receipt }),
   fail: sometimes(

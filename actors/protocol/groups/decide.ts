@@ -32,6 +32,9 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, moment
       return { kind: 'endWait', claim: request.claim };
     case 'claim':
       return grant(group, request, moment);
+    case 'take':
+    case 'pass':
+      return 'receiptInvalid'; // Those that stand in their right place are decided by shortcuts.ts.
     default:
       return settle(table, group, request, moment);
   }

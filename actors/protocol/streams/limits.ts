@@ -20,6 +20,10 @@ export const formatOfJobs = 8;
 export const formatOfJobBatches = 9;
 /** The first log format that can hold the shorthand for plain jobs (R97). */
 export const formatOfShorthand = 9;
+/** The first log format whose leaders know the shortcuts of a write (R98, R99). */
+export const formatOfShortcuts = 9;
+/** The first log format whose nodes all take a cursor that says when its listing of jobs began. */
+export const formatOfListingEnds = 9;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;

@@ -44,6 +44,11 @@ const samples: Readonly<Record<string, readonly string[]>> = {
   finish: ['{"keep_seconds":0}', '{"keep_streams":null}', '{"keep_seconds":1,"keep_seconds":2}', '{"other":1}'],
   tenant: ['"\\n"', `"${'é'.repeat(200)}"`],
   priority: ['1000000'],
+  take: ['{"group":"g"}', '{"group":"g","worker":"w","out_of_turn":true}', '{"group":"g","other":1}'],
+  handled: [
+    '{"group":"g"}',
+    ...['{}', '{"offset":1}', '1'].map((value) => `{"group":"g","report":{"stream":"r","value":${value}}}`),
+  ],
   other: [],
 };
 const ofAnyType = ['null', 'true', '0', '1', '-1', '1.5', '""', '"a"', '[]', '{}'];

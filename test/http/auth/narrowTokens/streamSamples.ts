@@ -43,6 +43,14 @@ export function appendLists({ offsets }: Scene): readonly Appends[] {
         { stream: 'fresh/two', values: [1], finish },
       ],
     },
+    // Without the rights to the group and to the report, these are appended as if they had no shortcut.
+    {
+      rights: toWrite('orders/taken', 'orders/passed'),
+      appends: [
+        { stream: 'orders/taken', values: [1], take: { group: 'billing', worker: 'w', out_of_turn: true } },
+        { stream: 'orders/passed', values: [1], handled: { group: 'billing', report: { stream: note, value: {} } } },
+      ],
+    },
     { rights: producing, appends: [uniqueJob('mail', 'taken', true)] },
     { rights: toChangeLetters, appends: [{ stream: 'dead/mail', values: [{ stream: 'jobs/mail/fresh' }] }] },
   ];
