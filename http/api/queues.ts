@@ -4,12 +4,12 @@ import { type ActivityRange, activityRanges, maxRecentFailures } from '../../act
 import { defaultKeep, type JobState, jobStates, prefixOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
 import type { FinishLimits } from '../../actors/protocol/streams/finish.ts';
 import type { ErrorCode } from '../answer/errors.ts';
-import { maxKeepSeconds, maxKeepStreams } from './appends.ts';
 import { type Call, call, type Need } from './call.ts';
 import { readQuery, writeQuery } from './common.ts';
 import { jsonAnswer, linesAnswer, mediaTypes } from './content.ts';
 import { exampleTime } from './examples.ts';
 import * as field from './fields.ts';
+import { maxKeepSeconds, maxKeepStreams } from './finish.ts';
 import * as shape from './shapes.ts';
 
 export const queueName = field.text('The name of the queue.', {

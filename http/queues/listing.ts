@@ -1,15 +1,17 @@
 /**
  * `GET /v1/queues/NAME/jobs` and `…/count`: a page of jobs, or only their number.
  *
- * A dead job may have outlived its record, so dead jobs come from the open letters, after the records of all others. Each page examines a
- * bounded number of records or letters, however many the queue has.
+ * A dead job may have outlived its record, so dead jobs come from the open letters, after the records of all others. Only one that
+ * has died since the listing began comes from its record, so that none is listed twice. Each page examines a bounded number of records or letters, however many the queue has.
  */
 
 import type { StreamsFacade } from '../../actors/facade.ts';
+import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { deadJobIn } from '../../actors/protocol/jobs/letters.ts';
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
-import { asJob, type JobRow, recordsIn, tenantOf } from '../../actors/protocol/jobs/state.ts';
+import { asJob, type JobRow, openLetterOf, recordsIn, tenantOf } from '../../actors/protocol/jobs/state.ts';
+import { formatOfListingEnds } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { nextAfter, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import type { AnswerTurn } from '../answer/answerTurn.ts';
@@ -21,7 +23,15 @@ import { pieceBytes, StreamReader } from '../streams/reader.ts';
 import { activeQueue } from './access.ts';
 import type { Queue } from './calls.ts';
 import { deadJobJson, jobJson } from './jobJson.ts';
-import { type Cursor, cursorText, type LetterRange, type Listing, parseCursor } from './listingCursor.ts';
+import {
+  type Cursor,
+  cursorText,
+  isAmongRecords,
+  type LetterRange,
+  type Listing,
+  parseCursor,
+  type RecordRange,
+} from './listingCursor.ts';
 import { readPiece } from './pieces.ts';
 import { finishRead, queueToRead, streamsFor } from './reads.ts';
 import { readContents, snapshotOf } from './snapshots.ts';
@@ -47,7 +57,7 @@ export const listJobs = route(api.listJobs, async (input) => {
   if (id !== undefined && state !== 'dead') throw invalid('id needs state=dead; for any other job, use /job');
   const listing: Listing = { queue: params.name, state, tenant, id, limit };
   const { streams, queue, cursor } = await pageStartOf(input, listing);
-  const { jobs, next } = await (typeof cursor === 'string'
+  const { jobs, next } = await (isAmongRecords(cursor)
     ? recordPage(turn, streams, queue, listing, cursor)
     : letterPage(streams, queue, listing, cursor));
   const cursorJson = JSON.stringify(next && cursorText(listing, next));
@@ -60,10 +70,9 @@ export const countJobs = route(api.countJobs, async (input) => {
   const { state, tenant } = query;
   const listing: Listing = { queue: params.name, state, tenant, id: undefined, limit: Infinity };
   const { streams, queue, cursor } = await pageStartOf(input, listing);
-  const page =
-    typeof cursor === 'string'
-      ? chooseRecords(queue, listing, cursor)
-      : await letterPage(streams, queue, listing, cursor);
+  const page = isAmongRecords(cursor)
+    ? chooseRecords(queue, listing, cursor)
+    : await letterPage(streams, queue, listing, cursor);
   const { length } = 'records' in page ? page.records : page.jobs;
   return finishRead(edge, ctx, { count: length, cursor: page.next && cursorText(listing, page.next) });
 });
@@ -77,11 +86,14 @@ async function pageStartOf(
   const found = await queueToRead(edge, ctx, name, query);
   // The jobs that have died by now must get their letters first.
   const queue = api.includesDead(listing) ? await activeQueue(edge, name, found.view, query.timeout) : found;
-  const cursor = given ?? (state === 'dead' ? allLettersOf(queue) : prefixOf(name));
+  const { format, commit } = queue.view;
+  const began = format >= formatOfListingEnds ? ([commit, lastLetterOf(queue)] as const) : undefined;
+  const cursor =
+    given ?? (state === 'dead' ? { after: 0, upTo: lastLetterOf(queue) } : { after: prefixOf(name), began });
   return { streams: turn.counting(streamsFor(edge, query.timeout)), queue, cursor };
 }
 
-const allLettersOf = ({ view, group }: Queue): LetterRange => ({ after: 0, upTo: deadRowOf(view, group)?.tail ?? 0 });
+const lastLetterOf = ({ view, group }: Queue): Lamport => deadRowOf(view, group)?.tail ?? 0;
 
 function* rowsAfter({ view: { table } }: Queue, { queue, state }: Listing, after: string): Iterable<StreamRow> {
   if (state) return yield* recordsIn(table, queue, state, after);
@@ -89,19 +101,27 @@ function* rowsAfter({ view: { table } }: Queue, { queue, state }: Listing, after
 }
 
 /** The records for a page, and where the next page begins. */
-function chooseRecords(queue: Queue, listing: Listing, after: string): { records: JobRow[]; next: Cursor | null } {
+function chooseRecords(
+  queue: Queue,
+  listing: Listing,
+  { after, began }: RecordRange,
+): { records: JobRow[]; next: Cursor | null } {
   const { view, group } = queue;
+  const [newest, lastLetter] = began ?? [Infinity, lastLetterOf(queue)];
   const records: JobRow[] = [];
   let last = after;
   let examined = 0;
   for (const row of rowsAfter(queue, listing, after)) {
-    if (records.length === listing.limit || examined++ === maxExaminedRows) return { records, next: last };
+    if (records.length === listing.limit || examined++ === maxExaminedRows)
+      return { records, next: { after: last, began } };
     last = row.name;
     const record = asJob(row);
-    if (!record || record.isDeleted || record.job.state === 'dead') continue;
+    if (!record || record.isDeleted || record.id > newest) continue;
+    if (record.job.state === 'dead' && (openLetterOf(view.table, group, record)?.offset ?? 0) <= lastLetter) continue;
     if (listing.tenant === undefined || tenantOf(view.table, record) === listing.tenant) records.push(record);
   }
-  return { records, next: api.includesDead(listing) && openCountOf(view, group) > 0 ? allLettersOf(queue) : null };
+  const hasLetters = api.includesDead(listing) && lastLetter > 0 && openCountOf(view, group) > 0;
+  return { records, next: hasLetters ? { after: 0, upTo: lastLetter } : null };
 }
 
 async function recordPage(
@@ -109,9 +129,9 @@ async function recordPage(
   streams: StreamsFacade,
   queue: Queue,
   listing: Listing,
-  after: string,
+  range: RecordRange,
 ): Promise<Page> {
-  const { records, next } = chooseRecords(queue, listing, after);
+  const { records, next } = chooseRecords(queue, listing, range);
   const texts = await readPiece(
     turn,
     records.map((record) => snapshotOf(queue, record)),
@@ -123,7 +143,8 @@ async function recordPage(
   );
   // The page ends before an outdated snapshot, so that the next page takes a new one.
   const jobs = texts.includes('') ? texts.slice(0, texts.indexOf('')) : texts;
-  return { jobs, next: jobs.length === records.length ? next : (records[jobs.length - 1]?.name ?? after) };
+  const after = records[jobs.length - 1]?.name ?? range.after;
+  return { jobs, next: jobs.length === records.length ? next : { ...range, after } };
 }
 
 async function letterPage(

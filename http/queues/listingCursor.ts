@@ -11,8 +11,17 @@ export interface LetterRange {
   readonly after: Lamport;
   readonly upTo: Lamport;
 }
-/** A listing goes on after the record with this name, or among the dead letters. */
-export type Cursor = string | LetterRange;
+/** The records after this name. */
+export interface RecordRange {
+  readonly after: string;
+  /**
+   * The commit and the last dead letter when the listing began. It leaves out later jobs, so that it ends even if its reader replaces each.
+   * While nodes of 0.11.0 may get the cursor, that has no place for this.
+   */
+  readonly began?: readonly [commit: Lamport, lastLetter: Lamport] | undefined;
+}
+export type Cursor = RecordRange | LetterRange;
+export const isAmongRecords = (cursor: Cursor): cursor is RecordRange => typeof cursor.after === 'string';
 
 export interface Listing {
   readonly queue: string;
@@ -25,15 +34,20 @@ export interface Listing {
 
 /** Throws an `HttpError` unless `cursorText` has made the text for this listing. */
 export function parseCursor(listing: Listing, text: string): Cursor {
-  const { cursor } = objectIn(Buffer.from(text, 'base64url'));
+  const { cursor: given } = objectIn(Buffer.from(text, 'base64url'));
+  const cursor = typeof given === 'string' ? { after: given } : given;
   if (isCursorOf(listing, cursor) && cursorText(listing, cursor) === text) return cursor;
   throw invalid('cursor must come from an earlier page with the same queue, state and tenant');
 }
 
 /** Rights are checked for the filters, so a cursor must not lead outside them. */
 function isCursorOf(listing: Listing, cursor: unknown): cursor is Cursor {
-  if (typeof cursor === 'string') return listing.state !== 'dead' && cursor.startsWith(prefixOf(listing.queue));
   const { after, upTo, ...others } = Object(cursor);
+  if (typeof after === 'string') {
+    const { began = [0, 0] } = others;
+    const areTimes = Array.isArray(began) && began.length === 2 && began.every(Number.isSafeInteger);
+    return areTimes && listing.state !== 'dead' && after.startsWith(prefixOf(listing.queue));
+  }
   return (
     includesDead(listing) &&
     Number.isSafeInteger(after) &&
@@ -42,5 +56,11 @@ function isCursorOf(listing: Listing, cursor: unknown): cursor is Cursor {
   );
 }
 
-export const cursorText = ({ queue, state, tenant }: Listing, cursor: Cursor): string =>
-  Buffer.from(JSON.stringify({ queue, state, tenant, cursor })).toString('base64url');
+export function cursorText({ queue, state, tenant }: Listing, place: Cursor): string {
+  const cursor = !isAmongRecords(place)
+    ? place
+    : place.began
+      ? { after: place.after, began: place.began }
+      : place.after;
+  return Buffer.from(JSON.stringify({ queue, state, tenant, cursor })).toString('base64url');
+}

@@ -230,4 +230,18 @@ test(
   { nodes: 1, node: { streamLimits: { ...streamLimits, keptBytes: 20_000 } } },
 );
 
+test('a listing has a job once if it dies meanwhile, and leaves out those that are added meanwhile', async ([node]) => {
+  const queue = new QueueCalls(node, 'moving');
+  for (const id of 'abcd') await queue.add(id);
+  const { jobs, cursor } = await queue.get('/jobs?limit=2');
+  for (const _ of 'abc') await queue.kill();
+  await queue.add('e');
+  const rest = await queue.get(`/jobs?cursor=${cursor}`);
+  const listed = [jobs, rest.jobs].flat() as { id: string; state: string }[];
+  assert.equal(
+    [listed.map(({ id, state }) => `${id} ${state}`), rest.cursor],
+    [['a waiting', 'b waiting', 'c dead', 'd waiting'], null],
+  );
+});
+
 Many.run();
