@@ -94,6 +94,15 @@ export const formatOfSupervision = 8;
 export const formatOfQueues = 8;
 /** From this one on, they take the adds and the completions of plain jobs in batches. */
 export const formatOfBatches = 9;
+/** From this one on, a write can take the lease on its own work, and move a group past its own messages (R98, R99). */
+export const formatOfShortcuts = 9;
+/** From this one on, a stream can have a tenant. */
+export const formatOfTenants = 7;
+/**
+ * While a worker of this process has the work that a `result()` waits for, that call reads nothing for this long. So it may hear this
+ * much later of what another process has done, such as a cancellation.
+ */
+export const ownWorkMs = 250;
 
 // ---------------------------------------------------------------------------------------------------------- sockets
 

@@ -21,11 +21,14 @@ import { ask, type Duplicates, EncodedValue, jsonHeaders, type StreamSource } fr
 import type { CallOptions } from '../types.ts';
 import type { AddedJobs } from '../wire.ts';
 import { addOne } from './adding.ts';
+import type { QueueContext } from './context.ts';
 import { lastDeclarations } from './declaring.ts';
+import type { OwnJobs } from './ownJobs.ts';
 import type { PreparedJob } from './types.ts';
 
 interface Add extends Member {
   readonly source: StreamSource;
+  readonly own: OwnJobs | undefined;
   readonly job: PreparedJob;
   /** The job's message as it was at the call. The caller may change its value afterwards. */
   readonly message: string;
@@ -55,25 +58,32 @@ const { encode } = json();
 export const addBatches = { add, sendOpen };
 
 /** Like `addOne`, but a plain job joins a batch if it can. */
-function add(source: StreamSource, job: PreparedJob, options: CallOptions, duplicates: Duplicates): Promise<boolean> {
+function add(queue: QueueContext, job: PreparedJob, options: CallOptions, duplicates: Duplicates): Promise<boolean> {
+  const source = queue.source();
   const isPlain = !job.finish && !job.unique;
   const { format } = source.nodes;
   const mayHaveBatches = format === 0 || format >= formatOfBatches;
   // A request of a Cloudflare Worker must not wait for the call of another.
-  if (isPlain && mayHaveBatches && !options.signal?.aborted && !isWorker) return join(source, job, options);
+  if (isPlain && mayHaveBatches && !options.signal?.aborted && !isWorker)
+    return join(source, queue.ownJobs, job, options);
   sendOpen(source);
   return addOne(source, job, options, duplicates);
 }
 
-function join(source: StreamSource, job: PreparedJob, options: CallOptions): Promise<boolean> {
+function join(
+  source: StreamSource,
+  own: OwnJobs | undefined,
+  job: PreparedJob,
+  options: CallOptions,
+): Promise<boolean> {
   const { signal, timeoutMs = source.timeoutMs } = options;
   const { id, tenant, priority, values } = job;
   const message = encode(values?.[0]);
   // A `toJSON` that returns nothing leaves a message without a value.
-  if (!message.startsWith('{"value":')) return addAlone({ source, job, message, signal }, timeoutMs);
+  if (!message.startsWith('{"value":')) return addAlone({ source, own, job, message, signal }, timeoutMs);
   const json = `${JSON.stringify({ id, tenant, priority }).slice(0, -1)},${message.slice(1)}`;
   const batcher = batcherFor(source, queueNameOf(job.stream) as string, timeoutMs);
-  return new Promise((resolve, reject) => batcher.add({ json, source, job, message, signal, resolve, reject }));
+  return new Promise((resolve, reject) => batcher.add({ json, source, own, job, message, signal, resolve, reject }));
 }
 
 /** Call it before jobs are added in another way, so that those do not overtake the earlier ones. */
@@ -82,10 +92,12 @@ function sendOpen({ nodes }: StreamSource): void {
 }
 
 function addAlone(
-  { source, job, message, signal }: Pick<Add, 'source' | 'job' | 'message' | 'signal'>,
+  { source, own, job, message, signal }: Pick<Add, 'source' | 'own' | 'job' | 'message' | 'signal'>,
   timeoutMs: number,
 ): Promise<boolean> {
-  return addOne(source, { ...job, values: [new EncodedValue(message)] }, { ...(signal && { signal }), timeoutMs }, {});
+  const encoded = { ...job, values: [new EncodedValue(message)] };
+  const options = { ...(signal && { signal }), timeoutMs };
+  return own ? own.add(source, encoded, options) : addOne(source, encoded, options, {});
 }
 
 function batcherFor({ nodes, runtime, memory }: StreamSource, queue: string, timeoutMs: number): Batcher<Add> {

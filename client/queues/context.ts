@@ -1,12 +1,15 @@
 import type { WorkerSource } from '../workers/plan.ts';
 import type { Schema } from './checks.ts';
 import type { Layout } from './layout.ts';
+import type { OwnJobs } from './ownJobs.ts';
 
 /** What every part of a queue needs: the names of its streams, and the client that reaches them. */
 export interface QueueContext {
   readonly layout: Layout;
   /** Throws once the client is closed. */
   source(): WorkerSource;
+  /** It is set once the handle has had a worker. */
+  ownJobs?: OwnJobs;
 }
 
 /** What a node says about a queue when it is declared. ../wireChecks.ts checks it against the declaration of the call. */

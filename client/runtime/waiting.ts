@@ -21,6 +21,20 @@ export class Stop {
     for (const callback of this.callbacks) callback();
   }
 }
+/** A stop that makes a real signal only if somebody asks for it. */
+export class StopWithSignal extends Stop {
+  #controller: AbortController | undefined;
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.aborted) this.#controller.abort(this.reason);
+    return this.#controller.signal;
+  }
+  override abort(reason?: unknown): void {
+    super.abort(reason);
+    this.#controller?.abort(this.reason);
+  }
+}
 export type Signal = AbortSignal | Stop;
 
 /** The callbacks for each signal. They share one listener, because Node warns when a signal has more than ten. */

@@ -1,5 +1,5 @@
 /**
- * The answer to one claim, for as long as the worker holds any of its leases. They were granted together, so they share one deadline.
+ * The answer to one claim, or the lease that a write has taken, for as long as the worker holds any of its leases. They were granted together, so they share one deadline.
  * Most claims are settled long before that, and none of their leases is ever renewed.
  *
  *   fresh --a third of the lease time passes--> renewing
@@ -8,7 +8,7 @@
  * Invariant: a claim is settled exactly when it has no leases left.
  */
 import type { Lease } from '../wire.ts';
-import type { LeaseClaim, LeaseContext } from './context.ts';
+import type { LeaseClaim, LeaseContext, Taking } from './context.ts';
 import { HeldLease } from './heldLease.ts';
 import { invariant, moved, type Transitions } from './states.ts';
 
@@ -18,13 +18,15 @@ const transitions: Transitions<State> = { fresh: ['renewing', 'settled'], renewi
 export class Claim implements LeaseClaim {
   readonly receivedAt: number;
   readonly leaseMs: number;
+  readonly taking: Taking | undefined;
   /** The leases that have not been settled, in the order in which they were granted. */
   readonly leases = new Set<HeldLease>();
   readonly #onSettled: (claim: Claim) => void;
   #state: State = 'fresh';
   #hurriedAt: number;
 
-  constructor(first: Lease, context: LeaseContext, onSettled: (claim: Claim) => void) {
+  constructor(first: Lease, context: LeaseContext, onSettled: (claim: Claim) => void, taking?: Taking) {
+    this.taking = taking;
     this.#onSettled = onSettled;
     this.receivedAt = context.runtime.monotonicNow();
     this.leaseMs = context.calls.leaseMsOf(first);

@@ -1,6 +1,7 @@
 /** What the parts of a worker know of each other. */
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Signal } from '../runtime/waiting.ts';
+import type { Reservation } from '../streams/shortcuts.ts';
 import type { Lease } from '../wire.ts';
 import type { Callbacks } from './callbacks.ts';
 import type { Completions } from './completions.ts';
@@ -24,14 +25,25 @@ export interface LeaseContext {
   readonly yielding: Yielding;
   readonly reporter: Reporter;
   readonly callbacks: Callbacks;
+  /** Reserves a place for a lease that the results of this one are to take. */
+  reserveAfter(held: Held): Reservation | undefined;
   /** Waits before an acknowledgement is repeated. */
   pause(): Promise<void>;
+}
+
+/** How a lease was taken (R98). */
+export interface Taking {
+  /** A *chain* is a series of leases, each of which the results of the previous one have taken out of turn. */
+  readonly chainBeganAt: number;
+  readonly onSettled: Reservation['onSettled'];
 }
 
 /** A lease's claim (claim.ts). */
 export interface LeaseClaim {
   readonly receivedAt: number;
   readonly leaseMs: number;
+  /** It is set if a write has taken the lease. */
+  readonly taking: Taking | undefined;
   /** Call it when the lease is settled. */
   remove(held: Held): void;
 }

@@ -13,7 +13,8 @@
 
 import { LogError } from '../errors.ts';
 import { sliceMs } from '../limits.ts';
-import { within } from '../runtime/waiting.ts';
+import { StopWithSignal, within } from '../runtime/waiting.ts';
+import type { Reservation } from '../streams/shortcuts.ts';
 import type { Lease } from '../wire.ts';
 import type { Held } from './context.ts';
 import { deliveryOf } from './delivery.ts';
@@ -55,8 +56,8 @@ export class LeaseRun implements LeaseControl {
   #state = between;
   /** Why the run was cut short. That can also happen after it is over, and still aborts the signal. */
   #interruption: { readonly reason: Error; byClose: boolean } | undefined;
-  /** It is made only if a handler asks for its signal, because that takes longer than many handlers do. */
-  #controller: AbortController | undefined;
+  /** It is made only if a handler asks for it. */
+  #stop: StopWithSignal | undefined;
 
   /** The first handler is called after the current function has returned. */
   constructor(held: Held) {
@@ -162,7 +163,7 @@ export class LeaseRun implements LeaseControl {
       this.#moveTo({ name: 'stopping', leaveAt: Math.min(earlier.leaveAt, now + waitMs), slotEndsAt });
       if (waitMs === 0) this.#leave(slotEndsAt);
     }
-    this.#controller?.abort(this.#interruption.reason);
+    this.#stop?.abort(this.#interruption.reason);
   }
   /** Like `interrupt`, when the client is closing and its time is up. */
   close(reason: Error, waitMs: number): void {
@@ -192,13 +193,22 @@ export class LeaseRun implements LeaseControl {
   get lease(): Lease {
     return this.#held.lease;
   }
+  get interruption(): StopWithSignal {
+    this.#stop ??= new StopWithSignal();
+    if (this.#interruption) this.#stop.abort(this.#interruption.reason);
+    return this.#stop;
+  }
   get signal(): AbortSignal {
-    this.#controller ??= new AbortController();
-    if (this.#interruption) this.#controller.abort(this.#interruption.reason);
-    return this.#controller.signal;
+    return this.interruption.signal;
   }
   get job(): LeasedJob | undefined {
     return this.lease.messages[0]?.job;
+  }
+  reserveNext(): Reservation | undefined {
+    const held = this.#held;
+    const reservation = this.#state.name === 'handling' ? held.context.reserveAfter(held) : undefined;
+    if (reservation) held.settlement.reservations = [...held.settlement.reservations, reservation];
+    return reservation;
   }
   get provenCrashes(): number {
     const { supervised, alone } = this.lease;

@@ -2,7 +2,9 @@
 
 import { shareClass } from '../copies.ts';
 import type { LogError } from '../errors.ts';
+import type { Stop } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
+import type { Reservation, Taker } from '../streams/shortcuts.ts';
 import type { Append, Consumer, Delivery, WorkerOptions } from '../types.ts';
 
 /** Workers for one or more groups, which start and stop together. */
@@ -27,6 +29,8 @@ export interface GroupWork {
   keepsOrder?(stream: string): boolean;
   /** Hears the log format once the group exists, and again after each claim. The first claim waits for it. It must not reject. */
   noteFormat?(format: number, crew: Crew): Promise<unknown> | undefined;
+  /** The worker is in this set for as long as it claims, so that writes of the same process can take leases for it. */
+  readonly takers?: Set<Taker>;
   /** The result is checked, because it may come straight from the application. A valid one is `Handled`, a boolean or nothing. */
   handle(delivery: Delivery<unknown>, lease: LeaseControl): unknown;
 }
@@ -62,6 +66,10 @@ export const isValidResult = (result: unknown): result is Handled | boolean | nu
 
 /** What a handler can learn about its lease, and do with it. */
 export interface LeaseControl {
+  /** Aborts together with the delivery's signal, which takes much longer to make. */
+  readonly interruption: Stop;
+  /** Reserves a place for a lease that the results are to take. The first is this lease's own. The worker ends the reservation. */
+  reserveNext(): Reservation | undefined;
   readonly job: LeasedJob | undefined;
   /** If the last run crashed its worker and is to blame, the least number of crashes that the message has been through. Otherwise 0. */
   readonly provenCrashes: number;
@@ -97,7 +105,7 @@ export interface Observer {
 export interface SettlingHooks {
   /** Whether `refused` also hears of an append with `ifNew` whose stream exists. Otherwise the worker leaves that out itself. */
   readonly handlesKnownStreams?: true;
-  /** Gets the new tail of each stream. */
+  /** Gets the new tail of each stream. By then, the reservations of the results have their leases. */
   written?(offsets: readonly string[]): void;
   /**
    * Returns other results, if the node refuses these. So the message does not fail, and the handler need not run again.

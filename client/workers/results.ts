@@ -100,6 +100,11 @@ export class Results {
     return results;
   }
 
+  /** The appends as their handlers returned them. */
+  get returned(): readonly Append[] {
+    return this.#returned.flat();
+  }
+
   /** The places of the messages that have results, for any stream or for this one. */
   writers(stream?: string): number[] {
     const found = this.#appends.filter((append) => append.stream === (stream ?? append.stream));

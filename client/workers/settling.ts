@@ -1,5 +1,6 @@
 /** Writes a lease's settlement. If a node refuses the results, it waits for room, or revises them and tries again. */
 import type { LogError } from '../errors.ts';
+import { noteTaken } from '../streams/shortcuts.ts';
 import type { Held } from './context.ts';
 import type { FailureFields } from './groupCalls.ts';
 import { storedErrorOf } from './reasons.ts';
@@ -18,6 +19,7 @@ export async function writeSettlement(held: Held, starts: Starts | undefined, li
       const reporting = starts?.reportBeyond(settled);
       if (reporting) await reporting;
       const answer = await send(held, settled, starts?.msAgo, lingers);
+      if (settlement.reservations.length > 0) noteTaken(settlement.results.returned, Object(answer).taken);
       if (!settlement.failure) settlement.hooks?.written?.(Object(answer).offsets);
       return;
     } catch (thrown) {

@@ -4,6 +4,8 @@
  * A timer is a timer of the instance's own stream. A task gets the stream `tasks/NAME/ID/KEY`, whose message only says that it is due.
  * That message is null, because a worker of 0.9.0 cannot acknowledge a null. It would compute the task from its own machine.
  */
+import { byteLength } from '../messages/write.ts';
+import { hashOf } from '../streams/calls.ts';
 import type { Append, Due } from '../types.ts';
 import { causeOf, type Effect, type Instance, isTask, keyOf, type Timer } from './instance.ts';
 import { outcomeTypeOf } from './messages.ts';
@@ -35,6 +37,27 @@ export const tasksOf = (stream: string, instance: Instance, effects: readonly Ef
     keep: true,
     ttlSeconds: taskTtlSeconds,
   }));
+
+/** With more tasks in progress than this, an instance has *fanned out*. */
+const maxFewTasks = 8;
+
+export function hasFannedOut(instance: Instance | null): boolean {
+  let count = 0;
+  const isOneTooMany = (effect: Effect): boolean =>
+    isTask(effect) && effect.since !== undefined && ++count > maxFewTasks;
+  return instance?.actors.some(({ effects }) => effects.some(isOneTooMany)) ?? false;
+}
+
+const maxTenantBytes = 128;
+
+/**
+ * An instance that has fanned out is the tenant of its tasks, so it takes turns with the others (R83). Those share one lane, because the
+ * nodes keep each lane in memory.
+ */
+export function inOwnLane(stream: string, appends: readonly Append[]): Append[] {
+  const tenant = byteLength(stream) <= maxTenantBytes ? stream : `${hashOf(stream)}`;
+  return appends.map((append) => (append.stream === stream ? append : { ...append, tenant }));
+}
 
 export const timersOf = (instance: Instance, effects: readonly Effect[], dueOf: (timer: Timer) => Due): Timers =>
   Object.fromEntries(

@@ -51,20 +51,32 @@ const manyActions = 100;
 
 /** The fold throws only if the machine cannot continue the instance. What the machine itself throws makes the instance fail. */
 export function foldWith(machineOf: MachineOf, settings: Omit<Program, 'machineOf'> = {}): Fold {
-  const program = { ...settings, machineOf };
+  const program = { ...settings, machineOf, ownActors: new WeakSet<Instance['actors']>() };
   const fold: Fold = (instance, timed) => {
-    const { message } = timed;
-    if (isStart(message)) {
-      const empty = { run: `${message.run}`, version: message.version as string, count: 0, actors: [] };
-      return withEffectsBegun(take(program, message.values === 'json' ? { ...empty, isJson: true } : empty, timed));
-    }
-    if (!instance) return null;
-    if (!isEvent(message)) return isSetback(message) ? withSetback(instance, message.$setback) : instance;
-    const counted = { ...instance, count: instance.count + 1 };
-    if (message.type === cancelType) return cancelled(counted);
-    return withEffectsBegun((message.type === retryType ? retried : take)(program, counted, timed));
+    const next = folded(program, instance, timed);
+    const isOwn = isStart(timed.message) || (instance && program.ownActors.has(instance.actors));
+    if (next && isOwn && !next.holes && !timed.answers) program.ownActors.add(next.actors);
+    return next;
   };
   return Object.assign(fold, { hasText: (version: string, hole: Hole) => hasText(program, version, hole) });
+}
+
+interface Folding extends Program {
+  /** The actors of the instances whose every step this fold has made. */
+  readonly ownActors: WeakSet<Instance['actors']>;
+}
+
+function folded(program: Folding, instance: Instance | null, timed: TimedMessage): Instance | null {
+  const { message } = timed;
+  if (isStart(message)) {
+    const empty = { run: `${message.run}`, version: message.version as string, count: 0, actors: [] };
+    return withEffectsBegun(take(program, message.values === 'json' ? { ...empty, isJson: true } : empty, timed));
+  }
+  if (!instance) return null;
+  if (!isEvent(message)) return isSetback(message) ? withSetback(instance, message.$setback) : instance;
+  const counted = { ...instance, count: instance.count + 1 };
+  if (message.type === cancelType) return cancelled(counted);
+  return withEffectsBegun((message.type === retryType ? retried : take)(program, counted, timed));
 }
 
 function hasText({ machineOf }: Program, version: string, { check, length = 0 }: Hole): boolean {
@@ -76,7 +88,7 @@ function hasText({ machineOf }: Program, version: string, { check, length = 0 }:
     });
 }
 
-function take(program: Program, instance: Instance, timed: TimedMessage, actions = { next: 0 }): Instance {
+function take(program: Folding, instance: Instance, timed: TimedMessage, actions = { next: 0 }): Instance {
   const { message, time, answers, ignoresClasses } = timed;
   const type = message.type as string;
   const found = effectEndedBy(instance, message);
@@ -89,7 +101,9 @@ function take(program: Program, instance: Instance, timed: TimedMessage, actions
 
   const machine = program.machineOf(instance.version);
   const actors: Actors = new Actors(machine, instance, {
-    ...program,
+    classes: program.classes,
+    warn: program.warn,
+    isOwn: !answers && program.ownActors.has(instance.actors),
     answers,
     ignoresClasses,
     send: (to, event) => step.send(to, event),
@@ -104,7 +118,7 @@ function take(program: Program, instance: Instance, timed: TimedMessage, actions
     else if (type === startType) step.start(machine.id, event.input);
     else if (!isMatch) step.send(message.$to ?? rootId, event);
     const stepped = step.finish();
-    const next = { ...instance, actors: stepped, ...actors.holes.usedBy(stepped) };
+    const next = Object.assign({ ...instance, actors: stepped }, actors.holes.usedBy(stepped));
     if (actions.next > manyActions) checkSize(next);
     return next;
   } catch (error) {
@@ -172,7 +186,7 @@ function withEffectsBegun(instance: Instance): Instance {
   };
   const actors = withoutSpentActors(instance.actors).map(begun);
   // An action that has ended may have been the last to need a hole.
-  return { ...instance, actors, ...(instance.holes && new Holes(instance).usedBy(actors)) };
+  return Object.assign({ ...instance, actors }, instance.holes && new Holes(instance).usedBy(actors));
 }
 
 /** An action's code is found through the machines above it, so those stay for as long as it does. Children come after their parents. */
@@ -220,7 +234,7 @@ function keptForRetry(instance: Instance, message: Message): Instance {
   return { ...instance, failure: { ...failure, messages: [...failure.messages, withoutStep(message)] } };
 }
 
-function retried(program: Program, instance: Instance, timed: TimedMessage): Instance {
+function retried(program: Folding, instance: Instance, timed: TimedMessage): Instance {
   if (!instance.failure) return instance;
   const released = (effect: Effect): Effect => {
     if (!isTask(effect) || !effect.isHeld) return effect;

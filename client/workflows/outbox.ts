@@ -2,6 +2,7 @@
 import type { AnyEventObject } from 'xstate';
 import { maxMessageBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
+import { onAbort, type Signal } from '../runtime/waiting.ts';
 import type { LeaseControl } from '../workers/plan.ts';
 import { notStarted } from './calls.ts';
 import { rootId } from './instance.ts';
@@ -18,7 +19,7 @@ export class Outbox {
   readonly #stream: string;
   readonly #run: string;
   /** Once this aborts, the task is no longer wanted, or will run again. Its events are then dropped, with a report. */
-  readonly #signal: AbortSignal;
+  readonly #signal: Signal;
   readonly #warn: LeaseControl['warn'];
   readonly #waiting: Message[] = [];
   #waitingBytes = 0;
@@ -28,13 +29,13 @@ export class Outbox {
   /** Why some of that could not be written. */
   #loss: { readonly error: unknown } | undefined;
 
-  constructor(instances: Instances, stream: string, run: string, signal: AbortSignal, warn: LeaseControl['warn']) {
+  constructor(instances: Instances, stream: string, run: string, signal: Signal, warn: LeaseControl['warn']) {
     this.#instances = instances;
     this.#stream = stream;
     this.#run = run;
     this.#signal = signal;
     this.#warn = warn;
-    signal.addEventListener('abort', () => this.flush());
+    onAbort(signal, () => this.flush());
   }
 
   add(to: string, event: AnyEventObject, scope: ValueScope): void {

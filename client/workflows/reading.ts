@@ -10,6 +10,7 @@ import { type Fold, History } from './history.ts';
 import { isLegacy } from './instance.ts';
 import { isEvent, isOfTimer, isStart, type Message } from './messages.ts';
 import { isAnchor } from './records.ts';
+import { reportsOf } from './reports.ts';
 import type { StateRecord } from './types.ts';
 
 /** Reads the instance from its last whole record on, or brings a known history up to date. A missing one has an empty history. */
@@ -88,8 +89,8 @@ export async function reportedStateOf(
   stream: string,
   bounds: Bounds,
 ): Promise<StateRecord | undefined> {
-  const [last] = await messagesOf<StateRecord>(source, `snapshots/${stream}`, { ...bounds(), last: 1 }).catch(
-    (error) => (isMissing(error) || lacksRight(error) ? [] : Promise.reject(error)),
+  const [last] = await messagesOf<StateRecord>(source, reportsOf(stream), { ...bounds(), last: 1 }).catch((error) =>
+    isMissing(error) || lacksRight(error) ? [] : Promise.reject(error),
   );
   return Array.isArray(last?.value?.tasks) ? last.value : undefined;
 }

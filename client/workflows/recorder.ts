@@ -1,9 +1,9 @@
 /**
- * The handler of the group `NAME`. It sees every message of every instance, and does what the message's own write could not:
+ * The handler of the group `NAME`. It gets every message whose own write could not do all that follows from it (R99):
  *
  * - It records the events that came without a step: from timers, from other programs, and from tokens that may not start tasks.
  * - It starts effects that did not fit in one write, and all effects of an instance that 0.9.0 has started.
- * - It reports each recorded state to `snapshots/NAME/ID`, and gives a finished instance its time to live.
+ * - It reports the recorded state to `snapshots/NAME/ID`, and gives a finished instance its time to live.
  * - It makes a failed instance a dead letter, and retries the instance when an operator replays that.
  * - It fails a probe for as long as the instance waits (patrol.ts).
  */
@@ -24,6 +24,7 @@ import { checkFits } from './patrol.ts';
 import type { Program } from './program.ts';
 import { messagesOf } from './reading.ts';
 import { instanceIn } from './records.ts';
+import { isLastState, reportedIn, reportsOf } from './reports.ts';
 import type { StateRecord } from './types.ts';
 
 /** What a worker needs to know about its workflow. */
@@ -61,9 +62,7 @@ export class Recorder {
     const record = isCopy ? undefined : found;
     const starts = history ? await this.#startEffects(delivery, record, history) : [];
     if (!Array.isArray(record?.tasks)) return starts;
-    const { state, status, tasks, error } = record;
-    const reported: StateRecord = { offset, state, status, tasks, ...(error !== undefined && { error }) };
-    return [...starts, await this.#report(stream, reported)];
+    return [...starts, await this.#report(stream, { offset, ...reportedIn(record) })];
   }
 
   /** Resolves with a history in which the message has a record. */
@@ -111,7 +110,7 @@ export class Recorder {
     });
     const appendsOf = (effects: readonly Effect[]): Append[] => [
       ...(effects.every(isTask) ? [] : [{ stream, timers: timersOf(instance, effects, dueOf) }]),
-      ...tasksOf(stream, instance, effects),
+      ...instances.routed(stream, instance, tasksOf(stream, instance, effects)),
     ];
     const writes = inWrites(wanted);
     for (const effects of writes.slice(0, -1)) await log.appendAll(appendsOf(effects), { signal });
@@ -133,11 +132,10 @@ export class Recorder {
     return { deferredAfter: isReplaced || !isEvent(Object(value)) ? count : count - 1, count };
   }
 
-  /** A failed instance stays until an operator has retried or cancelled it. */
   async #report(stream: string, state: StateRecord): Promise<Append> {
     const { log, instances, finishedTtlSeconds: ttlSeconds } = this.#workflow;
-    const report = { stream: `snapshots/${stream}`, values: [state], keep: true };
-    if ((state.status !== 'done' && state.status !== 'stopped') || state.tasks.length > 0) return report;
+    const report = { stream: reportsOf(stream), values: [state], keep: true };
+    if (!isLastState(state)) return report;
     instances.recent.forget(stream);
     if (ttlSeconds === undefined) return report;
     // The states must not expire before this lease's acknowledgement, which would create their stream again.

@@ -61,8 +61,12 @@ async function followToEnd(
 ): Promise<void> {
   // The steps that this process writes reach the history without a read.
   const endsHere = async (): Promise<boolean> => {
-    while (!hasEnded(history)) if (!(await recent.waitForStep(stream, history, bounds().signal))) break;
-    return hasEnded(history);
+    while (!hasEnded(history)) {
+      const step = recent.nextStep(stream, history, bounds().signal);
+      if (!step) return false;
+      await step;
+    }
+    return true;
   };
   if (await endsHere()) return;
   for await (const { messages } of readPages(

@@ -63,7 +63,10 @@ export function work(workflow: Workflow, options: WorkOptions): Consumer {
   });
   return sourceOf<WorkerSource>(log).startWorkers({
     title: `workflow ${name}`,
-    groups: [workOf(name, recorder, `${name}/*`), workOf(`${name}.tasks`, tasks, `tasks/${name}/*`, taskMs)],
+    groups: [
+      workOf(name, recorder, `${name}/*`),
+      { ...workOf(`${name}.tasks`, tasks, `tasks/${name}/*`, taskMs), takers: instances.takers },
+    ],
     warnings: unknownOptionsIn(options, workOptions),
   });
 }

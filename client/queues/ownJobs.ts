@@ -1,0 +1,34 @@
+/** Hands a job that goes alone straight to a worker of the same handle (R98), and its outcome straight to `result()`. Only the full client has this. */
+
+import type { StreamSource } from '../streams/calls.ts';
+import { mayTake, type OwnAppend, reserveIn, type Taker } from '../streams/shortcuts.ts';
+import type { CallOptions } from '../types.ts';
+import { addOne } from './adding.ts';
+import type { PreparedJob } from './types.ts';
+
+export class OwnJobs {
+  readonly takers = new Set<Taker>();
+  /** For each taken job that has not been settled, by its record: the JSON of its outcome, or undefined if it does not succeed here. */
+  readonly outcomes = new Map<string, Promise<string | undefined>>();
+
+  /** Like `addOne`, for a plain job. */
+  async add(source: StreamSource, job: PreparedJob, options: CallOptions): Promise<boolean> {
+    const take = mayTake(source, options) ? reserveIn(this.takers) : undefined;
+    if (!take) return addOne(source, job, options, {});
+    try {
+      const taking: PreparedJob & OwnAppend = { ...job, shortcut: { take } };
+      return await addOne(source, taking, options, {});
+    } finally {
+      if (take.lease)
+        this.outcomes.set(job.stream, new Promise((resolve) => (take.onSettled = this.#ending(job.stream, resolve))));
+      take.end();
+    }
+  }
+
+  #ending(stream: string, resolve: (outcomeJson: string | undefined) => void): typeof resolve {
+    return (outcomeJson) => {
+      this.outcomes.delete(stream);
+      resolve(outcomeJson);
+    };
+  }
+}
