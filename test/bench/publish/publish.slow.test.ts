@@ -99,6 +99,16 @@ Pages('compare workflows with Restate, and the wake of a long instance with that
   assert.match(pagesOf(changed('workflows-wake', { figures }), read)['docs/speed.md']!, '| 30 ms | 20 ms | 1.50 |');
 });
 
+Pages('show workflows beside the compared release, and DBOS only if it took part', () => {
+  const figures = {
+    'workflows slow cpu': { ours: [12, 0, 0], '0.11.0': [20, 0, 0] },
+    'workflows slow cpu ratio': { '0.11.0': [0.6, 0, 0] },
+  } as const;
+  const page = pagesOf(changed('workflows', { figures, versions: { '0.11.0': '0.11.0' } }), read)['docs/speed.md']!;
+  assert.match(page, '| the same: CPU time for a workflow | 12 ms | 20 ms | 0.60 |');
+  assert.not.match(page, 'DBOS, one Postgres');
+});
+
 Pages('show Restate with its faster client in each row', () => {
   const figures = {
     'workflows rate': { ours: [300, 0, 0], restate: [200, 0, 0], 'restate-http': [400, 0, 0] },

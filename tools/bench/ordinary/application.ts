@@ -2,6 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Log } from '../../../client/node.ts';
 import { baselineRelease, libraryOf } from '../../../test/support/releases.ts';
+import { comparedRelease } from '../badDays/libraries.ts';
 import { inParallel } from '../shop/shop.ts';
 import type { Endpoint } from '../systems.ts';
 
@@ -50,6 +51,7 @@ async function onBull(): Promise<Add> {
 const roles = {
   ours: async () => onOurLog((await import('../../../client/node.ts')).connect(urls)),
   [baselineRelease]: async () => onOurLog((await libraryOf(baselineRelease)).connect(urls)),
+  [comparedRelease]: async () => onOurLog((await libraryOf(comparedRelease)).connect(urls)),
   openLog: async () =>
     onOurLog(await (await import('../../../server/index.ts')).openLog({ dir: servers[0].more!.dir! })),
   bullmq: onBull,

@@ -14,7 +14,7 @@ import { loneRedis } from '../peers/redis.ts';
 import { type Bench, inTurns, pause, settleDisk, settleMs } from '../stage.ts';
 import type { System } from '../systems.ts';
 import { familyCpuMs } from '../usage.ts';
-import type { Request, Role, Timing } from './application.ts';
+import type { Request, Timing } from './application.ts';
 
 const scenario = 'ordinary';
 const perSecond = 25;
@@ -90,6 +90,14 @@ async function costsOn(executable: string, { wanted }: Bench, clusters: readonly
   }
 }
 
+/** Measures only the time to the result, on the clusters of another scenario. Returns each side's median in each run. */
+export async function resultTimes(bench: Bench, clusters: readonly Cluster[]): Promise<number[][]> {
+  await fill(bench, clusters);
+  const runs: Cost[][] = [];
+  while (runs.length < bench.wanted.runs) runs.push(await costsOn(process.execPath, bench, clusters));
+  return clusters.map((_, side) => runs.map((run) => run[side]!.resultMs));
+}
+
 function majorOf(executable: string): string {
   const major = /^v(\d+)\./.exec(said(executable, '--version'))?.[1];
   if (!major) throw new Error(`${executable} is not an executable of Node.js. Correct IMAGE_NODE, or unset it.`);
@@ -120,7 +128,7 @@ async function atOrdinaryRate(bench: Bench, clusters: readonly Cluster[]): Promi
   }
 }
 
-const systems: Readonly<Record<Role, System>> = {
+const systems: Readonly<Record<string, System>> = {
   ours,
   [baselineRelease]: baselineReleaseNodes,
   openLog: embedded,

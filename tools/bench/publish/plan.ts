@@ -41,8 +41,8 @@ export const steps: readonly Step[] = [
   {
     scenario: 'queue',
     options: '--runs 5 --seconds 1',
-    seconds: 540,
-    method: 3,
+    seconds: 600,
+    method: 4,
     isOptional: true,
     needs: ['rabbitmq', 'redis'],
   },
@@ -56,9 +56,9 @@ export const steps: readonly Step[] = [
   { scenario: 'versus-release', options: '--runs 7 --seconds 0.7', seconds: 300, isOptional: true },
   {
     scenario: 'workflows',
-    options: '--runs 5 --seconds 1.5 --instances 5000',
-    seconds: 320,
-    method: 2,
+    options: '--runs 5 --seconds 1.5 --instances 5000 --jobs 150',
+    seconds: 500,
+    method: 3,
     isOptional: true,
     needs: ['restate', 'postgres'],
   },

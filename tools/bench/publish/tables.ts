@@ -310,26 +310,48 @@ function streams(sheet: Sheet): string {
   return `${tableOf(sheet, streamRows)}\n\n${more}`;
 }
 
+const workflowsBesideRelease: readonly Required<ValueRow>[] = [
+  ['64 workflows at a time', 'rate', '/s'],
+  ['one workflow alone', 'alone', 'ms'],
+  ['tasks of 50 ms in another process, 64 workflows at a time', 'slow rate', '/s'],
+  ['the same: CPU time for a workflow', 'slow cpu', 'ms'],
+  ['a job at 25 a second: time to the result', 'job', 'ms'],
+];
+
+/** The release and DBOS each have a table only if they took part. */
 function workflows(sheet: Sheet): string {
-  const unreplicated = table(
-    ['without replication', 'this log, one node', 'DBOS, one Postgres'],
-    workflowRows.map(({ words, scenario, row, unit }) => [
-      words,
-      ...['ours-1-node', 'dbos'].map((system) => sheet.figure(scenario, row, unit, system)),
-    ]),
-  );
-  const sides = ['ours', baselineRelease, 'restate', 'restate-http'];
+  const { restate, dbos, [comparedRelease]: release } = sheet.saved.scenarios.workflows?.versions ?? {};
+  const ratios = () =>
+    table(
+      ['', 'this log', comparedRelease, `this log ÷ ${comparedRelease}`],
+      workflowsBesideRelease.map(([words, id, unit]) => [
+        words,
+        ...pairOf(sheet, 'workflows', id, unit, ['ours', comparedRelease]),
+      ]),
+    );
+  const unreplicated = () =>
+    table(
+      ['without replication', 'this log, one node', 'DBOS, one Postgres'],
+      workflowRows.map(({ words, scenario, row, unit }) => [
+        words,
+        ...['ours-1-node', 'dbos'].map((system) => sheet.figure(scenario, row, unit, system)),
+      ]),
+    );
+  const sides = ['ours', 'restate', 'restate-http'];
   const replicated = table(
-    ['each side', 'this log', baselineRelease, 'Restate, official client', 'Restate, `node:http`'],
+    ['each side', 'this log', 'Restate, official client', 'Restate, `node:http`'],
     workflowRows.map(({ words, scenario, row, unit }) => [
       words,
       ...sides.map((side) => sheet.figure(scenario, row, unit, side)),
     ]),
   );
-  const version = sheet.saved.scenarios.workflows?.versions.restate;
-  return [tableOf(sheet, workflowRows), replicated, unreplicated, ...(version ? [`Restate is ${version}.`] : [])].join(
-    '\n\n',
-  );
+  return [
+    tableOf(sheet, workflowRows),
+    replicated,
+    ...(release ? [ratios()] : []),
+    ...(dbos ? [unreplicated()] : []),
+    ...(restate ? [`Restate is ${restate}.`] : []),
+  ].join('\n\n');
 }
 
 const wake = (sheet: Sheet): string =>

@@ -29,10 +29,10 @@ interface Seller {
   perMs: number;
 }
 
-/** Warms each side up for `warmMs`, and returns its results in each of `runs` turns. */
-async function turnsOf({ wanted }: Bench, clusters: readonly Cluster[], measure: Measure) {
-  const take = async (seller: Seller, ms: number) => {
-    const count = Math.min(maxOrders, Math.ceil(seller.perMs * ms));
+/** Warms each side up with `warmOrders` orders and then for `warmMs`, and returns its results in each of `runs` turns. */
+async function turnsOf({ wanted }: Bench, clusters: readonly Cluster[], measure: Measure, warmOrders = 0) {
+  const takeFor = (seller: Seller, ms: number) => take(seller, Math.min(maxOrders, Math.ceil(seller.perMs * ms)));
+  const take = async (seller: Seller, count: number) => {
     const books = await seller.shop.open(`shop${++turns}`);
     const turn = await measure(books, count, seller.running);
     seller.perMs = count / turn.ms;
@@ -46,19 +46,26 @@ async function turnsOf({ wanted }: Bench, clusters: readonly Cluster[], measure:
       const { leader, others } = await running.endpoints();
       sellers.push({ shop: await openShop([leader, ...others]), running, perMs: 0.2 });
     }
-    for (const seller of sellers) for (const share of [0.3, 0.7]) await take(seller, share * wanted.warmMs);
-    return await inTurns(sellers, wanted.runs, (seller) => take(seller, wanted.seconds * 1000));
+    if (warmOrders > 0) for (const seller of sellers) await take(seller, warmOrders);
+    for (const seller of sellers) for (const share of [0.3, 0.7]) await takeFor(seller, share * wanted.warmMs);
+    return await inTurns(sellers, wanted.runs, (seller) => takeFor(seller, wanted.seconds * 1000));
   } finally {
     for (const { shop } of sellers) await shop.close();
   }
 }
 
 /** Also saves the CPU time for each order, in a row whose id ends in `cpu`. */
-export function contest(id: string, words: string, unit: 'orders/s' | 'jobs/s' | 'ms', measure: Measure): Contest {
+export function contest(
+  id: string,
+  words: string,
+  unit: 'orders/s' | 'jobs/s' | 'ms',
+  measure: Measure,
+  warmOrders = 0,
+): Contest {
   const run = async (bench: Bench, clusters: readonly Cluster[]): Promise<void> => {
     const { scenario, say } = bench;
     const row = { id: `${scenario} ${id}`, scenario, words, unit, best: unit === 'ms' ? 'low' : 'high' } as const;
-    const results = await turnsOf(bench, clusters, measure);
+    const results = await turnsOf(bench, clusters, measure, warmOrders);
     const samples = results.map((own) => own.map(({ figure }) => figure));
     recordWithRatios(bench, row, clusters, samples);
     const noun = unit === 'jobs/s' ? 'job' : 'order';

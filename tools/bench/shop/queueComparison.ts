@@ -39,10 +39,22 @@ const sides: readonly Side[] = [
   },
 ];
 
+/**
+ * Nothing before this row need have made single calls, and V8 optimizes code only after thousands of them. A single caller makes too few in
+ * the usual warm-up, so every side first makes the same number. A short run makes fewer.
+ */
+const addAlone: Contest = {
+  words: 'add, 1 caller',
+  run: (bench, clusters) => {
+    const warmCalls = bench.wanted.warmMs < 1_000 ? 10 : 5_000;
+    return contest('place 1', addAlone.words, 'jobs/s', placeEach(1), warmCalls).run(bench, clusters);
+  },
+};
+
 /** By their names in `--rows`. */
 const rows: Readonly<Record<string, Contest>> = {
   'add-64': contest('place 64', 'add, 64 callers', 'jobs/s', placeEach(64)),
-  'add-1': contest('place 1', 'add, 1 caller', 'jobs/s', placeEach(1)),
+  'add-1': addAlone,
   'work-10': contest('bill 10', 'work, concurrency 10', 'jobs/s', billBacklog(10)),
   'work-100': contest('bill 100', 'work, concurrency 100', 'jobs/s', billBacklog(100)),
   'add-all': contest('place all', 'addAll, 1,000 jobs a call', 'jobs/s', placeInBulk(1_000)),

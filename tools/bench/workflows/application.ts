@@ -1,28 +1,37 @@
 /**
  * The process that starts the workflows, runs them and awaits their results. Each side has its own, because DBOS uses
- * AsyncLocalStorage, which slows down every promise in a process.
+ * AsyncLocalStorage, which slows down every promise in a process. For slow tasks, the caller and the worker are two such processes.
  */
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { createServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { WorkflowContext } from '@restatedev/restate-sdk';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { connect } from '../../../client/node.ts';
 import { workflows } from '../../../client/xstate.ts';
-import { baselineRelease, libraryOf } from '../../../test/support/releases.ts';
+import { libraryOf } from '../../../test/support/releases.ts';
+import { comparedRelease } from '../badDays/libraries.ts';
 import { inParallel } from '../shop/shop.ts';
 import type { Endpoint } from '../systems.ts';
 
 export type Role = keyof typeof roles;
+export interface Settings {
+  readonly maxAtOnce: number;
+  /** How long each task waits. Default: it returns at once. */
+  readonly taskMs?: number;
+  /** The process leaves the tasks to another one. Only this log's roles support that. */
+  readonly isOnlyCaller?: boolean;
+}
 /** Each request is for some workflows to run, or 'heap'. The reply is the milliseconds they took, or the heap's size in MiB. */
 export type Request = { readonly count: number; readonly atOnce: number } | 'heap';
 
 const role = process.argv[2] as Role;
 const server: Endpoint = JSON.parse(process.argv[3]!);
-const maxAtOnce = Number(process.argv[4]);
+const { maxAtOnce, taskMs = 0, isOnlyCaller }: Settings = JSON.parse(process.argv[4]!);
 const address = `${server.host}:${server.port}`;
-const task = async (n: number): Promise<number> => n + 1;
+const task = async (n: number): Promise<number> => (taskMs > 0 ? pause(taskMs, n + 1) : n + 1);
 type RunWorkflow = (id: string, input: number) => Promise<unknown>;
 const checked =
   (run: RunWorkflow): RunWorkflow =>
@@ -50,8 +59,10 @@ function onOurLog(library = { connect, workflows }): RunWorkflow {
     states: { first: step('second'), second: step('third'), third: step('done'), done: { type: 'final' } },
     output: ({ context }) => context.n,
   });
-  const flows = library.workflows(library.connect(`http://${address}`), 'steps', machine, { version: 'v1' });
-  flows.work();
+  const name = taskMs > 0 ? 'slowSteps' : 'steps'; // Every process numbers its instances from 0.
+  const flows = library.workflows(library.connect(`http://${address}`), name, machine, { version: 'v1' });
+  // With the default concurrency, slow tasks would mostly wait for a slot.
+  if (!isOnlyCaller) flows.work(taskMs > 0 ? { concurrency: maxAtOnce } : {});
   return checked((id, input) => flows.start(id, input).then(() => flows.result(id)));
 }
 
@@ -137,7 +148,7 @@ function waiting(): RunWorkflow {
 
 const roles = {
   ours: onOurLog,
-  baselineRelease: async () => onOurLog(await libraryOf(baselineRelease)),
+  release: async () => onOurLog(await libraryOf(comparedRelease)),
   restate: onRestate,
   restateOverHttp: onRestateOverHttp,
   dbos: onDbos,

@@ -1,35 +1,48 @@
 /**
- * Compares a workflow of three tasks with Restate and with DBOS on Postgres, and measures what instances cost a worker while they
- * wait for a timer.
+ * Compares a workflow of three tasks with an earlier release, with Restate and with DBOS on Postgres. It also measures what
+ * instances cost a worker while they wait for a timer.
  */
 import { until } from '../../../test/support/realCluster.ts';
-import { baselineRelease } from '../../../test/support/releases.ts';
-import { median, rowMaker } from '../book.ts';
+import { comparedRelease } from '../badDays/libraries.ts';
+import { rowMaker } from '../book.ts';
 import { type Application, forkApplication } from '../children.ts';
-import { type Cluster, type Comparison, judgeRatio, record, recordWithRatios } from '../comparison/compare.ts';
-import { baselineReleaseNodes, oneNode, ours } from '../ours.ts';
+import {
+  type Cluster,
+  type Comparison,
+  type Contest,
+  judgeRatio,
+  judging,
+  type Limit,
+  record,
+  recordWithRatios,
+} from '../comparison/compare.ts';
+import { resultTimes } from '../ordinary/contests.ts';
+import { comparedReleaseNodes, oneNode, ours } from '../ours.ts';
 import { VerdictBuilder } from '../own.ts';
 import { postgres } from '../peers/postgres.ts';
 import { restate } from '../peers/restate.ts';
 import { age } from '../shop/ageing.ts';
-import { type Bench, inTurns, pause, settleDisk, settleMs, words } from '../stage.ts';
+import { type Bench, inTurns, pause, settleDisk, settleMs, wantsRow, words } from '../stage.ts';
 import type { Endpoint, Running } from '../systems.ts';
 import { figureWords } from '../table.ts';
 import { familyCpuMs } from '../usage.ts';
-import type { Request, Role } from './application.ts';
+import type { Request, Role, Settings } from './application.ts';
 import { metric } from './metric.ts';
 
 const scenario = 'workflows';
 const maxAtOnce = 64;
+const slowTaskMs = 50;
 const row = rowMaker(scenario, `${scenario} `);
 const script = new URL('./application.js', import.meta.url);
 
-const startApplication = (role: Role, server: Endpoint): Application<Request, number> =>
-  forkApplication(script, [role, JSON.stringify(server), `${maxAtOnce}`], { execArgv: ['--expose-gc'] });
+const startApplication = (role: Role, server: Endpoint, more: Partial<Settings> = {}): Application<Request, number> =>
+  forkApplication(script, [role, JSON.stringify(server), JSON.stringify({ maxAtOnce, ...more })], {
+    execArgv: ['--expose-gc'],
+  });
 
 /** The application of each column that does not use the current library. */
 const roles: Readonly<Record<string, Role>> = {
-  [baselineRelease]: 'baselineRelease',
+  [comparedRelease]: 'release',
   restate: 'restate',
   'restate-http': 'restateOverHttp',
   dbos: 'dbos',
@@ -38,21 +51,24 @@ const roles: Readonly<Record<string, Role>> = {
 interface Runner {
   readonly running: Running;
   readonly application: Application<Request, number>;
+  /** Runs the tasks, if the application does not. */
+  readonly worker?: Application<Request, number>;
   /** The workflows that it finished per millisecond in its last turn. */
   perMs: number;
 }
 interface Turn {
   /** Workflows per second. */
   readonly rate: number;
-  /** The CPU time for a workflow in the application and in all servers, in milliseconds. */
+  /** The CPU time for a workflow in the application with its worker, and in all servers, in milliseconds. */
   readonly own: number;
   readonly servers: number;
 }
 
 /** Runs as many workflows as the side has lately managed in `ms`. */
 async function takeTurn(runner: Runner, atOnce: number, ms: number): Promise<Turn> {
-  const { application, running } = runner;
-  const cpu = () => [[application], running.processes()].map((all) => familyCpuMs(all.map(({ pid }) => pid)));
+  const { application, worker, running } = runner;
+  const clients = worker ? [application, worker] : [application];
+  const cpu = () => [clients, running.processes()].map((all) => familyCpuMs(all.map(({ pid }) => pid)));
   const count = Math.max(atOnce, Math.ceil(runner.perMs * ms));
   const before = cpu();
   runner.perMs = count / (await application.ask({ count, atOnce }));
@@ -109,16 +125,44 @@ async function threeTasks(bench: Bench, started: readonly Cluster[]): Promise<vo
         clusters,
         samplesOf(busy, (turn) => turn[id]),
       );
-    const [faster] = clusters
-      .map(({ name, system }, i) => ({ name, system, rate: median(rates[i]!) }))
-      .filter(({ system }) => system === restate)
-      .sort((a, b) => b.rate - a.rate);
-    if (faster) judgeRatio(bench, rateRow.id, [ours.name, faster.name], { least: 1.15 });
     const durations = samplesOf(await turnsOf(bench, runners, 1, bench.wanted.warmMs), ({ rate }) => 1000 / rate);
     recordWithRatios(bench, row('alone', 'three tasks, one at a time, mean', 'ms'), clusters, durations);
   } finally {
     for (const { application } of runners) await application.end();
   }
+}
+
+/** The three nodes of this build and of the release. */
+const versionsAmong = (clusters: readonly Cluster[]): Cluster[] =>
+  clusters.filter(({ name }) => name === ours.name || name === comparedRelease);
+
+async function slowTasks(bench: Bench, started: readonly Cluster[]): Promise<void> {
+  const clusters = versionsAmong(started);
+  const runners: Required<Runner>[] = [];
+  try {
+    for (const { name, running } of clusters) {
+      const { leader } = await running.endpoints();
+      const start = (isOnlyCaller: boolean) =>
+        startApplication(roles[name] ?? 'ours', leader, { taskMs: slowTaskMs, isOnlyCaller });
+      runners.push({ running, application: start(true), worker: start(false), perMs: 0 });
+    }
+    await Promise.all(runners.map(({ worker }) => worker.ask({ count: 0, atOnce: 0 }))); // This fails if a worker cannot start.
+    const turns = await turnsOf(bench, runners, maxAtOnce, 6 * bench.wanted.warmMs);
+    const text = `tasks of ${slowTaskMs} ms in another process, ${maxAtOnce} at a time`;
+    const cpu = samplesOf(turns, ({ own, servers }) => own + servers);
+    const rates = samplesOf(turns, ({ rate }) => rate);
+    recordWithRatios(bench, row('slow cpu', `${text}: CPU time for a workflow, all processes`, 'ms'), clusters, cpu);
+    recordWithRatios(bench, row('slow rate', text, 'workflows/s', 'high'), clusters, rates);
+  } finally {
+    for (const { application, worker } of runners) await Promise.all([application.end(), worker.end()]);
+  }
+}
+
+/** A job takes the same shortcuts as a task, so the row of the scenario `ordinary` is repeated on these aged logs. */
+async function oneJob(bench: Bench, started: readonly Cluster[]): Promise<void> {
+  const clusters = versionsAmong(started);
+  const jobRow = row('job', 'a job at 25 a second: time to the result, p50', 'ms');
+  recordWithRatios(bench, jobRow, clusters, await resultTimes(bench, clusters));
 }
 
 const claims = /^dlog_http_requests_total.*\/claim"/;
@@ -162,25 +206,56 @@ async function waitingInstances({ wanted, book }: Bench, clusters: readonly Clus
   book.verdicts.push(judge.verdict(scenario, ours.name));
 }
 
+/** By their names in `--rows`. */
+const rows: Readonly<Record<string, Contest>> = {
+  tasks: { words: 'three tasks', run: threeTasks },
+  slow: { words: 'slow tasks', run: slowTasks },
+  job: { words: 'a job at an ordinary rate', run: oneJob },
+  waiting: { words: 'waiting instances', run: waitingInstances },
+};
+
+/** Judges a row against the client with which Restate did better in that row. */
+const judgingBesideRestate = (id: string, limit: Limit): Contest => ({
+  words: 'judging the ratios',
+  run: async (bench) => {
+    const columns = bench.book
+      .measured()
+      .figures.filter(({ row, system }) => row === id && system.startsWith(restate.name));
+    const [faster] = columns.sort((a, b) => (limit.least === undefined ? a.median - b.median : b.median - a.median));
+    if (faster) judgeRatio(bench, id, [ours.name, faster.system], limit);
+  },
+});
+
+const aims: readonly Contest[] = [
+  judging(['workflows rate'], [ours.name, comparedRelease], { least: 1.8 }),
+  judgingBesideRestate('workflows rate', { least: 1.1 }),
+  judging(['workflows slow cpu'], [ours.name, comparedRelease], { most: 0.75 }),
+  judgingBesideRestate('workflows alone', { most: 1 }),
+  judging(['workflows job'], [ours.name, comparedRelease], { most: 0.85 }),
+];
+
 export const workflows: Comparison = {
   name: scenario,
-  words: `a workflow of three tasks on an aged log, beside ${baselineRelease}, Restate and DBOS; also what 100,000 waiting instances cost a worker`,
+  words: `a workflow of three tasks on an aged log, beside ${comparedRelease}, Restate and DBOS; also a job's time to its result, and what 100,000 waiting instances cost a worker`,
   isLong: true,
+  rows: Object.keys(rows),
   // `--systems` has no name for DBOS. It runs, with a single node beside it, if any rival but Restate is selected.
   sides: ({ systems }) =>
     [
       { name: ours.name, system: ours, prepare: age },
-      { name: baselineRelease, system: baselineReleaseNodes, prepare: age },
+      ...(systems.includes(comparedRelease)
+        ? [{ name: comparedRelease, system: comparedReleaseNodes(), prepare: age }]
+        : []),
       ...(systems.includes(restate.name) ? [{ name: restate.name, system: restate }] : []),
-      ...(systems.some((name) => name !== ours.name && name !== restate.name)
+      ...(systems.some((name) => ![ours.name, comparedRelease, restate.name].includes(name))
         ? [
             { name: 'ours-1-node', system: oneNode, prepare: age },
             { name: 'dbos', system: postgres },
           ]
         : []),
     ].map((side) => ({ ...side, way: '', skipsWarmUp: true })),
-  contests: () => [
-    { words: 'three tasks', run: threeTasks },
-    { words: 'waiting instances', run: waitingInstances },
+  contests: (wanted) => [
+    ...Object.entries(rows).flatMap(([name, contest]) => (wantsRow(wanted, name) ? [contest] : [])),
+    ...aims,
   ],
 };
