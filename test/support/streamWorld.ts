@@ -112,7 +112,7 @@ export const contentsOf = (table: StreamTable) => ({
   times: [table.clock, table.firstTime, table.erasures],
   timers: [...table.timers.inTurn()],
   groups: table.groups.all
-    .sort((a, b) => a.row.id - b.row.id)
+    .toSorted((a, b) => a.row.id - b.row.id)
     .map(({ row, held, readyCount, lag, leased, backingOff, pausedStreams, letters }) => ({
       row,
       counts: { lag, readyCount, leased, backingOff, pausedStreams, replaying: letters.replaying },

@@ -30,6 +30,8 @@ export class GroupTable {
   readonly #sizes: StreamSizes;
   readonly #byId = new Map<GroupId, Group>();
   readonly #byName = new Map<string, Group>();
+  #all = noGroups;
+  #choreRevision = 0;
   /** The groups that read one stream, by its name, and those that read a prefix such as `orders/`, by that. */
   readonly #byStream = new Map<string, readonly Group[]>();
   readonly #byPrefix = new Map<string, readonly Group[]>();
@@ -52,8 +54,12 @@ export class GroupTable {
     for (const group of source?.all ?? []) this.#add(group.row, group);
   }
 
-  get all(): Group[] {
-    return [...this.#byId.values()];
+  get all(): readonly Group[] {
+    return this.#all;
+  }
+  /** It grows whenever a group may have got a chore for the leader, who therefore need not visit all groups for each write. */
+  get choreRevision(): number {
+    return this.#choreRevision;
   }
   get(id: GroupId): Group | undefined {
     return this.#byId.get(id);
@@ -151,7 +157,7 @@ export class GroupTable {
   }
 
   #add(row: GroupRow, source?: Group): Group {
-    const group = new Group(row, this.#streams, this.#sizes, source);
+    const group = new Group(row, this.#streams, this.#sizes, () => this.#choreRevision++, source);
     this.#byId.set(row.id, group);
     this.#byName.set(row.name, group);
     this.#index();
@@ -168,6 +174,8 @@ export class GroupTable {
 
   #index(): void {
     invariant(this.#byName.size === this.#byId.size, 'R52', 'two groups have the same name');
+    this.#all = [...this.#byId.values()];
+    this.#choreRevision++;
     this.#byStream.clear();
     this.#byPrefix.clear();
     for (const group of this.#byId.values()) {

@@ -28,6 +28,8 @@ export class Chores {
   readonly #ports: ChorePorts;
   readonly #draft: Journal['table'];
   #hasQueues = false;
+  /** The groups' revision at the last search for chores, or null if we must search again. */
+  #seenRevision: number | null = null;
   readonly #running = new Set<ChoreName>();
   readonly #writes: Write[] = [];
   /** The chores that go on once the log is committed up to an index. */
@@ -51,6 +53,7 @@ export class Chores {
   #declarePairs(): void {
     const draft = this.#draft;
     this.#hasQueues = true;
+    this.#seenRevision = null;
     if (draft.groups.all.some((group) => isUndeclaredPair(draft, group)))
       this.#writes.push((journal) => {
         for (const group of draft.groups.all) declareIfPair(journal, group);
@@ -68,18 +71,28 @@ export class Chores {
     const due = this.#waiting.filter(({ index }) => index <= commit);
     if (due.length > 0) this.#waiting = this.#waiting.filter(({ index }) => index > commit);
     for (const { resume } of due) resume();
-    for (const group of this.#ports.committed.groups.all) {
+    this.#startNew();
+    return this.#writes.shift();
+  }
+
+  #startNew(): void {
+    const { groups } = this.#ports.committed;
+    if (this.#seenRevision === groups.choreRevision) return;
+    this.#seenRevision = groups.choreRevision;
+    for (const group of groups.all) {
       if (group.dying.size > 0) this.#start('deaths', () => recordDeaths(this.#ports));
       if (this.#hasQueues && group.letters.stream > 0) this.#start('measuring', () => measureLetters(this.#ports));
       if (needsSweep(group)) this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
     }
-    return this.#writes.shift();
   }
 
   #start(name: ChoreName, chore: () => Task): void {
     if (this.#running.has(name)) return;
     this.#running.add(name);
-    run(chore(), () => this.#running.delete(name));
+    run(chore(), () => {
+      this.#running.delete(name);
+      this.#seenRevision = null;
+    });
   }
 
   #write(write: Write, resume: () => void): void {
