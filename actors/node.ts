@@ -11,7 +11,7 @@
  *   |- clock        service     clock.ts                     the Lamport clock
  *   |- formation    statechart  membership/formation.ts      bootstraps the cluster and checks handshakes
  *   |- doubles      service     peers/duplicateNodes.ts      handles two processes that run as the same node
- *   |- election     statechart  election/election.ts         leader election
+ *   |- election     statechart  election/election.ts         leader election, fitness and the agreed time
  *   |- replicator   statechart  replication/replicator.ts    the pipeline's current role
  *   |- pipeline     service     replication/pipeline.ts      log replication: batches, acknowledgements, the commit index
  *   |- gateway      statechart  ingress/gateway.ts           admission control: whether writes are accepted
@@ -78,6 +78,7 @@ import { streamLimits, streamSizes } from './protocol/streams/limits.ts';
 import { sessions } from './reads/reads.ts';
 import { pipeline } from './replication/pipeline.ts';
 import { replicator } from './replication/replicator.ts';
+import { AgreedClock } from './runtime/agreedClock.ts';
 import type { ConnectionKey, NodeEvent, Recovered } from './runtime/events.ts';
 import { deliverInOrder, tell, tellLink } from './runtime/system.ts';
 import { store } from './store/store.ts';
@@ -374,6 +375,7 @@ export function createNode(options: NodeOptions): Node {
     voters: [...options.voters].sort((a, b) => a - b),
     ports: { ...options.ports, log: record.history },
     record,
+    agreedClock: new AgreedClock(options.ports.clock, options.ports.wallClock),
   };
   const root = createActor(nodeMachine, {
     id: 'node',

@@ -10,6 +10,7 @@ import type { NodeId } from './protocol/epoch.ts';
 import type { About } from './protocol/formats/frames.ts';
 import { LogicalLog } from './protocol/logicalLog.ts';
 import type { StreamLimits, StreamSizes } from './protocol/streams/limits.ts';
+import type { AgreedClock } from './runtime/agreedClock.ts';
 import type { Recovered } from './runtime/events.ts';
 
 export interface NodeOptions {
@@ -45,7 +46,10 @@ export interface NodeOptions {
   readonly onEvent?: (target: string, event: EventObject) => void;
 }
 
-export type Settings = Required<Omit<NodeOptions, 'failed' | 'onEvent'>> & { readonly record: NodeRecord };
+export type Settings = Required<Omit<NodeOptions, 'failed' | 'onEvent'>> & {
+  readonly record: NodeRecord;
+  readonly agreedClock: AgreedClock;
+};
 export interface NodeContext extends Settings {
   readonly recovered: Recovered | null;
   readonly keys: { last: number };
@@ -73,7 +77,8 @@ export const metricsInput = (context: NodeContext) => ({
 });
 export function ingressInput(context: NodeContext) {
   const { commit, commitLamport, lastCommittedId: lastId } = logOf(context);
-  const { clock: time, wallClock } = context.ports;
+  const { clock: time } = context.ports;
+  const { agreedClock: wallClock } = context;
   const { boot } = recoveredOf(context).identity;
   const { format } = committedIn(logOf(context));
   return { self: context.nodeId, boot, clock: time, wallClock, commit, commitLamport, lastId, format };
@@ -95,7 +100,7 @@ export const pipelineInput = (context: NodeContext) => ({
   self: context.nodeId,
   about: context.about,
   clock: context.ports.clock,
-  wallClock: context.ports.wallClock,
+  wallClock: context.agreedClock,
   failpoints: context.ports.failpoints,
   recovered: recoveredOf(context),
   tailBytes: context.tailBytes,
@@ -105,7 +110,7 @@ export const pipelineInput = (context: NodeContext) => ({
 });
 export function electionInput(context: NodeContext) {
   const { identity } = recoveredOf(context);
-  const { clock: time, random, failpoints, log } = context.ports;
+  const { clock: time, wallClock, random, failpoints, log } = context.ports;
   const { last, configurations } = logOf(context);
   return {
     self: context.nodeId,
@@ -119,6 +124,8 @@ export function electionInput(context: NodeContext) {
     bound: identity.clusterId !== null,
     damaged: identity.damaged,
     clock: time,
+    wallClock,
+    agreedClock: context.agreedClock,
     random,
     failpoints,
     log,

@@ -16,10 +16,12 @@ export interface Clock {
   clearTimeout(id: unknown): void;
 }
 
-/** The wall clock. It is used for timestamps, never for protocol decisions. Simulated nodes disagree about it. */
+/** The wall clock. Timestamps and timers depend on it, but safety does not. Simulated nodes disagree about it. */
 export interface WallClock {
   /** Fractional milliseconds since 1970. */
   now(): number;
+  /** All nodes of the cluster read this same clock, so they believe it without comparing (R101). */
+  readonly isShared?: true;
 }
 
 /** A random source for jitter, incarnations and cluster ids. */

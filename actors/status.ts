@@ -1,4 +1,5 @@
 /** The status of a node and its cluster, as reported by the facade. */
+import type { Fitness } from './protocol/election/fitness.ts';
 import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
 import type { DiskSpace } from './protocol/formats/frames.ts';
 
@@ -22,6 +23,8 @@ export interface PeerStatus {
   readonly encrypted: boolean | null;
   /** Whether the peer last reported that its disk is full. */
   readonly diskFull: boolean;
+  /** Whether the peer is fit to lead (R100). A peer that is down can be known to keep failing. */
+  readonly fitness: Fitness;
   /** The smoothed round-trip time in milliseconds, or null before the first measurement. */
   readonly rttMs: number | null;
   /** The latest ping's round-trip time, and the number of pings answered. The count lets a poller use each sample only once. */
@@ -139,6 +142,14 @@ export interface NodeStatus {
   readonly serving: boolean;
   /** This node's disk is full, so it accepts no writes. */
   readonly diskFull: boolean;
+  /** Whether this node is fit to lead (R100). */
+  readonly fitness: Fitness;
+  /** How far this node's clock is ahead of the agreed time (R101), or null if there is none. */
+  readonly clockAheadMs: number | null;
+  /** How far the voters' clocks are apart, if they disagree and nothing tells which is right. Otherwise null. */
+  readonly clocksApartMs: number | null;
+  /** The median of this node's recent writes, or null if there were too few. */
+  readonly writeMs: number | null;
   /** The used fraction of the disk, from 0 to 1, or null if unknown. */
   readonly diskUsed: number | null;
   /** The size of the log on disk, or null before recovery. */

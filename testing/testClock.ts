@@ -24,7 +24,7 @@ export class TestClock extends VirtualClock {
 
   constructor(dateNow = () => Date.now()) {
     super();
-    this.wallClock = { now: () => dateNow() + this.now() - this.#tickedMs };
+    this.wallClock = { now: () => dateNow() + this.now() - this.#tickedMs, isShared: true };
   }
 
   /** A timer without a delay does not wait for the next tick. */

@@ -19,11 +19,13 @@
  */
 import { raise, setup } from 'xstate-pinned';
 import { Ballot, type Standing } from '../protocol/election/ballot.ts';
-import type { NodeId, Position } from '../protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 import type { HandoverToken, Hello } from '../protocol/formats/frames.ts';
 import type { Configuration, Roster } from '../protocol/membership/configuration.ts';
+import type { LogReported } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import { FitnessLog } from './fitnessLog.ts';
 import { withHeartbeatFastPath } from './heartbeat.ts';
 import {
   adopt,
@@ -151,9 +153,11 @@ const chart = setup({
       if ('frame' in event && 'seenEpoch' in event.frame) ballot.see(event.frame.seenEpoch);
       if ('frame' in event && 'epoch' in event.frame) ballot.see(event.frame.epoch);
     },
-    noteLog: ({ context: { ballot } }, { position, fsyncMs }: { position: Position; fsyncMs: number }) => {
+    noteLog: ({ context: { ballot, writes } }, { position, fsyncMs, quickestMs, waitingSince }: LogReported) => {
       ballot.position = position;
       ballot.noteFsync(fsyncMs);
+      writes.quickestMs = quickestMs;
+      writes.batchSince = waitingSince;
     },
     noteReceiving: ({ context }, peer: NodeId) => context.ballot.receiving(peer, now({ context })),
     noteNear: ({ context }, { peer, near }: { peer: NodeId; near: boolean }) =>
@@ -175,7 +179,8 @@ const chart = setup({
     noteLeaving: ({ context: { ballot } }) => {
       ballot.leaving = true;
     },
-    noteDurable: ({ context: { ballot }, event }) => {
+    noteDurable: ({ context: { ballot, writes }, event }) => {
+      writes.promiseSince = null;
       if (event.type === 'promise.persisted') ballot.notePromised(event.epoch, event.ms);
     },
 
@@ -228,7 +233,9 @@ const chart = setup({
     ballot: new Ballot({ ...input, now: input.clock.now() }),
     wake: new Wake(input.clock, () => self.send({ type: 'wake.due' })),
     held: [],
+    fitnessLog: new FitnessLog(input.log),
     timers: { heartbeatAt: 0 },
+    writes: { quickestMs: null, batchSince: null, promiseSince: null, wokeAt: Number.NEGATIVE_INFINITY },
     leadership: { drainingFor: null, handoverSent: false, vacancy: null },
     full: { gateway: false, pipeline: false },
   }),

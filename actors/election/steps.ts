@@ -5,18 +5,22 @@
 
 import type { ActorRef, AnyMachineSnapshot } from 'xstate-pinned';
 import type { Loss } from '../observation.ts';
-import type { Clock, Failpoints, LogLines, RandomSource } from '../ports.ts';
-import type { Ballot, BallotInput, Standing } from '../protocol/election/ballot.ts';
+import type { Clock, Failpoints, LogLines, RandomSource, WallClock } from '../ports.ts';
+import type { BallotInput, Standing } from '../protocol/election/ballot.ts';
 import { type Epoch, type NodeId, ownerOf } from '../protocol/epoch.ts';
 import type { HandoverToken } from '../protocol/formats/frames.ts';
+import type { AgreedClock } from '../runtime/agreedClock.ts';
 import type { ElectionEvent, FrameReceived } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
 import { tell } from '../runtime/system.ts';
 import type { Wake } from '../runtime/wake.ts';
 import { type End, electionFields, sayEnd, sayLoss, type Vacancy } from './vacancy.ts';
+import { examine, noteVitals, type VitalsContext } from './vitals.ts';
 
 export interface ElectionInput extends Omit<BallotInput, 'now'> {
   readonly clock: Clock;
+  readonly wallClock: WallClock;
+  readonly agreedClock: AgreedClock;
   readonly random: RandomSource;
   readonly failpoints: Failpoints;
   readonly log: LogLines;
@@ -30,12 +34,10 @@ export type Events =
   | { readonly type: 'probe.consider' }
   | { readonly type: 'office.check' };
 
-export interface ElectionContext extends ElectionInput {
-  readonly ballot: Ballot;
+export interface ElectionContext extends ElectionInput, VitalsContext {
   readonly wake: Wake;
   /** APPENDs that are waiting for the promise to their epoch to become durable. */
   readonly held: FrameReceived<'append'>[];
-  readonly timers: { heartbeatAt: number };
   readonly leadership: { drainingFor: NodeId | null; handoverSent: boolean; vacancy: Vacancy | null };
   /** The last disk state announced: whether this node refuses client writes, and whether no leader could commit a write. */
   readonly full: { gateway: boolean; pipeline: boolean };
@@ -79,6 +81,7 @@ function loseLeader({ ballot, clock, leadership, log }: ElectionContext, why: Lo
   const { leader, leaderHeardAt } = ballot;
   const at = clock.now();
   ballot.loseLeader(at);
+  if (why === 'handed over') ballot.lastLeader = null;
   if (leader === null) return;
   leadership.vacancy = { lost: leader.id, why, since: why === 'silent' ? leaderHeardAt : at };
   const unheardMs = why === 'silent' ? Math.round(at - leaderHeardAt) : 0;
@@ -117,7 +120,7 @@ export function armHeartbeat({ context, self }: Args): void {
  */
 export function noteLate({ context }: Args): void {
   const { ballot, timers } = context;
-  ballot.noteTimer(timers.heartbeatAt, now({ context }));
+  ballot.noteHeartbeat(timers.heartbeatAt, now({ context }));
   ballot.noteFsync(0);
   ballot.retime();
 }
@@ -193,10 +196,13 @@ export function ping({ context, self, system }: Acting, leading: boolean): void 
   const at = now({ context });
   announceDiskSpace({ context, self, system });
   if (leading) ballot.leaderHeardAt = at;
+  if (leading) ballot.noteRelapses(at);
+  const vitals = examine(context, at);
   tell({ self, system }, 'pipeline', {
     type: 'ping.fill',
     timing: ballot.timing,
     quorumConnected: ballot.quorumConnected(at),
+    hasLeader: ballot.leaderAlive(at),
     ping: {
       kind: 'ping',
       sentAt: at,
@@ -215,6 +221,7 @@ export function ping({ context, self, system }: Acting, leading: boolean): void 
       confirmRound: 0,
       start: 0,
       space: null,
+      vitals,
     },
   });
 }
@@ -225,6 +232,7 @@ export function notePing({ context, event, self, system }: Acting): void {
   const { peer, frame, roundTripSentAt, rttMs } = event;
   if (rttMs >= 0) ballot.noteRtt(peer, rttMs, now({ context }));
   ballot.pinged(peer, frame, roundTripSentAt, now({ context }));
+  if (frame.vitals) noteVitals(context, peer, frame.vitals, rttMs);
   if (ballot.namesLeader(frame) && ballot.hearLeader(frame.leading, now({ context })))
     announceLeader({ context, self, system });
   tell({ self, system }, 'pipeline', { type: 'ping.noted', peer, ping: frame, rttMs });
@@ -239,6 +247,7 @@ export function noteDisconnected(
   ballot.forgetRtt(peer);
   if (byThisSide) return;
   ballot.table.closed(peer);
+  ballot.checkup.forget(peer);
   if (ballot.leader?.id !== peer) return;
   loseLeader(context, 'closed');
   announceLeader({ context, self, system });

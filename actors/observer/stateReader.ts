@@ -16,6 +16,7 @@ import type { link } from '../peers/link.ts';
 import type { Wire } from '../peers/wire.ts';
 import type { Ports } from '../ports.ts';
 import { newestTimeline } from '../protocol/archive/state.ts';
+import { type Fitness, fit } from '../protocol/election/fitness.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { formatOf } from '../protocol/formats/frames.ts';
 import type { LogicalLog } from '../protocol/logicalLog.ts';
@@ -198,6 +199,8 @@ export class StateReader {
     // A mismatch ends when the peer that caused it stops calling.
     const mismatched = new Set(refused.map(({ id }) => id).filter((id) => formation?.mismatched.has(id)));
     const cannotVote = formation ? identityProblem({ ...formation, mismatched }) : null;
+    const checkup = this.#ballot?.checkup;
+    const apartMs = checkup?.time ? checkup.time.latest - checkup.time.earliest : 0;
     return {
       nodeId,
       priority: this.#ballot?.table.priorityOf(nodeId) ?? 0,
@@ -209,6 +212,10 @@ export class StateReader {
       uptimeSeconds: (this.#settings.ports.clock.now() - this.#startedAt) / 1000,
       serving: this.refusal === null,
       diskFull: this.chart('store')?.matches({ ready: 'full' }) ?? false,
+      fitness: this.fitnessOf(nodeId),
+      clockAheadMs: checkup?.own.aheadMs ?? null,
+      clocksApartMs: apartMs > (checkup?.time?.toleranceMs ?? 0) ? apartMs : null,
+      writeMs: checkup?.own.writeMs ?? null,
       diskUsed: this.inside('metrics')?.diskUsed ?? null,
       logBytes: this.inside('writer')?.bytes ?? null,
       identityTrouble: cannotVote ?? (this.#ballot?.damaged ? 'DAMAGED' : null),
@@ -227,6 +234,10 @@ export class StateReader {
       voters,
       peers: this.peers.map((peer) => this.#peer(peer)),
     };
+  }
+
+  fitnessOf(id: NodeId): Fitness {
+    return this.#ballot?.checkup.fitnessOf(id, this.#settings.ports.clock.now()) ?? fit;
   }
 
   get #erasureAgeSeconds(): number | null {
@@ -312,6 +323,7 @@ export class StateReader {
       up: ballot?.table.up(id, now, ballot.timing.suspectMs) ?? false,
       encrypted: wire?.isEncrypted ?? null,
       diskFull: ballot?.table.isFull(id) ?? false,
+      fitness: this.fitnessOf(id),
       rttMs: wire?.roundTrips.measured ? wire.roundTrips.srttMs : null,
       lastRttMs: wire?.lastRttMs ?? null,
       pingsAnswered: wire?.pingsAnswered ?? 0,

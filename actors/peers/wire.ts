@@ -24,6 +24,7 @@ import {
   isLegacy,
   maxFrameBytes,
 } from '../protocol/formats/frames.ts';
+import { formatOfVitals } from '../protocol/formats/vitals.ts';
 import type { FrameCounts, WireEvent } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell, tellLink, tellWire } from '../runtime/system.ts';
 import { Outbox } from './outbox.ts';
@@ -209,6 +210,7 @@ export class Wire {
     if (frame.kind !== 'ping') return frame;
     const now = this.#input.clock.now();
     const ping = { ...frame, sentAt: now, echo: this.#theirSentAt, heldMs: now - this.#theirSentAtSince, receiving };
+    if (this.#peerFormat < formatOfVitals) ping.vitals = undefined;
     if (isLegacy(connection)) return { ...ping, start: 0, space: null };
     const { space } = ping;
     return space && this.#peerFormat < formatOfRoom ? { ...ping, space: { log: space.log, free: space.free } } : ping;

@@ -6,7 +6,7 @@
  * - The commit index never decreases. Other actors are notified of each committed batch once, in order (R11).
  */
 
-import type { Clock, Failpoints, RandomSource, WallClock } from '../ports.ts';
+import type { Clock, Failpoints, RandomSource } from '../ports.ts';
 import { type ArchiveState, clusterOfTimeline, newestTimeline, type Timeline } from '../protocol/archive/state.ts';
 import { KeyAge } from '../protocol/dedup/keyAge.ts';
 import { KeyRateLimiter } from '../protocol/dedup/keyRoom.ts';
@@ -14,6 +14,7 @@ import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { type About, type DiskSpace, type Frame, formatOf, type Hello } from '../protocol/formats/frames.ts';
+import { LeaseAges } from '../protocol/groups/leaseAges.ts';
 import { invariant, type LogicalLog } from '../protocol/logicalLog.ts';
 import type { Candidate } from '../protocol/membership/changes.ts';
 import {
@@ -27,6 +28,7 @@ import {
 import { closingSeconds } from '../protocol/streams/erasures.ts';
 import type { StreamLimits, StreamSizes } from '../protocol/streams/limits.ts';
 import { CommittedStreams, hasClockReading } from '../protocol/streams/logged.ts';
+import type { AgreedClock } from '../runtime/agreedClock.ts';
 import type { LogFacts } from '../runtime/archiveEvents.ts';
 import type { Recovered } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
@@ -42,7 +44,7 @@ export interface CoreInput {
   readonly self: NodeId;
   readonly about: About;
   readonly clock: Clock;
-  readonly wallClock: WallClock;
+  readonly wallClock: AgreedClock;
   readonly failpoints: Failpoints;
   readonly streamSizes: StreamSizes;
   readonly streamLimits: StreamLimits;
@@ -55,13 +57,14 @@ export class Core {
   readonly disk: Incarnation;
   readonly about: About;
   readonly clock: Clock;
-  readonly wallClock: WallClock;
+  readonly wallClock: AgreedClock;
   readonly failpoints: Failpoints;
   readonly log: LogicalLog;
   readonly keys: KeyTable;
   readonly keyRoom: KeyRateLimiter;
   readonly keyAge: KeyAge;
   streams: CommittedStreams;
+  readonly leaseAges = new LeaseAges();
   /** When this node last saw a reading of the stream clock committed (R47). */
   streamClockSeenAt: number;
   readonly streamSizes: StreamSizes;
@@ -90,6 +93,7 @@ export class Core {
   /** The highest commit index that the writer has been sent. */
   notedCommit: Index;
   #fsyncMsMax = 0;
+  #fsyncMsMin: number | null = null;
   #droppedBefore: Index = 1;
   #heardStart: Index = 1;
   #closedAt = Number.NEGATIVE_INFINITY;
@@ -290,6 +294,7 @@ export class Core {
     this.durableTicket = ticket;
     this.writingSince = this.clock.now();
     this.#fsyncMsMax = Math.max(this.#fsyncMsMax, ms);
+    this.#fsyncMsMin = Math.min(this.#fsyncMsMin ?? ms, ms);
     while (this.#ends.length > 0 && (this.#ends[0]?.ticket ?? 0) <= ticket) {
       this.log.durable = this.#ends.shift()?.end ?? 0;
     }
@@ -301,16 +306,27 @@ export class Core {
    * index that a leader still has to send to a follower.
    */
   report(sendingFrom: Index): void {
-    const { commit, last } = this.log;
+    const { commit } = this.log;
     if (commit > this.notedCommit) tell(this.scope, 'writer', { type: 'commit.noted', commit });
     this.notedCommit = commit;
-    if (last !== this.#reported || this.#fsyncMsMax > 0)
-      tell(this.scope, 'election', { type: 'log.reported', position: last, fsyncMs: this.#fsyncMsMax });
-    this.#reported = last;
-    this.#fsyncMsMax = 0;
+    this.#reportLog();
     this.#dropOld(sendingFrom);
     this.#closeErased();
     this.#reportTable();
+  }
+  #reportLog(): void {
+    const { last } = this.log;
+    if (last === this.#reported && this.#fsyncMsMin === null) return;
+    tell(this.scope, 'election', {
+      type: 'log.reported',
+      position: last,
+      fsyncMs: this.#fsyncMsMax,
+      quickestMs: this.#fsyncMsMin,
+      waitingSince: this.storeIdle ? null : this.writingSince,
+    });
+    this.#reported = last;
+    this.#fsyncMsMax = 0;
+    this.#fsyncMsMin = null;
   }
   #reportTable(): void {
     const { streams } = this;

@@ -66,6 +66,11 @@ export class Pipeline {
       case 'log.read-back':
         if (event.purpose === 'data') return this.#donor.serve(event.peer, event.epoch, event.batches);
         break;
+      case 'ping.fill':
+        // Each heartbeat counts for its interval, so a pause of this node ages no lease.
+        if (event.hasLeader && role.kind !== 'halted' && !core.diskFull)
+          core.leaseAges.count(event.timing.heartbeatMs, core.streams.table.groups);
+        break;
       case 'ping.noted':
         core.hearStart(event.ping.start);
         core.room.note(event.peer, event.ping.space);
@@ -116,6 +121,7 @@ export class Pipeline {
     this.role.end();
     this.#donor.serves = 0;
     this.role = next;
+    this.core.leaseAges.noteFailover(this.core.streams.table.groups);
   }
 
   #readCommitted(event: Extract<PipelineEvent, { type: `${string}.read` }>, inMemory: readonly Batch[] | 'cold'): void {

@@ -162,6 +162,17 @@ export type ConfigurationCommitted = {
 /** This node belongs to a cluster that was formed with this roster. */
 export type NodeBound = { readonly type: 'node.bound' } & Founding;
 
+/** The pipeline sends this on a heartbeat if there is anything new. */
+export type LogReported = {
+  readonly type: 'log.reported';
+  readonly position: Position;
+  /** The slowest and the quickest write since the previous report. */
+  readonly fsyncMs: number;
+  readonly quickestMs: number | null;
+  /** Since when the pipeline has been waiting for the disk. */
+  readonly waitingSince: number | null;
+};
+
 export type ElectionEvent =
   | (FrameReceived<'ping'> & { readonly roundTripSentAt: number; readonly rttMs: number })
   | FrameReceived<'probe' | 'probeOk' | 'probeNo' | 'prepare' | 'promise' | 'nack' | 'handover'>
@@ -174,10 +185,7 @@ export type ElectionEvent =
   | { readonly type: 'adoption.failed'; readonly epoch: Epoch }
   | { readonly type: 'barrier.committed'; readonly epoch: Epoch }
   | { readonly type: 'office.stuck'; readonly epoch: Epoch; readonly reason: string }
-  /**
-   * The pipeline's last position and its slowest fsync since the previous report. Sent on a heartbeat if there is anything new.
-   */
-  | { readonly type: 'log.reported'; readonly position: Position; readonly fsyncMs: number }
+  | LogReported
   | { readonly type: 'peer.near'; readonly peer: NodeId; readonly near: boolean }
   /** Data is arriving from this peer, but its pings are queued behind that data. */
   | { readonly type: 'peer.receiving'; readonly peer: NodeId }
@@ -277,7 +285,13 @@ export type PipelineEvent =
   /** The local equivalent of WITHDRAW. */
   | { readonly type: 'claim.withdrawn'; readonly n: number }
   /** The election's part of a ping. The pipeline adds its own fields and sends it. */
-  | { readonly type: 'ping.fill'; readonly ping: Ping; readonly timing: Timing; readonly quorumConnected: boolean }
+  | {
+      readonly type: 'ping.fill';
+      readonly ping: Ping;
+      readonly timing: Timing;
+      readonly quorumConnected: boolean;
+      readonly hasLeader: boolean;
+    }
   | { readonly type: 'ping.noted'; readonly peer: NodeId; readonly ping: Ping; readonly rttMs: number }
   /** A linearizable read at this node needs a read index. */
   | { readonly type: 'readIndex.wanted'; readonly nonce: number; readonly leader: NodeId }

@@ -346,7 +346,6 @@ Peers('count as up only by round trips, and electable ones are ranked by priorit
           .sort((a, b) => rank(b) - rank(a));
         const better = able.filter((id) => rank(id) > rank(self));
         assert.equal(table.successors(start, now, suspectMs), able);
-        assert.equal(table.betterLeaders(start, now, suspectMs), better);
         assert.is(table.rank(start, now, suspectMs), better.length);
       }
     }),

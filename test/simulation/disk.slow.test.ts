@@ -19,7 +19,7 @@ Disks('deposes a leader whose disk stalls for seconds, and restores it later (R2
     scenario.settled(4000, [2]);
     assert.equal(scenario.leaders(at), [2], 'a grey node is not handed the lead');
     cluster.disk(3).faults.slowFsyncMs = 0;
-    scenario.settled(40_000, [3]);
+    scenario.settled(55_000, [3]); // The last write takes 20 s, and then the node rests (R100).
     assertAgrees(scenario, `seed ${seed}`);
   }
 });

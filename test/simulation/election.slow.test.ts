@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
-import { assertHeals, busy, five } from '../support/scenes.ts';
+import { assertAgrees, assertHeals, busy, five } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { heavy, seeds } from '../support/seeds.ts';
 
@@ -93,12 +93,12 @@ Election('has few leader changes when the highest node flaps 30 times (R17)', ()
     scenario.run(3400); // Longer than `stableMs`. Without the backoff, every flap would end in a leadership transfer.
   }
   const changes = scenario.leaderships(at).length;
-  assert.ok(changes <= 10, `${changes} leader changes in 30 flaps`);
+  assert.ok(changes <= 4, `${changes} leader changes in 30 flaps`);
   const offered = (scenario.now - at) / 50;
   const done = scenario.done(at).length;
   // Two thirds of the writes go to nodes that can always reach a majority.
   assert.ok(done > 0.75 * offered, `${done} of ${offered} writes were done`);
-  assertHeals(scenario);
+  assertAgrees(scenario, 'after the flaps');
 });
 
 heavy(Election)('has few leader changes when the highest node is killed every few seconds (R17)', () => {
@@ -112,8 +112,8 @@ heavy(Election)('has few leader changes when the highest node is killed every fe
     scenario.run(3200);
   }
   const changes = scenario.leaderships(at).length;
-  assert.ok(changes <= 20, `${changes} leader changes in 12 kills`);
-  assertHeals(scenario);
+  assert.ok(changes <= 4, `${changes} leader changes in 12 kills`);
+  assertAgrees(scenario, 'after the kills');
 });
 
 Election('recovers from a promise made to a candidate that died (R18)', () => {

@@ -92,11 +92,10 @@ export class HealedCluster {
     cluster.run(lateMs);
     waitFor(cluster, () => cluster.nodes.every((id) => !cluster.isStopping(id)), lateMs);
     if (this.#run.isChanging) this.#settleChanges();
-    const best = this.#best();
     invariants.check(
-      waitFor(cluster, () => cluster.leader === best, leadMsMax),
+      waitFor(cluster, () => this.#isLedByBest(), leadMsMax),
       'I17',
-      () => `node ${best} does not lead ${leadMsMax} ms after healing; the leader is ${cluster.leader}`,
+      () => `node ${this.#best()} does not lead ${leadMsMax} ms after healing; the leader is ${cluster.leader}`,
     );
     const written = this.#users.clients.writeOnce(random.pick(this.whole));
     invariants.check(
@@ -109,7 +108,7 @@ export class HealedCluster {
       'I19',
       () => this.#run.core.map((id) => this.#whereIs(id)).join('; '),
     );
-    this.#staysQuiet(best);
+    this.#staysQuiet();
     // H26 reports a group that does not catch up.
     const haveCaughtUp = (): boolean => invariants.broken.length > 0 || (this.#users.workers?.hasCaughtUp ?? true);
     const isInTime = waitFor(cluster, haveCaughtUp, catchUpMsMax);
@@ -135,14 +134,22 @@ export class HealedCluster {
       }
   }
 
-  /** A node may come across old rot only now. That is a fault, so the quiet period then starts again once it has recovered. */
-  #staysQuiet(best: NodeId): void {
+  /**
+   * A node may come across old rot only now. That is a fault, so the quiet period then starts again once it has recovered. It also does
+   * when a node has rested, and may lead again (R100).
+   */
+  #staysQuiet(): void {
     const { cluster, rotFound } = this.#run;
+    const lines = cluster.lines.length;
     cluster.run(settleMs);
     const before = cluster.leaderships.length;
     cluster.run(quietMs);
-    const hasRecovered = (): boolean => cluster.leader === best && this.#areLevel();
-    if (this.#run.rotFound > rotFound && waitFor(cluster, hasRecovered, leadMsMax)) return this.#staysQuiet(best);
+    const hasRested = cluster.lines
+      .slice(lines)
+      .some(({ event }) => event === 'node_fit' || event === 'node_recovering');
+    const isExcused = this.#run.rotFound > rotFound || hasRested;
+    const hasRecovered = (): boolean => this.#isLedByBest() && this.#areLevel();
+    if (isExcused && waitFor(cluster, hasRecovered, leadMsMax)) return this.#staysQuiet();
     const changes = cluster.leaderships.slice(before).map(({ id, epoch }) => `${id} in ${epochWords(epoch)}`);
     cluster.invariants.check(
       changes.length === 0,
@@ -188,10 +195,20 @@ export class HealedCluster {
     return deciding[0]?.hasVoter(id, diskOf(id)) ?? false;
   }
 
-  #best(): NodeId {
-    const rank = (id: NodeId): number => (this.#run.plan.priorities.get(id) ?? 0) * 100_000 + id;
+  /** The highest fit voter. If none is fit, any of the fittest may lead (R100). */
+  #best(): NodeId[] {
+    const { cluster, plan } = this.#run;
+    const rank = (id: NodeId): number => (plan.priorities.get(id) ?? 0) * 100_000 + id;
     const voters = this.#run.isChanging ? this.#run.core.filter((id) => this.#votes(id)) : this.#run.core;
-    return voters.reduce((best, id) => (rank(id) > rank(best) ? id : best));
+    const stateOf = (id: NodeId): string => (cluster.isUp(id) ? cluster.node(id).facade.status().fitness.state : 'fit');
+    const fit = voters.filter((id) => stateOf(id) === 'fit');
+    if (fit.length > 0) return [fit.reduce((best, id) => (rank(id) > rank(best) ? id : best))];
+    const recovering = voters.filter((id) => stateOf(id) === 'recovering');
+    return recovering.length > 0 ? recovering : [...voters];
+  }
+  #isLedByBest(): boolean {
+    const { leader } = this.#run.cluster;
+    return leader !== null && this.#best().includes(leader);
   }
 
   #areLevel(): boolean {

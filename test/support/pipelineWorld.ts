@@ -12,6 +12,7 @@ import { type EpochRun, logStart } from '../../actors/protocol/logicalLog.ts';
 import { streamLimits, streamSizes } from '../../actors/protocol/streams/limits.ts';
 import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
 import { Pipeline } from '../../actors/replication/pipeline.ts';
+import { AgreedClock } from '../../actors/runtime/agreedClock.ts';
 import type { PipelineEvent, WriterEvent } from '../../actors/runtime/events.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aScope, aWrite, type EventRecorder, e, noFailpoints, type WriteOptions } from './actorWorld.ts';
@@ -101,7 +102,7 @@ export class PipelineWorld {
         self: this.self,
         about: { release: '1', address: '' },
         clock: this.clock,
-        wallClock: this.clock,
+        wallClock: new AgreedClock(this.clock, this.clock),
         failpoints: noFailpoints,
         tailBytes: options.tailBytes ?? 1024 * 1024,
         streamSizes,
@@ -223,7 +224,7 @@ export class PipelineWorld {
   }
   /** Triggers one heartbeat of this node. */
   beat(quorumConnected = true): void {
-    this.receive({ type: 'ping.fill', ping: aPing(), timing, quorumConnected });
+    this.receive({ type: 'ping.fill', ping: aPing(), timing, quorumConnected, hasLeader: true });
   }
 }
 

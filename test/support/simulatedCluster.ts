@@ -20,7 +20,7 @@ import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Hello } from '../../actors/protocol/formats/frames.ts';
 import { streamSizes as realStreamSizes, type StreamSizes } from '../../actors/protocol/streams/limits.ts';
 import type { HistoryRead } from '../../actors/runtime/archiveEvents.ts';
-import type { CommitAdvanced, Mailboxes } from '../../actors/runtime/events.ts';
+import type { CommitAdvanced, FrameReceived, Mailboxes } from '../../actors/runtime/events.ts';
 import { tell } from '../../actors/runtime/system.ts';
 import { beginRescue } from '../../actors/store/rescue.ts';
 import { recoverNode } from '../../actors/store/startup.ts';
@@ -52,6 +52,8 @@ export interface ClusterOptions extends WireShape {
   readonly autoVote?: boolean;
   /** Until the cluster has formed, its nodes appear to each other as a release whose newest log format is this one (R40). */
   readonly foundersFormat?: number;
+  /** These nodes neither send nor get vitals, like those of 0.11.0 (R100). */
+  readonly withoutVitals?: readonly NodeId[];
   readonly priorities?: ReadonlyMap<NodeId, number>;
   readonly writeMs?: readonly [number, number];
   /** The size of each disk in bytes. Unlimited by default. */
@@ -89,6 +91,10 @@ export interface LogLine {
   readonly message: string;
   readonly fields: LogFields;
 }
+
+const wallOrigin = 1.7e12;
+/** Until a test makes them jump, the wall clocks are this close to each other. */
+const maxWallSkewMs = 400;
 
 const sums = new Map<string, number>(); // Caches the checksum of each text.
 function sumOf(text: string): number {
@@ -204,7 +210,7 @@ export class SimulatedCluster {
       onTampered: (what) => this.#machine(id).tampered.add(what),
     });
     const process = new SimulatedProcess(this.clock);
-    const wallSkewMs = this.random.fork(`wall ${id}`).next() * 100_000;
+    const wallSkewMs = this.random.fork(`wall ${id}`).next() * maxWallSkewMs;
     const audit = this.#audit(id, disk, disk);
     this.#machines.set(id, {
       nodeId,
@@ -373,6 +379,7 @@ export class SimulatedCluster {
         if (target === 'writer' && event.type === 'log.write' && process.alive)
           this.invariants.appended((event as unknown as { readonly batch: Batch }).batch);
         if (event.type === 'hello.received') this.#backdate((event as unknown as { readonly frame: Hello }).frame);
+        if (event.type === 'ping.received') this.#dropVitals(id, event as unknown as FrameReceived<'ping'>);
         watch?.event?.(id, target, event);
       },
       failed: (reason) => {
@@ -382,7 +389,7 @@ export class SimulatedCluster {
       },
       ports: {
         clock: process.clock,
-        wallClock: { now: () => 1.7e12 + this.clock.now() * wallRate + machine.wallSkewMs },
+        wallClock: { now: () => wallOrigin + this.clock.now() * wallRate + machine.wallSkewMs },
         random,
         failpoints: {
           reach: (name) => {
@@ -421,6 +428,10 @@ export class SimulatedCluster {
     watch?.began?.(id);
   }
 
+  #dropVitals(id: NodeId, { peer, frame }: FrameReceived<'ping'>): void {
+    if (this.#options.withoutVitals?.some((old) => old === id || old === peer))
+      Object.assign(frame, { vitals: undefined });
+  }
   #backdate({ clusterId, about }: Hello): void {
     const format = this.#options.foundersFormat;
     if (format !== undefined && clusterId === null && about) Object.assign(about, { format });
@@ -497,10 +508,14 @@ export class SimulatedCluster {
   resume(id: NodeId): void {
     this.network.resume(id);
   }
+  /** What a right wall clock shows. */
+  get trueTime(): number {
+    return wallOrigin + this.clock.now();
+  }
   wallSkewOf(id: NodeId): number {
     return this.#machine(id).wallSkewMs;
   }
-  /** Makes one machine's wall clock jump. This must affect nothing except the timestamps on messages. */
+  /** Makes one machine's wall clock jump. */
   jumpWall(id: NodeId, ms: number): void {
     this.#machine(id).wallSkewMs += ms;
   }

@@ -6,6 +6,7 @@ import { type ElectionInput, election } from '../../actors/election/election.ts'
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { start } from '../../actors/protocol/epoch.ts';
 import type { Frame, FrameKind, FrameOf, Ping } from '../../actors/protocol/formats/frames.ts';
+import { AgreedClock } from '../../actors/runtime/agreedClock.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aLog, aMachine, type MachineWorld, noFailpoints } from './actorWorld.ts';
 import { aDisk, votersAre } from './electorate.ts';
@@ -35,6 +36,8 @@ export class Voter {
         bound: true,
         damaged: false,
         clock,
+        wallClock: clock,
+        agreedClock: new AgreedClock(clock, clock),
         random: { next: () => 0.5 },
         failpoints: noFailpoints,
         log: aLog(),

@@ -11,12 +11,14 @@ import { type Epoch, type NodeId, nextEpoch, ownerOf, type Position } from '../e
 import type { HandoverToken, Nack, Ping, Prepare, ProbeNo, Unelectable } from '../formats/frames.ts';
 import { invariant } from '../logicalLog.ts';
 import { type Configuration, formedWith, type Incarnation, type Roster } from '../membership/configuration.ts';
+import { Checkup } from './checkup.ts';
+import { fit, isFitter } from './fitness.ts';
 import { Handover } from './handover.ts';
 import { Measures } from './measures.ts';
 import { PeerTable, type PeerTableInput } from './peerTable.ts';
 import { type PromiseGiven, winnerAmong } from './promises.ts';
 import { Schedule } from './schedule.ts';
-import { type Measured, type Timing, type TimingConfig, timingFrom } from './timing.ts';
+import { type Measured, suspectMsMax, type Timing, type TimingConfig, timingFrom } from './timing.ts';
 
 export interface BallotInput extends PeerTableInput {
   readonly timing: TimingConfig;
@@ -49,8 +51,10 @@ const missedSuspicions = 4;
 export class Ballot {
   readonly self: NodeId;
   readonly table: PeerTable;
+  readonly checkup: Checkup;
   readonly #config: TimingConfig;
   readonly #measures = new Measures();
+  #pauseMs = 0;
   timing: Timing;
   /** Whether `timing` is based on round trips to a majority. Without them, a candidate would give up on answers too early. */
   #isTimed: boolean;
@@ -69,6 +73,8 @@ export class Ballot {
 
   leader: Leadership | null = null;
   leaderHeardAt = Number.NEGATIVE_INFINITY;
+  /** The last leader that this node has had, unless that has handed over. */
+  lastLeader: NodeId | null = null;
   /** Whether the leader's last ping said that it no longer leads. */
   #hasResigned = false;
   readonly schedule: Schedule;
@@ -88,6 +94,7 @@ export class Ballot {
   constructor(input: BallotInput) {
     this.self = input.self;
     this.table = new PeerTable(input, input.now);
+    this.checkup = new Checkup(this.table, input.timing.stableMs);
     this.#config = input.timing;
     this.timing = timingFrom(input.timing, this.measured);
     this.#isTimed = this.#knowsRoundTrips();
@@ -127,7 +134,7 @@ export class Ballot {
   // ------------------------------------------------------------------------------------------------ measuring
 
   get measured(): Measured {
-    return this.#measures.all;
+    return { ...this.#measures.all, pauseMs: this.#pauseMs };
   }
   /** Ignores samples taken right after this process was paused: they measure the pause, not the network (R20). */
   noteRtt(peer: NodeId, rttMs: number, now: number): void {
@@ -152,6 +159,14 @@ export class Ballot {
     const lateMs = Math.max(0, now - dueAt);
     if (lateMs > this.timing.suspectMs / 3) this.graceUntil = now + this.timing.heartbeatMs + this.measured.rttP99Ms;
     else this.#measures.lags.add(lateMs);
+  }
+  /** Runs at each heartbeat. A pause that no timeout could cover is a failure, and lengthens nothing (R102). */
+  noteHeartbeat(dueAt: number, now: number): void {
+    const lateMs = now - dueAt;
+    const { checkup, leader } = this;
+    if (lateMs > this.#config.suspectMs / 3 && lateMs < suspectMsMax) checkup.pauses.add(lateMs, now);
+    this.#pauseMs = Math.max(checkup.own.pauseMs, (leader && checkup.vitalsOf(leader.id, now)?.pauseMs) ?? 0);
+    this.noteTimer(dueAt, now);
   }
   inGrace(now: number): boolean {
     return now < this.graceUntil;
@@ -190,7 +205,16 @@ export class Ballot {
   }
   /** Whether this node should let every other voter run for leader before it does. */
   runsLast(now: number): boolean {
-    return now < this.#greyUntil || this.diskFull || this.isOutgoing;
+    return this.#isGrey(now) || this.diskFull || this.isOutgoing;
+  }
+  /** Whether this node was stuck as a leader (R23), or a fitter voter can lead (R100). */
+  #isGrey(now: number): boolean {
+    if (now < this.#greyUntil) return true;
+    const { checkup, table, position, timing } = this;
+    const own = checkup.fitnessOf(this.self, now);
+    if (own === fit) return false;
+    const others = table.successors(position, now, timing.suspectMs);
+    return others.some((peer) => isFitter(checkup.fitnessOf(peer, now), own));
   }
   /** The reason why this node should not lead, or 'none'. */
   unelectable(now: number): Unelectable {
@@ -198,7 +222,7 @@ export class Ballot {
     if (this.damaged) return 'damaged';
     if (this.leaving || this.isOutgoing) return 'leaving';
     if (this.diskFull) return 'disk';
-    if (now < this.#greyUntil) return 'grey';
+    if (this.#isGrey(now)) return 'grey';
     return this.quorumConnected(now) ? 'none' : 'disconnected';
   }
 
@@ -233,7 +257,8 @@ export class Ballot {
     this.#hasResigned = false;
     this.#bullied = 0;
     this.schedule.noteLeader();
-    if (news) this.handover.noteTerm(ownerOf(epoch), now);
+    this.lastLeader = ownerOf(epoch);
+    if (news) this.handover.noteTerm(ownerOf(epoch));
     return news;
   }
   loseLeader(now: number): void {
@@ -335,10 +360,22 @@ export class Ballot {
 
   // -------------------------------------------------------------------------------------------------- leading
 
+  /** The winner of an election records that the last leader has failed, unless that left on purpose (R100). */
   beginLeading(now: number): void {
+    const { lastLeader } = this;
+    if (lastLeader !== null && lastLeader !== this.self && !this.table.isLeaving(lastLeader))
+      this.checkup.lapses.noteFailure(lastLeader, now);
     this.hearLeader(this.#promised, now);
     this.ledAt = now;
     this.handover.forgetWhoIsNear();
+    this.table.takeDropouts(now, this.timing.suspectMs);
+  }
+  /** Runs at a leader's heartbeats. A node that drops out again before it has rested has relapsed, so it stays a follower (R100). */
+  noteRelapses(now: number): void {
+    if (this.inGrace(now)) return;
+    for (const peer of this.table.takeDropouts(now, this.timing.suspectMs))
+      if (this.checkup.lapses.isResting(peer, now) && !this.table.isLeaving(peer) && this.quorumConnected(now))
+        this.checkup.lapses.noteFailure(peer, now);
   }
   /** Check quorum: true when no majority has completed a round trip for 2 TS (R16). */
   lostQuorum(now: number): boolean {

@@ -1,22 +1,23 @@
 /**
- * Leadership transfer: chooses the peer that a leader should hand over to (R17, R17b). A higher node must first be up and caught up
- * for a while. That wait doubles with each recent term of the node and each failed transfer to it, so a flapping node cannot
- * keep disrupting the cluster.
+ * Leadership transfer: chooses the peer that a leader should hand over to (R17, R17b, R100). That peer must first be up and caught up
+ * for a while, and each failed transfer to it doubles that wait.
  */
 import type { Epoch, NodeId, Position } from '../epoch.ts';
+import type { Checkup } from './checkup.ts';
+import { fit, isFitter } from './fitness.ts';
 import type { PeerTable } from './peerTable.ts';
 import type { Timing } from './timing.ts';
 
 /** What the choice depends on. The ballot provides it. */
 export interface LeaderState {
   readonly table: PeerTable;
+  readonly checkup: Checkup;
   readonly timing: Timing;
   readonly position: Position;
   readonly promised: Epoch;
   readonly ledAt: number;
 }
 
-const termWindowMs = 60_000;
 const penaltyDoublingsMax = 4;
 
 export class Handover {
@@ -24,16 +25,13 @@ export class Handover {
   /** Since when each peer has been caught up with this leader's log. */
   readonly #nearSince = new Map<NodeId, number>();
   readonly #failures = new Map<NodeId, number>();
-  #recentTerms: { readonly id: NodeId; readonly at: number }[] = [];
 
   constructor(leader: LeaderState) {
     this.#leader = leader;
   }
 
   /** Records that node `id` has started a term. */
-  noteTerm(id: NodeId, at: number): void {
-    this.#recentTerms = this.#recentTerms.filter((term) => at - term.at < termWindowMs);
-    this.#recentTerms.push({ id, at });
+  noteTerm(id: NodeId): void {
     this.#failures.delete(id);
   }
   noteNear(peer: NodeId, near: boolean, now: number): void {
@@ -61,24 +59,28 @@ export class Handover {
     return heirs.find((peer) => this.#nearSince.has(peer)) ?? null;
   }
 
-  /** A higher node that has been steady for long enough to take over (R17). */
+  /** A steady node that is fitter than this leader, or that is fit and outranks it (R17, R100). So the lead never goes round in circles. */
   betterLeader(now: number): NodeId | null {
-    const { table, timing, position, ledAt } = this.#leader;
-    for (const peer of table.betterLeaders(position, now, timing.suspectMs)) {
+    const { table, checkup, ledAt } = this.#leader;
+    const own = checkup.fitnessOf(table.self, now);
+    for (const peer of this.#heirs(now)) {
+      const fitness = checkup.fitnessOf(peer, now);
+      const isBetter = isFitter(fitness, own) || (fitness === fit && table.outranks(peer, table.self));
       const since = Math.max(table.upSince(peer), ledAt, this.#nearSince.get(peer) ?? Number.POSITIVE_INFINITY);
-      if (now - since >= this.#stableMs(peer, now)) return peer;
+      if (isBetter && now - since >= this.#stableMs(peer)) return peer;
     }
     return null;
   }
 
+  /** The electable peers. The fitter ones come first, and then those of higher rank. */
   #heirs(now: number): readonly NodeId[] {
-    const { table, timing, position } = this.#leader;
-    return table.successors(position, now, timing.suspectMs);
+    const { table, checkup, timing, position } = this.#leader;
+    const isAhead = (a: NodeId, b: NodeId): number =>
+      Number(isFitter(checkup.fitnessOf(a, now), checkup.fitnessOf(b, now)));
+    return table.successors(position, now, timing.suspectMs).sort((a, b) => isAhead(b, a) - isAhead(a, b));
   }
 
-  #stableMs(peer: NodeId, now: number): number {
-    const terms = this.#recentTerms.filter(({ id, at }) => id === peer && now - at < termWindowMs).length;
-    const doublings = Math.max(0, terms - 1) + (this.#failures.get(peer) ?? 0);
-    return this.#leader.timing.stableMs * 2 ** Math.min(penaltyDoublingsMax, doublings);
+  #stableMs(peer: NodeId): number {
+    return this.#leader.timing.stableMs * 2 ** Math.min(penaltyDoublingsMax, this.#failures.get(peer) ?? 0);
   }
 }

@@ -19,6 +19,8 @@ interface PeerView {
   /** Like `roundTripSentAt`, but not reset when the connection closes. */
   thereAt: number;
   upSince: number;
+  /** When its last ping or data arrived on the current connection. */
+  heardAt: number;
   quorumConnected: boolean;
   unelectable: Unelectable;
   promised: Epoch;
@@ -45,6 +47,7 @@ export class PeerTable {
   #configuration: Configuration;
   readonly #priority: number;
   readonly #peers = new Map<NodeId, PeerView>();
+  readonly #heard = new Set<NodeId>();
   /** The highest known log index at each point during the last second, oldest first. */
   #best: { readonly at: number; readonly index: Index }[] = [];
 
@@ -103,6 +106,7 @@ export class PeerTable {
     // If the timeout has grown since the last ping, the peer may already count as up although `upSince` was never set.
     const hasNoBeginning = view.upSince === Number.POSITIVE_INFINITY;
     if ((!wasUp || hasNoBeginning) && this.up(peer, now, suspectMs)) view.upSince = now;
+    view.heardAt = now;
     view.quorumConnected = ping.quorumConnected;
     view.unelectable = ping.unelectable;
     view.promised = ping.promised;
@@ -113,7 +117,7 @@ export class PeerTable {
   /** Keeps a peer up while its data is arriving without any pings in between (ballot.ts). */
   receiving(peer: NodeId, now: number): void {
     const view = this.#peers.get(peer);
-    if (view && view.roundTripSentAt >= 0) Object.assign(view, { roundTripSentAt: now, thereAt: now });
+    if (view && view.roundTripSentAt >= 0) Object.assign(view, { roundTripSentAt: now, thereAt: now, heardAt: now });
   }
 
   /** A closed connection marks the peer as down immediately (R19). */
@@ -130,6 +134,15 @@ export class PeerTable {
   }
   upSince(peer: NodeId): number {
     return this.#peers.get(peer)?.upSince ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The peers that were heard at the last call, and have fallen silent or closed their connections since. */
+  takeDropouts(now: number, withinMs: number): NodeId[] {
+    const dropouts: NodeId[] = [];
+    for (const [peer, { heardAt }] of this.#peers)
+      if (now - heardAt <= withinMs) this.#heard.add(peer);
+      else if (this.#heard.delete(peer)) dropouts.push(peer);
+    return dropouts;
   }
 
   /** The last log position that the peer reported, or null if it has not reported any entry. */
@@ -151,6 +164,10 @@ export class PeerTable {
     return this.decides((id) => id === this.self || this.up(id, now, withinMs));
   }
 
+  /** Whether the peer last said that it is stopping, or giving up its vote. */
+  isLeaving(peer: NodeId): boolean {
+    return this.#peers.get(peer)?.unelectable === 'leaving';
+  }
   /** Whether the peer last reported a full disk. */
   isFull(peer: NodeId): boolean {
     return this.#peers.get(peer)?.unelectable === 'disk';
@@ -186,15 +203,8 @@ export class PeerTable {
     return rank;
   }
 
-  /** The electable peers that outrank this node, best first. */
-  betterLeaders(own: Position, now: number, suspectMs: number): readonly NodeId[] {
-    return this.peers
-      .filter((peer) => this.outranks(peer, this.self) && this.electable(peer, own, now, suspectMs))
-      .sort((a, b) => (this.outranks(a, b) ? -1 : 1));
-  }
-
-  /** All electable peers, best first. A leader that is leaving picks from these. */
-  successors(own: Position, now: number, suspectMs: number): readonly NodeId[] {
+  /** All electable peers, best first. A leader picks its successor from these. */
+  successors(own: Position, now: number, suspectMs: number): NodeId[] {
     return this.peers
       .filter((peer) => this.electable(peer, own, now, suspectMs))
       .sort((a, b) => (this.outranks(a, b) ? -1 : 1));
@@ -229,6 +239,7 @@ const unseen = (): PeerView => ({
   roundTripSentAt: Number.NEGATIVE_INFINITY,
   thereAt: Number.NEGATIVE_INFINITY,
   upSince: Number.POSITIVE_INFINITY,
+  heardAt: Number.NEGATIVE_INFINITY,
   quorumConnected: false,
   unelectable: 'none',
   promised: 0,

@@ -34,6 +34,8 @@ export interface Measured {
   readonly promiseMs: number;
   /** How late this node's own timers fire. */
   readonly loopLagP99Ms: number;
+  /** The longest of the recurring pauses of this node or its leader (R102). */
+  readonly pauseMs?: number;
 }
 
 export interface Timing {
@@ -48,12 +50,12 @@ export interface Timing {
 }
 
 const clamp = (low: number, value: number, high: number): number => Math.max(low, Math.min(value, high));
-const suspectMsMax = 2000;
+export const suspectMsMax = 2000;
 /** A promise that took longer than this was waiting for something other than a slow disk, such as free space. */
 const promiseMsMax = 500;
 
 export function timingFrom(config: TimingConfig, measured: Measured): Timing {
-  const { srttMs, rttvarMs, rttP99Ms, nearestRttP99Ms, fsyncP99Ms, loopLagP99Ms } = measured;
+  const { srttMs, rttvarMs, rttP99Ms, nearestRttP99Ms, fsyncP99Ms, loopLagP99Ms, pauseMs = 0 } = measured;
   const promiseMs = Math.min(promiseMsMax, measured.promiseMs);
   const beat = (rttMs: number): number => clamp(config.heartbeatMs, rttMs / 2, Math.max(250, config.heartbeatMs));
   // A node pings at the rate that suits its nearest peer, and expects only the rate that suits its farthest. Any two nodes both
@@ -68,7 +70,7 @@ export function timingFrom(config: TimingConfig, measured: Measured): Timing {
     heartbeatMs,
     suspectMs: clamp(
       suspectMsMin,
-      srttMs + 4 * rttvarMs + loopLagP99Ms + 4 * expectedMs,
+      srttMs + 4 * rttvarMs + Math.max(loopLagP99Ms, 2 * pauseMs) + 4 * expectedMs,
       Math.max(suspectMsMax, config.suspectMs),
     ),
     // A campaign takes two disk writes: the candidate's promise, then the voters'. A node that runs sooner would disrupt it.

@@ -180,6 +180,12 @@ export class ByteReader {
     if (value > 1) this.fail();
     return value === 1;
   }
+  /** One of `values`, by its index in the next byte. */
+  oneOf<T>(values: readonly T[], index = this.u8()): T {
+    const value = values[index];
+    if (value === undefined) this.fail();
+    return value ?? (values[0] as T);
+  }
   u16(): number {
     const at = this.#take(2);
     return at < 0 ? 0 : this.#bytes.readUInt16BE(at);

@@ -29,10 +29,12 @@ import {
   type FrameKind,
   type FrameOf,
   maxForwarded,
+  type Ping,
   probeNoReasons,
   refusals,
   unelectableReasons,
 } from './frames.ts';
+import { readVitals, writeVitals } from './vitals.ts';
 import { maxOneOf, maxPartBytes, maxQuestionBytes, maxViewBytes } from './watching.ts';
 import { checkWrite, type EncodedWrite } from './write.ts';
 
@@ -77,11 +79,36 @@ const readSpace = (from: ByteReader): DiskSpace => ({
   ...(from.left > 0 && { room: { bytes: from.integer(), reserve: from.integer(), segmentBytes: from.integer() } }),
 });
 
-const oneOf = <T>(from: ByteReader, values: readonly T[]): T => {
-  const value = values[from.u8()];
-  if (value === undefined) from.fail();
-  return value ?? (values[0] as T);
-};
+/** A bit in the byte of a ping's `unelectable`. It says that vitals follow the fixed fields. */
+const hasVitals = 0x80;
+
+function readPing(from: ByteReader): Omit<Ping, 'kind'> {
+  const sentAt = from.finite();
+  const echo = from.finite();
+  const heldMs = from.finite();
+  const receiving = from.bool();
+  const quorumConnected = from.bool();
+  const standing = from.u8();
+  return {
+    sentAt,
+    echo,
+    heldMs,
+    receiving,
+    quorumConnected,
+    unelectable: from.oneOf(unelectableReasons, standing & ~hasVitals),
+    leading: from.integer(),
+    promised: from.integer(),
+    seenEpoch: from.integer(),
+    commit: from.integer(),
+    position: readPosition(from),
+    readRound: from.integer(),
+    confirmEpoch: from.integer(),
+    confirmRound: from.integer(),
+    ...((standing & hasVitals) !== 0 && { vitals: readVitals(from) }),
+    start: from.left > 0 ? from.integer() : 0,
+    space: from.left > 0 ? readSpace(from) : null,
+  };
+}
 const readList = <T>(from: ByteReader, max: number, read: () => T): T[] => {
   const count = from.varint();
   if (count > max) from.fail();
@@ -192,30 +219,15 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     code: 4,
     write: (out, f) => {
       out.f64(f.sentAt).f64(f.echo).f64(f.heldMs).bool(f.receiving).bool(f.quorumConnected);
-      out.u8(unelectableReasons.indexOf(f.unelectable)).f64(f.leading).f64(f.promised).f64(f.seenEpoch).f64(f.commit);
+      out.u8(unelectableReasons.indexOf(f.unelectable) | (f.vitals ? hasVitals : 0));
+      out.f64(f.leading).f64(f.promised).f64(f.seenEpoch).f64(f.commit);
       writePosition(out, f.position);
       out.f64(f.readRound).f64(f.confirmEpoch).f64(f.confirmRound);
+      if (f.vitals) writeVitals(out, f.vitals);
       if (f.start > 0 || f.space) out.f64(f.start);
       if (f.space) writeSpace(out, f.space);
     },
-    read: (from) => ({
-      sentAt: from.finite(),
-      echo: from.finite(),
-      heldMs: from.finite(),
-      receiving: from.bool(),
-      quorumConnected: from.bool(),
-      unelectable: oneOf(from, unelectableReasons),
-      leading: from.integer(),
-      promised: from.integer(),
-      seenEpoch: from.integer(),
-      commit: from.integer(),
-      position: readPosition(from),
-      readRound: from.integer(),
-      confirmEpoch: from.integer(),
-      confirmRound: from.integer(),
-      start: from.left > 0 ? from.integer() : 0,
-      space: from.left > 0 ? readSpace(from) : null,
-    }),
+    read: readPing,
   },
   probe: {
     code: 5,
@@ -236,7 +248,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     write: (out, f) => {
       out.f64(f.nonce).u8(probeNoReasons.indexOf(f.reason)).f64(f.seenEpoch);
     },
-    read: (from) => ({ nonce: from.integer(), reason: oneOf(from, probeNoReasons), seenEpoch: from.integer() }),
+    read: (from) => ({ nonce: from.integer(), reason: from.oneOf(probeNoReasons), seenEpoch: from.integer() }),
   },
   prepare: {
     code: 8,
@@ -420,7 +432,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     read: (from) => {
       const ns = readList(from, maxForwarded, () => from.varint());
       const certain = from.bool();
-      const reason = oneOf(from, refusals);
+      const reason = from.oneOf(refusals);
       return reason === 'overloaded' && !certain ? { ns, certain: true, reason: 'keysFull' } : { ns, certain, reason };
     },
   },
@@ -468,7 +480,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     },
     read: (from) => {
       const nonce = from.integer();
-      const kind = oneOf(from, answerKinds);
+      const kind = from.oneOf(answerKinds);
       const [revision, reason] = [from.integer(), from.text(maxOrderBytes)];
       if (kind === 'notLeader') return { nonce, answer: { kind } };
       return { nonce, answer: kind === 'done' ? { kind, revision } : { kind: 'refused', code: kind, reason } };

@@ -4,6 +4,7 @@ import type { Epoch, Index, Lamport, NodeId, Position } from '../epoch.ts';
 import type { Order } from '../membership/changes.ts';
 import type { Configuration, Founding, Incarnation } from '../membership/configuration.ts';
 import { type Batch, maxBatchBytes } from './batch.ts';
+import type { Vitals } from './vitals.ts';
 import type { Wanted } from './watching.ts';
 import type { EncodedWrite } from './write.ts';
 
@@ -105,6 +106,8 @@ export interface Ping {
   readonly start: Index;
   /** Null if unknown, and on legacy connections. */
   readonly space: DiskSpace | null;
+  /** Only nodes that know log format 9 send and get these. */
+  readonly vitals?: Vitals | undefined;
 }
 /** The size of the log and the free space on its disk, in bytes. */
 export interface DiskSpace {

@@ -23,6 +23,8 @@ export class Leading extends Role {
   readonly #near = new Set<NodeId>();
   readonly #responsive = new Set<NodeId>();
   readonly #pingedAt = new Map<NodeId, number>();
+  /** When this process was last paused. Answers that had to wait for it are no sign that it is stuck (R20). */
+  #wokeAt = Number.NEGATIVE_INFINITY;
 
   constructor(core: Core, epoch: Epoch, connected: ReadonlySet<NodeId>) {
     super(core);
@@ -120,6 +122,7 @@ export class Leading extends Role {
     leader.followers.tick(unansweredSuspicions * timing.suspectMs);
     if (leader.changes.isDue(now) || leader.streams.isDue) leader.flush();
     const ends = this.#ends;
+    if (now - (ends.at(-1)?.at ?? now) > timing.heartbeatMs + timing.suspectMs) this.#wokeAt = now;
     ends.push({ at: now, last: this.core.log.last.index });
     // Even a perfect follower cannot have acknowledged entries that are younger than one round trip.
     const [longest = 0] = [...leader.followers.progress.values()]
@@ -135,9 +138,10 @@ export class Leading extends Role {
       const silentMs = now - (this.#pingedAt.get(peer) ?? Number.NEGATIVE_INFINITY);
       if (isNear && silentMs < timing.suspectMs) this.#responsive.add(peer);
     }
-    if (leader.uncommitted && quorumConnected && now - leader.movedAt > 4 * timing.suspectMs)
+    if (leader.uncommitted && quorumConnected && now - Math.max(leader.movedAt, this.#wokeAt) > 4 * timing.suspectMs)
       this.#stuck('nothing was acknowledged although a majority answers pings');
-    if (!this.core.storeIdle && now - this.core.writingSince > fsyncStuckMs) this.#stuck('its disk does not answer');
+    if (!this.core.storeIdle && now - Math.max(this.core.writingSince, this.#wokeAt) > fsyncStuckMs)
+      this.#stuck('its disk does not answer');
   }
 
   #stuck(reason: string): void {

@@ -263,7 +263,7 @@ const readings: MetricsReading = {
   streamWrites: { written: 0, unchanged: 0, refused: 0 },
   counters: { frames_sent: 7, messages_sent: 3 },
 };
-const link = { encrypted: true, diskFull: false, lagEntries: 2, lagMs: 150 };
+const link = { encrypted: true, diskFull: false, fitness: { state: 'fit' } as const, lagEntries: 2, lagMs: 150 };
 const peers: NodeStatus['peers'] = [
   { ...link, id: 2, link: 'up', up: true, rttMs: 0.5, lastRttMs: 0.75, pingsAnswered: 40 },
   { ...link, id: 3, ...disconnected },

@@ -136,7 +136,6 @@ Peers('the rank is the number of electable peers that outrank this node (R15)', 
   assert.is(table.rank(start, 0, TS), 2);
   seen(table, 5, 0, { unelectable: 'grey' });
   assert.is(table.rank(start, 0, TS), 1);
-  assert.equal(table.betterLeaders(start, 0, TS), [3]);
   assert.equal(table.successors(start, 0, TS), [3, 1]);
 });
 

@@ -1,0 +1,138 @@
+/** What a cluster must do while one node is sick. Each story returns what went wrong. */
+import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { jobSteps, step } from '../jobs/queueWorld.ts';
+import { type Shape, SickWorld } from './sickWorld.ts';
+
+export interface Sick extends Shape {
+  readonly seed: number;
+  /** Default: the highest node. */
+  readonly victim?: NodeId;
+}
+
+function begin({ seed, victim, ...shape }: Sick) {
+  const world = new SickWorld(seed, shape);
+  const { voters } = world.cluster;
+  const sick = victim ?? Math.max(...voters);
+  const others = voters.filter((id) => id !== sick);
+  const witness = others.find((id) => !shape.withoutVitals?.includes(id)) as NodeId;
+  const wrong: string[] = [];
+  const check = (holds: boolean, words: string): void => {
+    if (!holds) wrong.push(world.scenario.withLogLines(words));
+  };
+  return {
+    world,
+    sick,
+    witness,
+    wrong,
+    check,
+    checkSickness(cause: string): void {
+      check(world.cluster.leader === Math.max(...others), `R100: node ${world.cluster.leader} leads`);
+      for (const at of [witness, sick]) {
+        const fitness = world.fitnessAt(at, sick);
+        const isSeen = fitness.state === 'sick' && fitness.cause === cause;
+        check(isSeen, `R100: node ${at} finds node ${sick} ${JSON.stringify(fitness)}`);
+      }
+    },
+    checkReturn(): void {
+      const leads = (): boolean => world.cluster.leader === Math.max(...voters);
+      const isBack = world.cluster.runUntil(() => leads() && world.fitnessAt(witness, sick).state === 'fit', 80_000);
+      check(isBack, `R100: node ${sick} has not recovered`);
+      wrong.push(...world.scenario.verdict());
+    },
+  };
+}
+
+/** The clock is wrong by `offMs` from a restart on, or steps while the node runs. */
+export async function wrongClock(plan: Sick, offMs: number, when: 'start' | 'step'): Promise<string[]> {
+  const { world, sick, witness, wrong, check, checkSickness, checkReturn } = begin(plan);
+  const { cluster } = world;
+  for (let i = 0; i < 2; i++) world.setTimer(witness, 1_800_000);
+  await world.runTimers(witness, 3000);
+  if (when === 'start') cluster.kill(sick);
+  cluster.jumpWall(sick, offMs);
+  if (when === 'start') cluster.start(sick);
+  await world.runTimers(witness, 10_000);
+  checkSickness('clock');
+  const written = world.scenario.written(sick);
+  const stampedMs = written.kind === 'done' ? written.physicalSeconds * 1000 : 0;
+  check(Math.abs(stampedMs - cluster.trueTime) < 2000, 'R101: a write at the sick node has a wrong time');
+
+  cluster.jumpWall(sick, -offMs);
+  await world.runTimers(witness, 5000);
+  check(world.fitnessAt(witness, sick).state === 'recovering', `R100: node ${sick} takes no rest`);
+  wrong.push(...[...world.earlyTimers, ...world.lateTimers].map((words) => `R101: ${words}`));
+  check(world.firedTimers >= 20, `R101: only ${world.firedTimers} timers have fired`);
+  checkReturn();
+  return wrong;
+}
+
+/** Each write to the disk takes `writeMs`. From ten seconds on, that counts as hanging. */
+export function slowDisk(plan: Sick, writeMs: number): string[] {
+  const { world, sick, witness, wrong, check, checkSickness, checkReturn } = begin(plan);
+  const { cluster } = world;
+  // A healthy cluster's speed depends on where its leader is.
+  const heir = Math.max(...cluster.voters.filter((id) => id !== sick));
+  const healthyMs = world.writeFor(heir, 6000);
+  cluster.disk(sick).faults.slowFsyncMs = writeMs;
+  const sickMs = world.writeFor(heir, 15_000);
+  // Across regions, the nearest majority may have included the sick node.
+  const allowedMs = 2 * healthyMs + (plan.inRegions ? 300 : 1);
+  check(sickMs <= allowedMs, `R100: after 15 s, a write takes ${sickMs} ms instead of ${healthyMs}`);
+  checkSickness(writeMs >= 10_000 ? 'hungDisk' : 'slowDisk');
+  cluster.disk(sick).faults.slowFsyncMs = 0;
+  world.writeFor(witness, Math.max(10_000, writeMs));
+  checkReturn();
+  return wrong;
+}
+
+/** The node crashes every 20 s, or pauses for `pauseMs` every 25 s. */
+export function unsteadyNode(plan: Sick, forMs: number, pauseMs?: number): string[] {
+  const { world, sick, witness, wrong, check } = begin(plan);
+  const { cluster, scenario } = world;
+  const since = scenario.now;
+  scenario.writeAlways(500);
+  while (scenario.now < since + forMs) {
+    if (pauseMs === undefined) cluster.kill(sick);
+    else cluster.pause(sick);
+    cluster.run(pauseMs ?? 1000);
+    if (pauseMs === undefined) cluster.start(sick);
+    else cluster.resume(sick);
+    cluster.run(pauseMs === undefined ? 19_000 : 25_000 - pauseMs);
+  }
+  const changes = world.changesSince(since);
+  check(changes <= 4, `R100: the leader has changed ${changes} times`);
+  const fitness = world.fitnessAt(witness, sick);
+  if (changes > 0) check(fitness.state === 'sick', `R100: node ${sick} is ${JSON.stringify(fitness)}`);
+  return [...wrong, ...scenario.verdict()];
+}
+
+/** Two workers hold a job each. One dies, and the other renews, while the lead changes every `termMs`. */
+export async function leasesThroughFailovers(plan: Sick, termMs: number): Promise<string[]> {
+  const { world, wrong, check } = begin(plan);
+  const { cluster, scenario } = world;
+  await world.declare();
+  for (const id of ['dead', 'living']) await world.ask(...jobSteps(id, id));
+  const [dead, living] = [(await world.claim())!, (await world.claim())!];
+  const { leaseMs, id: group } = world.group.row;
+  const receipt = { stream: living.stream, lease: living.lease!.number, offset: living.offset, count: living.count };
+  const isHeld = ({ stream, lease }: typeof dead): boolean =>
+    world.group.held.get(stream)?.lease?.number === lease?.number;
+  const since = scenario.now;
+  let endedAt = Number.POSITIVE_INFINITY;
+  let down: NodeId | null = null;
+  for (let ms = 1000; ms <= 2 * leaseMs; ms += 1000) {
+    await world.run(1000);
+    if (down !== null) cluster.start(down);
+    down = null;
+    if (ms % (leaseMs / 3) === 0) await world.ask(step({ kind: 'renew', group, receipt }));
+    if (!isHeld(dead)) endedAt = Math.min(endedAt, scenario.now);
+    // The calls go to node 1, which therefore stays up.
+    if (ms % termMs === 0 && cluster.leader !== 1) down = cluster.leader;
+    if (down !== null) cluster.kill(down);
+  }
+  check(world.changesSince(since) >= 3, 'the lead has hardly changed');
+  check(endedAt - since >= leaseMs - 100, 'R58: a lease has ended early');
+  check(endedAt - since <= (4 / 3) * leaseMs + 3000, `R58: a dead worker's lease has lasted ${endedAt - since} ms`);
+  check(isHeld(living), 'R58: a living worker has lost its lease');
+  return wrong;
+}
