@@ -14,7 +14,8 @@ import {
   spawnChild,
 } from 'xstate';
 import { isOver } from '../../../client/workflows/instance.ts';
-import { cancelType, retryType } from '../../../client/workflows/messages.ts';
+import { cancelType, type Message, retryType } from '../../../client/workflows/messages.ts';
+import { withRecord, writtenAs } from '../../../client/workflows/records.ts';
 import { failureOf } from '../outcomes.ts';
 import { PureInstance } from './pureInstance.ts';
 
@@ -286,6 +287,25 @@ Records('a parent gets the same snapshots of its children as in XState', async (
   for (const each of [actor, actor, instance, instance]) each.send({ type: 'go' });
   assert.equal(instance.snapshot.context, actor.getSnapshot().context);
   assert.equal(instance.snapshot.context.items.toSorted(), [7, 'a', 'b']);
+});
+
+Records('the JSON that is kept for a record is that of its message, in every form of record', () => {
+  const previous = new PureInstance(aMachine({ charging })).current;
+  const plain = {
+    previous,
+    wantsPatch: false,
+    deferredAfter: undefined,
+    isSealed: false,
+    place: { of: 1, after: '2' },
+  };
+  const event = { type: 'add', 7: 'é"\n', item: [null] };
+  const failure = { count: 1, reason: 'no', error: null, messages: [] } as never;
+  for (const instance of [previous, { ...previous, count: 1, failure }])
+    for (const events of [[], [event], [event, { type: 'next' }]])
+      for (const options of [{}, { wantsPatch: true }, { isSealed: true }, { deferredAfter: 0 }]) {
+        const message = withRecord(events, instance, { ...plain, ...options }).find(({ $step }) => $step);
+        assert.is(writtenAs.get(message as Message), JSON.stringify(message));
+      }
 });
 
 Records.run();

@@ -164,6 +164,8 @@ export class Link {
   isSilent = false;
   /** Sees each write in either direction. If it returns true, the connection is reset instead. */
   cutsAt: (bytes: Buffer) => boolean = () => false;
+  /** They see each write that is not refused, in either direction. */
+  readonly listeners = new Set<(bytes: Buffer) => void>();
   readonly connections = new Set<Connection>();
   readonly #clock: VirtualClock;
   readonly #watch: LinkWatch;
@@ -219,6 +221,7 @@ export class Link {
         this.#down.send(toClient, forbidden);
         return false;
       }
+      for (const listen of this.listeners) listen(segment);
       if (this.cutsAt(segment)) return cut();
       if (!isWebSocket) {
         isWebSocket = segment.toString('latin1', 0, 14) === 'GET /v1/socket';

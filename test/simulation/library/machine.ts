@@ -7,6 +7,7 @@ import { connectIn } from '../../../client/full.ts';
 import { socketOpener } from '../../../client/runtime/nodeSocket.ts';
 import type { Runtime } from '../../../client/runtime/runtime.ts';
 import type { Log } from '../../../client/types.ts';
+import { workflows } from '../../../client/xstate.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
 import { type End, Link, type LinkShape } from './link.ts';
@@ -78,7 +79,11 @@ export class AppProcess {
   readonly runtime: Runtime;
   readonly log: Log<string>;
   readonly random: SeededRandom;
-  /** Whether it has the library of 0.10.0. */
+  /** The function of its own library. */
+  readonly workflows: typeof workflows;
+  /** The release of that library, unless it is today's. */
+  readonly release: Library['release'] | undefined;
+  /** Whether it has the library of 0.10.0, which promises less. */
   readonly isOld: boolean;
   isClosing = false;
   readonly #journal: Journal;
@@ -91,7 +96,9 @@ export class AppProcess {
     this.name = name;
     this.machine = machine;
     this.random = random;
-    this.isOld = oldLibrary !== undefined;
+    this.workflows = oldLibrary?.workflows ?? workflows;
+    this.release = oldLibrary?.release;
+    this.isOld = this.release === '0.10.0';
     this.#journal = journal;
     journal.lives.set(name, { machine: machine.name, startedAt: journal.now, isOld: this.isOld });
     this.host = new Host(new SimulatedProcess(nodes.cluster.clock));

@@ -2,6 +2,7 @@
 import type { WorkerOptions } from '../../../client/types.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { QueuePlan } from './queues/drafts.ts';
+import type { ShopPlan } from './shortcuts/shop.ts';
 
 /** These strike again and again. */
 export const strikeNames = [
@@ -21,10 +22,12 @@ export type StrikeName = (typeof strikeNames)[number];
 /** These are properties of the links, the jobs and the operator. */
 const conditionNames = ['slowLink', 'frameCap', 'noSockets', 'failingJobs', 'crashingJobs', 'operator'] as const;
 
-/** These need a run that has bursts (batchFaults.ts). */
+/** These need a run that has bursts (aimedFaults.ts). */
 const batchFaultNames = ['batchFailover', 'batchAnswerLost', 'noBatches'] as const;
+/** These need a run that has a shop. */
+const takeFaultNames = ['takeFailover', 'takeAnswerLost'] as const;
 
-export const libraryFaultNames = [...strikeNames, ...conditionNames, ...batchFaultNames] as const;
+export const libraryFaultNames = [...strikeNames, ...conditionNames, ...batchFaultNames, ...takeFaultNames] as const;
 export type LibraryFaultName = (typeof libraryFaultNames)[number];
 
 /**
@@ -59,11 +62,15 @@ export interface Plan {
   readonly hasQueue: boolean;
   /** Overrides parts of what the seed chooses for that queue. */
   readonly queue?: Partial<QueuePlan>;
-  /** The log formats of a run with a queue. It starts in the first, and is upgraded to the others while the faults strike. */
+  /** Whether a shop, whose workers make their own work, takes the place of those jobs instead. The nodes then need tokens. */
+  readonly hasShop: boolean;
+  /** Overrides parts of what the seed chooses for that shop. */
+  readonly shop?: Partial<ShopPlan>;
+  /** The log formats of a run with a queue or a shop. It starts in the first, and is upgraded to the others while the faults strike. */
   readonly formats: readonly [Format, ...Format[]];
   /** Whether a web server adds jobs to that queue in bursts. The nodes then need tokens. */
   readonly hasBursts: boolean;
-  /** Whether a producer, a caller and half of the workers of that queue have the library of 0.10.0. */
+  /** Whether a producer, a caller and half of the workers of that queue have the library of 0.10.0, or half of the shop's that of 0.11.0. */
   readonly hasOldLibrary: boolean;
   /** Whether the nodes take only a few of its jobs in one step of a sweep, or of a call on many jobs. */
   readonly hasSmallSteps: boolean;
@@ -100,8 +107,11 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasOldLibrary: random.chance(0.35),
     hasSmallSteps: random.chance(0.6),
     hasBursts: random.chance(0.7),
+    hasShop: random.fork('shop').chance(0.3),
   };
-  if (wanted || !plan.hasQueue) return plan;
+  if (wanted) return plan;
+  if (!plan.hasQueue)
+    return { ...plan, faults: [...drawn, ...takeFaultNames.filter(() => plan.hasShop && random.chance(0.6))] };
   // Most of a queue's promises are about workers that end, so it meets those more often.
   const endings = (['deploy', 'kill'] as const).filter(() => random.chance(0.35));
   const aimed = batchFaultNames.filter((name) => plan.hasBursts && random.chance(name === 'noBatches' ? 0.15 : 0.4));
@@ -112,10 +122,19 @@ const onlyQueue = { hasReplicas: false, hasWorkflows: false, hasGeneratedWorkflo
 
 /**
  * A queue's streams are below `jobs/` too, so the plain group must look elsewhere. Only the queue's checks know what an old library or
- * format promises, so with those, the workers have no other work.
+ * format promises, so with those, the workers have no other work. A shop has a queue too, and its workers never have other work.
  */
 export function withRoomForQueue(plan: Plan): Plan {
-  if (!plan.hasQueue) return { ...plan, formats: [9], hasOldLibrary: false, hasSmallSteps: false, hasBursts: false };
+  const noPlainJobs = { arrivals: [], settings: { ...plan.settings, streams: 'unused/*' } };
   const isMixed = plan.formats[0] === 7 || plan.hasOldLibrary;
-  return { ...plan, ...(isMixed && onlyQueue), arrivals: [], settings: { ...plan.settings, streams: 'unused/*' } };
+  if (plan.hasQueue) return { ...plan, ...(isMixed && onlyQueue), ...noPlainJobs, hasShop: false };
+  const plain = { ...plan, hasSmallSteps: false, hasBursts: false };
+  if (!plan.hasShop) return { ...plain, formats: [9], hasOldLibrary: false };
+  return {
+    ...plain,
+    ...onlyQueue,
+    ...noPlainJobs,
+    hasJointWrites: false,
+    formats: plan.formats.length > 1 ? [8, 9] : [9],
+  };
 }

@@ -43,6 +43,11 @@ export const promises = {
   L37: 'one job at a time holds a unique key, until its first lease or its cancellation',
   L38: 'a death waits for no claim, and a cancelled job gets no lease and leaves no timer',
   L39: 'each add of a burst ends as it would have alone, whatever shares its batch',
+  L40: "a step's write moves its group past nothing that the group must handle, so failures become dead letters and finished instances expire",
+  L41: 'the stream of the states of an instance has one state for each step, in order and with its offset',
+  L42: 'a paused or limited group allows no shortcut, and a write takes a lease out of turn only for the next task, within a time slice',
+  L43: 'no work waits for a lease to run out because the answer that brought the lease was lost',
+  L44: 'a token that lacks the rights for a shortcut gets none, and its write succeeds without',
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -107,12 +112,28 @@ export const noCounts = {
   completionBatches: 0,
   batchedCompletions: 0,
   batchAnswersLost: 0,
+  /** The leases that writes have taken, and those of them that overtook older work. */
+  takenByStarts: 0,
+  takenAfterTasks: 0,
+  takenByAdds: 0,
+  takenOutOfTurn: 0,
+  /** The answers with such a lease that were lost on purpose, and the repeats that have brought it after all. */
+  takeAnswersLost: 0,
+  leasesFoundAgain: 0,
+  /** The steps whose write has moved their group past them. */
+  stepsHandled: 0,
+  /** The results of jobs that their process knew without asking. */
+  ownResults: 0,
+  statesCompared: 0,
+  foreignMessages: 0,
+  /** The runs of jobs in workers with the library of 0.11.0, which also run the tasks of the same instances. */
+  shopOldRuns: 0,
   closes: 0,
 };
 export type Counts = typeof noCounts;
 
 /** After a fault has ended, a client may still be in a pause between two attempts. */
-const retryMs = 2_500;
+export const retryMs = 2_500;
 /** A connection that has died without a reset looks like a quiet one. A client may take this long to give up on it. */
 export const deadConnectionMs = 35_000;
 

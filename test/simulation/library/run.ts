@@ -16,8 +16,8 @@ import { all } from '../../client/outcomes.ts';
 import type { Broken } from '../../support/invariants.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
+import { AimedFaults, type AimedTarget } from './aimedFaults.ts';
 import { batchKindOf } from './batches.ts';
-import { BatchFaults, type BatchTarget } from './batchFaults.ts';
 import { fastBytesPerSecond, healthyLink, maxFaultMs, strikes, type Target, workerLink } from './faults.ts';
 import { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { JobChecks } from './jobChecks.ts';
@@ -36,6 +36,9 @@ import { narrowToken } from './queues/bursts.ts';
 import { Queues } from './queues/queues.ts';
 import { Replicas } from './replicas.ts';
 import { Host, runSteps } from './scheduler.ts';
+import { ShortcutRules } from './shortcuts/rules.ts';
+import { narrowTokens, Shop, shopGroups } from './shortcuts/shop.ts';
+import { States } from './shortcuts/states.ts';
 import { type Application, catalogue, WorkerMachine } from './workers.ts';
 import { Workflows } from './workflows.ts';
 
@@ -78,7 +81,7 @@ const smallStreamSizes = {
 
 export const runLibrary = (options: LibraryOptions): Promise<LibraryResult> => new Run(options).run();
 
-class Run implements Application, Target, BatchTarget {
+class Run implements Application, Target, AimedTarget {
   readonly plan: Plan;
   readonly random: SeededRandom;
   readonly nodes: Nodes;
@@ -88,6 +91,7 @@ class Run implements Application, Target, BatchTarget {
   readonly workflows: Workflows;
   readonly limits: Limits;
   readonly queues: Queues;
+  readonly shop: Shop;
   readonly generated: GeneratedWorkflows;
   readonly workers: WorkerMachine[] = [];
   readonly machines: Machine[] = [];
@@ -96,8 +100,10 @@ class Run implements Application, Target, BatchTarget {
   readonly #options: LibraryOptions;
   readonly #root: SeededRandom;
   readonly #checks: JobChecks;
+  readonly #shortcutRules: ShortcutRules;
+  readonly #states: States;
   readonly #jointWrites: JointWrites;
-  readonly #batchFaults: BatchFaults;
+  readonly #aimedFaults: AimedFaults;
   /** Starts nodes and injects faults. */
   readonly #supervisor: Host;
   readonly #faults = new Map<LibraryFaultName, number>();
@@ -119,6 +125,7 @@ class Run implements Application, Target, BatchTarget {
         latencyMs: this.plan.peerLatencyMs,
         foundersFormat: this.plan.formats[0],
         ...(this.plan.hasBursts && { tokens: [narrowToken] }),
+        ...(this.plan.hasShop && { tokens: narrowTokens }),
       },
       {
         granted: (lease) => {
@@ -126,7 +133,7 @@ class Run implements Application, Target, BatchTarget {
           this.queues.granted(lease);
         },
         logged: (head) => this.limits.logged(head),
-        wrote: (write) => this.plan.hasQueue && this.#wrote(write),
+        wrote: (write) => this.#wrote(write),
         committed: () => this.plan.hasQueue && this.queues.committed(),
         leaseEnded: (lease) => this.#leaseEnded(lease),
         ended: (id, how) => {
@@ -149,8 +156,11 @@ class Run implements Application, Target, BatchTarget {
     this.limits = new Limits(this.journal, this.plan.settings.leaseMs, this.#root.fork('limits'));
     this.queues = new Queues(this.plan, this.journal, this.nodes.leases, this.#root.fork('queue'));
     if (this.plan.hasQueue && !this.queues.plan.hasWideSkew) this.nodes.narrowSkew();
+    this.shop = new Shop(this.plan, this.journal, this.#root.fork('shop'));
+    this.#shortcutRules = new ShortcutRules(this.journal, this.shop);
+    this.#states = new States(this.journal);
     this.#jointWrites = new JointWrites(this.journal);
-    this.#batchFaults = new BatchFaults(this, this.#root.fork('batch faults'));
+    this.#aimedFaults = new AimedFaults(this, this.#root.fork('batch faults'));
     this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
   }
 
@@ -171,7 +181,7 @@ class Run implements Application, Target, BatchTarget {
       this.#isOver = true;
     };
     journal.tell(`the plan is ${JSON.stringify(this.plan)}`);
-    if (this.plan.hasOldLibrary) this.#oldLibrary = await loadOldLibrary();
+    if (this.plan.hasOldLibrary) this.#oldLibrary = await loadOldLibrary(this.plan.hasShop ? '0.11.0' : '0.10.0');
     this.#supervisor.soon(() =>
       this.plan.formats[0] === 7 ? this.nodes.startInFormat(7, this.#supervisor) : cluster.start(),
     );
@@ -191,6 +201,11 @@ class Run implements Application, Target, BatchTarget {
   }
 
   #wrote(write: LoggedWrite): void {
+    if (this.plan.hasShop) {
+      this.#shortcutRules.wrote(write);
+      this.#states.wrote(write);
+    }
+    if (!this.plan.hasQueue) return;
     const { counts } = this.journal;
     const kind = batchKindOf(write.steps);
     const jobs = write.steps.length - 1;
@@ -209,6 +224,7 @@ class Run implements Application, Target, BatchTarget {
     if (how === 'revoked') checkRevokedLease(this.journal, lease);
     if (how === 'ranOut') {
       checkLostLease(this.journal, lease, this.plan.settings.leaseMs, this.nodes.leases);
+      this.#shortcutRules.ranOut(lease);
       this.limits.ranOut(lease);
       this.#checks.ranOut(lease);
     }
@@ -234,15 +250,15 @@ class Run implements Application, Target, BatchTarget {
     for (let i = 1; i <= plan.workers; i++) {
       const machine = this.#machine(`worker${i}`, (random) => workerLink(random, plan));
       this.machines.push(machine);
-      if (plan.hasBursts) this.#batchFaults.aimAt(machine);
+      if (plan.hasBursts || plan.hasShop) this.#aimedFaults.aimAt(machine);
       this.workers.push(new WorkerMachine(machine, this));
     }
-    const shop = this.#machine('producer');
-    this.machines.push(shop);
+    const producerMachine = this.#machine('producer');
+    this.machines.push(producerMachine);
 
     let isProducing = true;
     const goesOn = (): boolean => this.isBusy;
-    const producer = shop.start(async (process) => {
+    const producer = producerMachine.start(async (process) => {
       await Promise.all([
         ...plan.arrivals.map((arrival) => jobs.produce(process, arrival, goesOn)),
         plan.hasWorkflows && this.workflows.place(process, () => this.version, goesOn),
@@ -255,11 +271,13 @@ class Run implements Application, Target, BatchTarget {
       isProducing = false;
     });
     const operating = plan.faults.includes('operator') && operator.work(goesOn);
-    const pausing = plan.hasQueue && this.queues.pauseNowAndThen(observer, goesOn);
+    const paused = plan.hasQueue ? this.queues : plan.hasShop ? this.shop : undefined;
+    const pausing = paused?.pauseNowAndThen(observer, goesOn);
     if (plan.hasQueue) void this.queues.watch(observer);
     if (plan.hasGeneratedWorkflows) void this.generated.watch(observer);
     const restoring = plan.hasGeneratedWorkflows && this.generated.restoreSome(observer, goesOn);
     const clerks = plan.hasQueue ? this.#startClerks(goesOn) : [];
+    const visitors = plan.hasShop ? this.shop.visit(producerMachine, goesOn) : [];
     if (plan.hasBursts) this.#startWebServer(goesOn);
     const upgrading = this.#upgrade();
     await this.#strike(observer);
@@ -275,13 +293,14 @@ class Run implements Application, Target, BatchTarget {
     while (
       isProducing ||
       this.queues.isOperating ||
+      this.shop.isOperating ||
       journal.disturbances('any', journal.now).some(({ kind }) => kind === 'outage')
     )
       await observer.host.sleep(200);
     for (const worker of this.workers) if (worker.version < this.version) worker.replace(maxFaultMs);
     if (await this.#finishes(observer)) await this.#check(observer, operator);
 
-    const processes = [producer, ...clerks, ...this.workers.map(({ process }) => process)];
+    const processes = [producer, ...clerks, ...visitors, ...this.workers.map(({ process }) => process)];
     for (const process of processes) process.host.soon(() => void process.close(5000));
     while (processes.some(({ isAlive }) => isAlive)) await observer.host.sleep(200);
     await observer.close(5000);
@@ -299,7 +318,7 @@ class Run implements Application, Target, BatchTarget {
   #startWebServer(goesOn: () => boolean): void {
     const machine = this.#machine('web');
     this.machines.push(machine);
-    this.#batchFaults.aimAt(machine);
+    this.#aimedFaults.aimAt(machine);
     this.queues.bursts.start(machine, goesOn);
   }
 
@@ -375,5 +394,14 @@ class Run implements Application, Target, BatchTarget {
     if (this.plan.hasReplicas) await this.replicas.check(observer);
     if (this.plan.hasWorkflows) await this.workflows.check(observer, this.#checks, stallMs);
     if (this.plan.hasGeneratedWorkflows) await this.generated.check(observer, stallMs);
+    if (this.plan.hasShop) await this.#checkShop(observer);
+  }
+
+  async #checkShop(observer: AppProcess): Promise<void> {
+    await this.shop.checkResults(observer, stallMs);
+    // An instance whose start was given up may still be running. It has work in one of the groups until it has ended.
+    for (const name of shopGroups.toReversed()) if (!(await this.#finishes(observer, name))) return;
+    this.#states.check();
+    await this.shop.checkEndings(observer);
   }
 }

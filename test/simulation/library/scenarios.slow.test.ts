@@ -6,7 +6,7 @@ import { firstTryMs, handshakeWaitMs } from '../../../client/limits.ts';
 import type { Consumer, Log, WorkerOptions } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { all } from '../../client/outcomes.ts';
-import { refusingProxy } from './batchFaults.ts';
+import { refusingProxy } from './aimedFaults.ts';
 import type { AppProcess } from './machine.ts';
 import { noLimits } from './queues/queues.ts';
 import { runLibrary } from './run.ts';
@@ -29,6 +29,7 @@ Scenarios('a seed replays exactly', async () => {
     hasWorkflows: true,
     hasLimits: true,
     hasQueue: false,
+    hasShop: false,
     hasGeneratedWorkflows: true,
     arrivals: ['trickle'],
   } as const;

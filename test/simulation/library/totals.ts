@@ -46,6 +46,10 @@ export class LibraryTotals {
         `${n('queueBulkCancels')} cancelled in bulk, ${n('queueDuplicates')} unique keys taken`,
       `batches      ${n('batchedAdds')} jobs added in ${n('addBatches')} writes, ${n('batchedCompletions')} completed in ` +
         `${n('completionBatches')}, ${n('batchAnswersLost')} answers lost on purpose`,
+      `shortcuts    ${n('takenByStarts')} leases taken by starts, ${n('takenAfterTasks')} after tasks (${n('takenOutOfTurn')} out of turn) and ` +
+        `${n('takenByAdds')} by adds, ${n('stepsHandled')} steps handled by their write, ${n('ownResults')} results known without a call`,
+      `beside them  ${n('takeAnswersLost')} answers lost on purpose (${n('leasesFoundAgain')} repeats found their lease), ` +
+        `${n('foreignMessages')} foreign messages, ${n('statesCompared')} states compared, ${n('shopOldRuns')} runs with the library of 0.11.0`,
       `rare runs    ${n('queueLateReplays')} after a cleanup (${n('queueRenamedReplays')} with a reused id), ${n('queueOldRuns')} with the library of 0.10.0`,
       `faults       ${faults.join(', ') || 'none'}`,
     ];

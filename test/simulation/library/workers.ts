@@ -10,6 +10,7 @@ import type { Library } from './oldLibrary.ts';
 import type { Plan } from './plan.ts';
 import type { Queues } from './queues/queues.ts';
 import type { Replicas } from './replicas.ts';
+import type { Shop } from './shortcuts/shop.ts';
 import type { Workflows } from './workflows.ts';
 
 export interface Application {
@@ -19,12 +20,13 @@ export interface Application {
   readonly workflows: Workflows;
   readonly limits: Limits;
   readonly queues: Queues;
+  readonly shop: Shop;
   readonly generated: GeneratedWorkflows;
   /** The version of the code that a new process runs. */
   readonly version: number;
   /** Whether the application still makes new work. */
   readonly isBusy: boolean;
-  /** Returns the library of 0.10.0 if the next worker is to have that. */
+  /** Returns the library of a release if the next worker is to have that. */
   drawLibrary(): Library | undefined;
 }
 
@@ -77,12 +79,12 @@ export class WorkerMachine {
   }
 
   #main(process: AppProcess): void {
-    const { plan, jobs, replicas, workflows, generated, limits, queues } = this.#application;
+    const { plan, jobs, replicas, workflows, generated, limits, queues, shop } = this.#application;
     const { journal } = this.machine.world;
     const goesOn = (): boolean => this.#application.isBusy && !process.isClosing;
     const watch = ({ done }: Consumer): unknown =>
       done.catch((error) => process.isClosing || journal.report('L14', `${process.name} has ended: ${error.stack}`));
-    journal.tell(`${process.name} starts with version ${this.version}${process.isOld ? ' and the old library' : ''}`);
+    journal.tell(`${process.name} starts with version ${this.version}${process.release ? ' and the old library' : ''}`);
     // The second version also handles more streams at once.
     const settings = { ...plan.settings, concurrency: plan.settings.concurrency * this.version };
     watch(process.log.consume<JobValue>(group, settings, (job) => jobs.handle(process, job, () => this.kill(process))));
@@ -90,6 +92,7 @@ export class WorkerMachine {
     if (plan.hasGeneratedWorkflows) watch(generated.work(process, this.version, plan.settings.leaseMs));
     if (plan.hasLimits) watch(limits.work(process));
     if (plan.hasQueue) watch(queues.work(process, () => this.kill(process)));
+    if (plan.hasShop) shop.work(process, goesOn).forEach(watch);
     if (plan.hasReplicas) void replicas.use(process, goesOn);
     void this.#makeSmallCalls(process, goesOn);
   }
