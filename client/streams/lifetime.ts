@@ -1,4 +1,4 @@
-/** Changes a stream's settings, and deletes streams by prefix. Only the full client has these calls, and sockets do not carry them. */
+/** Sets and changes a stream's settings, and deletes streams by prefix. Only the full client has these calls, and sockets do not carry them. */
 
 import { InvalidAnswer, LogError } from '../errors.ts';
 import type { ConfigureOptions, DeleteOptions } from '../types.ts';
@@ -14,6 +14,22 @@ function configureStream(source: StreamSource, name: string, options: ConfigureO
     call: (tryMs) => ({ path: `${path}?timeout=${tryMs}`, method: 'PATCH', headers: jsonType, body }),
     read: confirmed,
   });
+}
+
+/** Creates a kept JSON stream that has no messages yet. A repeat changes nothing. */
+export function createExpiring(source: StreamSource, name: string, ttlSeconds: number): Promise<void> {
+  const headers = { ...jsonType, 'Stream-Keep': 'true', 'Stream-TTL': `${ttlSeconds}` };
+  return write(
+    source,
+    {},
+    {
+      overHttp: true,
+      call: (tryMs) => ({ path: `${pathOf(name)}?timeout=${tryMs}`, method: 'PUT', headers, body: '' }),
+      read: async ({ response }) => {
+        if (response.status !== 200 && response.status !== 201) throw new InvalidAnswer('a confirmation of this write');
+      },
+    },
+  );
 }
 
 async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptions): Promise<number> {

@@ -10,6 +10,7 @@
 
 import { InstanceFailed } from '../errors.ts';
 import { hashOf } from '../streams/calls.ts';
+import { createExpiring } from '../streams/lifetime.ts';
 import type { Append, Delivery, Session } from '../types.ts';
 import type { LeaseControl } from '../workers/plan.ts';
 import { reasonOf } from '../workers/reasons.ts';
@@ -144,7 +145,11 @@ export class Recorder {
     await log
       .stream(report.stream)
       .configure({ ttlSeconds: expiring.ttlSeconds })
-      .catch((error) => (error.code === 'STREAM_NOT_FOUND' ? log.appendAll([expiring]) : Promise.reject(error)));
+      .catch((error) =>
+        error.code === 'STREAM_NOT_FOUND'
+          ? createExpiring(instances.source, report.stream, expiring.ttlSeconds)
+          : Promise.reject(error),
+      );
     await log.stream(stream).configure({ ttlSeconds });
     return expiring;
   }

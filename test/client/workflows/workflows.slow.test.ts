@@ -165,8 +165,9 @@ test('records each state, and lets the records expire even if all events came in
   await until('the records', async () => (await log.listStreams({ prefix: 'snapshots/quick/a' }))[0]);
   await until('the machine', async () => (await namesBelow(log, 'snapshots/quick/$'))[0]);
   await pool.stop();
-  for await (const { value } of log.stream('snapshots/quick/a').read({ last: 1 }))
-    assert.equal({ ...Object(value), offset: '' }, { offset: '', state: 'over', status: 'done', tasks: [] });
+  const states: unknown[] = [];
+  for await (const { value } of log.stream('snapshots/quick/a').read()) states.push(Object(value).state);
+  assert.equal(states, ['open', 'over']);
   await cluster.advance(80_000);
   assert.equal(await namesBelow(log, 'snapshots/quick/'), ['snapshots/quick/$machine/v1']);
 });
