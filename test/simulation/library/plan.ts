@@ -70,7 +70,7 @@ export interface Plan {
   readonly formats: readonly [Format, ...Format[]];
   /** Whether a web server adds jobs to that queue in bursts. The nodes then need tokens. */
   readonly hasBursts: boolean;
-  /** Whether a producer, a caller and half of the workers of that queue have the library of 0.10.0, or half of the shop's that of 0.11.0. */
+  /** Whether a producer, a caller and half of the workers of that queue have the library of 0.10.0, or the shop's second worker that of 0.11.0. */
   readonly hasOldLibrary: boolean;
   /** Whether the nodes take only a few of its jobs in one step of a sweep, or of a call on many jobs. */
   readonly hasSmallSteps: boolean;
@@ -134,6 +134,7 @@ export function withRoomForQueue(plan: Plan): Plan {
     ...plain,
     ...onlyQueue,
     ...noPlainJobs,
+    workers: Math.max(plan.workers, plan.hasOldLibrary ? 2 : 1),
     hasJointWrites: false,
     formats: plan.formats.length > 1 ? [8, 9] : [9],
   };

@@ -158,7 +158,7 @@ class Run implements Application, Target, AimedTarget {
     if (this.plan.hasQueue && !this.queues.plan.hasWideSkew) this.nodes.narrowSkew();
     this.shop = new Shop(this.plan, this.journal, this.#root.fork('shop'));
     this.#shortcutRules = new ShortcutRules(this.journal, this.shop);
-    this.#states = new States(this.journal);
+    this.#states = new States(this.journal, this.plan.hasOldLibrary);
     this.#jointWrites = new JointWrites(this.journal);
     this.#aimedFaults = new AimedFaults(this, this.#root.fork('batch faults'));
     this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
@@ -168,7 +168,8 @@ class Run implements Application, Target, AimedTarget {
     this.version = newestVersion;
   }
 
-  drawLibrary(): Library | undefined {
+  drawLibrary({ name }: Machine): Library | undefined {
+    if (this.plan.hasShop) return name === 'worker2' ? this.#oldLibrary : undefined;
     return this.#oldLibrary && this.random.chance(0.5) ? this.#oldLibrary : undefined;
   }
 

@@ -27,7 +27,7 @@ export interface Application {
   /** Whether the application still makes new work. */
   readonly isBusy: boolean;
   /** Returns the library of a release if the next worker is to have that. */
-  drawLibrary(): Library | undefined;
+  drawLibrary(machine: Machine): Library | undefined;
 }
 
 /** A stream of 600 short messages. A page of them is larger than some gateways allow. */
@@ -65,7 +65,9 @@ export class WorkerMachine {
   }
 
   #start(): AppProcess {
-    return this.machine.start((process) => this.#main(process), { library: this.#application.drawLibrary() });
+    return this.machine.start((process) => this.#main(process), {
+      library: this.#application.drawLibrary(this.machine),
+    });
   }
 
   #startLater(): void {

@@ -14,7 +14,7 @@ export const queueName = 'labels';
 export const taskCounts = { plain: 3, long: 25, failing: 2, wide: 99 };
 export type Kind = keyof typeof taskCounts;
 
-interface Parcel {
+export interface Parcel {
   readonly kind: Kind;
   /** The number of outcomes that the machine has taken. */
   readonly done: number;

@@ -234,15 +234,18 @@ export class Shop {
   /** Checks what only the group of the instances does. Call it when that has no lag. */
   async checkEndings({ log }: AppProcess): Promise<void> {
     const letters = await all(log.group(workflowName).deadLetters());
-    const entries = await log.listStreams({ prefix: `${workflowName}/` });
+    const ttls = new Map<string, number | undefined>();
+    for (const prefix of [`${workflowName}/`, `snapshots/${workflowName}/`])
+      for (const entry of await log.listStreams({ prefix }))
+        if ('stream' in entry) ttls.set(entry.stream, entry.ttl_seconds);
     for (const [id, kind] of this.#parcels) {
       const stream = `${workflowName}/${id}`;
       const count = letters.filter((letter) => letter.stream === stream).length;
       if (count !== Number(kind === 'failing'))
         this.#journal.report('L40', `the ${kind} parcel ${id} has ${count} dead letters`);
-      const { ttl_seconds: ttlSeconds } = Object(entries.find((entry) => 'stream' in entry && entry.stream === stream));
-      if (kind !== 'failing' && ttlSeconds !== this.plan.finishedTtlSeconds)
-        this.#journal.report('L40', `the finished parcel ${id} has the time to live ${ttlSeconds}`);
+      for (const name of kind === 'failing' ? [] : [stream, `snapshots/${stream}`])
+        if (ttls.get(name) !== this.plan.finishedTtlSeconds)
+          this.#journal.report('L40', `${name} is finished, and has the time to live ${ttls.get(name)}`);
     }
   }
 }
