@@ -11,7 +11,7 @@ import { type Bounds, beforeWriting, notStarted } from './calls.ts';
 import { instanceStreamOf, taskStreamOf } from './dispatch.ts';
 import type { History } from './history.ts';
 import { type Actor, causeOf, type Instance, isLegacy, isOver, isTask, keyOf, type TaskEffect } from './instance.ts';
-import type { Instances } from './instances.ts';
+import type { Decision, Instances } from './instances.ts';
 import { cancelType, matchType, retryType, type Waiting } from './messages.ts';
 import { choicesOf, isMismatch } from './mismatch.ts';
 import { reportedStateOf } from './reading.ts';
@@ -254,13 +254,15 @@ export class Operator {
     if (!found) throw notStarted(stream);
     if (!statuses.includes(found.summary.status)) return false;
     const letters = found.summary.status === 'failed' ? await beforeWriting(this.#lettersOf(stream, bounds)) : [];
-    const written = await instances.update(stream, history, bounds, (now) => {
+    const choose = (now: History): Decision | undefined => {
       const latest = now.latestOrRecorded;
       if (latest && !statuses.includes(statusOf(latest))) return undefined;
       const decision = instances.decide(now, [{ type }]);
       if (!decision.instance) throw notStarted(stream);
       return type === cancelType && !decision.instance.isCancelled ? undefined : decision;
-    });
+    };
+    const pushIn = () => instances.pushInAndDecide(stream, bounds, choose);
+    const written = await instances.update(stream, history, bounds, choose, pushIn);
     // A worker would discard the letters too, but none may be running. So it does not matter if this fails.
     for (const letter of written ? letters : []) await this.#group.discard({ ...bounds(), letter }).catch(() => {});
     return written !== undefined;

@@ -85,8 +85,12 @@ export class Outbox {
       const history = await instances.readRecent(stream, bounds);
       if ((history.recorded ?? history.start)?.run !== this.#run) throw notStarted(stream);
       try {
-        await instances.update(stream, history, bounds, (now) =>
-          now.latest?.run === this.#run ? instances.decide(now, messages) : undefined,
+        await instances.update(
+          stream,
+          history,
+          bounds,
+          (now) => (now.latest?.run === this.#run ? instances.decide(now, messages) : undefined),
+          (decision) => instances.pushIn(stream, bounds, decision),
         );
         return;
       } catch (error) {

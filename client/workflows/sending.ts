@@ -33,9 +33,13 @@ export async function send(sending: Sending, history: History): Promise<AnyMachi
   // The same key may be used for sends to other instances.
   const key = sending.key === undefined ? undefined : `${sending.key}@${hashOf(stream)}`;
   const keyed = (): AppendOptions => ({ ...bounds(), ...(key !== undefined && { key }) });
+  const choose = (now: History): Decision => decide(sending, now);
+  // A function's event depends on the state that it has seen, so it must directly follow that.
+  const pushIn =
+    typeof sending.command === 'function' ? undefined : () => instances.pushInAndDecide(stream, keyed, choose);
   for (let known = history; ; known = await instances.read(stream, bounds, known)) {
     try {
-      const instance = await instances.update(stream, known, keyed, (now) => decide(sending, now));
+      const instance = await instances.update(stream, known, keyed, choose, pushIn);
       return snapshotOf(machineOf(`${instance?.version}`), instance as NonNullable<typeof instance>, classes);
     } catch (error) {
       const { code, outcome } = Object(error);
