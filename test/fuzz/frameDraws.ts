@@ -1,6 +1,7 @@
 /** Generators for frames, batches and writes. They cover every kind, and the full range of every field. */
 import fc from 'fast-check';
 import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
+import { causes, symptomCauses } from '../../actors/protocol/election/fitness.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
 import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
 import {
@@ -84,6 +85,17 @@ const batchDraw: fc.Arbitrary<Batch> = fc.oneof(
 
 type Draws = { readonly [K in FrameKind]: fc.Arbitrary<Omit<FrameOf<K>, 'kind'>> };
 const few = { maxLength: 5 };
+const vitals = record({
+  wallMs: time,
+  aheadMs: fc.option(time),
+  writeMs: fc.option(time),
+  pauseMs: time,
+  symptom: fc.option(record({ cause: fc.constantFrom(...symptomCauses), ms: time, othersMs: time })),
+  lapses: fc.array(record({ id: fc.nat(65_535), count: whole, cause: fc.constantFrom(...causes), agoMs: time })),
+});
+const withOrWithoutVitals = <T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
+  fc.tuple(record<T>(fields), fc.option(vitals)).map(([ping, vitals]) => (vitals ? { ...ping, vitals } : ping));
+
 const draws: Draws = {
   hello: record({
     version: fc.nat(65_535),
@@ -107,7 +119,7 @@ const draws: Draws = {
     voters: fc.array(record({ id: nodeId, address: name }), { maxLength: 2 * maxVoters }),
   }),
   greeted: record({ epoch: whole, appended: whole, last: whole }),
-  ping: record({
+  ping: withOrWithoutVitals({
     sentAt: time,
     echo: time,
     heldMs: time,

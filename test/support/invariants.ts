@@ -36,7 +36,7 @@ export const invariants = {
   I14: 'a node on an emptied disk has no vote: it neither campaigns nor leads (R-D4, R31)',
   I15: 'no node exits unless a fault forces it to',
   I16: 'a cluster forms and elects a leader',
-  I17: 'after healing the highest electable node of the core leads (§10)',
+  I17: 'after healing the highest fit and electable node of the core leads (§10, R100)',
   I18: 'after healing a write commits',
   I19: 'after healing all replicas of the core become equal',
   I20: 'every call that a running node has accepted is answered in time',

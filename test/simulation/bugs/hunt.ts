@@ -25,9 +25,9 @@ export async function hunt(bug: SeededBug): Promise<Found> {
 const controlRuns = new Map<string, readonly string[]>();
 
 /** Runs the seed that found the bug to its end with the real modules, and returns the violations. */
-export function control(bug: SeededBug, seed: number): readonly string[] {
+export async function control(bug: SeededBug, seed: number): Promise<readonly string[]> {
   const key = JSON.stringify([bug.world, bug.streams, bug.groups, seed]);
-  const violations = controlRuns.get(key) ?? play(bug, seed);
+  const violations = controlRuns.get(key) ?? (await play(bug, seed));
   controlRuns.set(key, violations);
   return violations.filter((one) => safety.test(one) || bug.shows.test(one));
 }

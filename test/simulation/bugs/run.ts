@@ -17,7 +17,7 @@ if (!bug) throw new Error(`no bug ${process.argv[2]}`);
 const seeds = new Set([Math.min(bug.measured, bug.seeds), ...Array.from({ length: bug.seeds }, (_, i) => i + 1)]);
 let found: Found = { seed: null, violations: [] };
 for (const seed of seeds) {
-  const fitting = [...new Set(play(bug, seed, bug.shows))].filter((one) => bug.shows.test(one));
+  const fitting = [...new Set(await play(bug, seed, bug.shows))].filter((one) => bug.shows.test(one));
   if (fitting.length === 0) continue;
   found = { seed, violations: fitting.slice(0, 5) };
   break;

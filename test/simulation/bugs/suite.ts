@@ -27,7 +27,7 @@ export function seededBugSuite(part: Part): Test {
     Bugs(`${bug.name}: the simulator finds it (${bug.rule})`, async () => {
       const { seed } = await hunt(bug);
       assert.ok(seed !== null, `nothing like ${bug.shows} within ${bug.seeds} seeds`);
-      if (isSoak) assert.equal(control(bug, seed), []);
+      if (isSoak) assert.equal(await control(bug, seed), []);
     });
   return Bugs;
 }

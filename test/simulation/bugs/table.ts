@@ -6,7 +6,7 @@
  * simulator has become weaker. That seed is tried first, and the tests print a note when it is out of date.
  *
  * Where a row lists a few kinds of faults, those find the bug sooner than all kinds together. Other rows name a scripted scenario
- * (directed.ts, deposed.ts, trimmed.ts, foundDisk.ts, ../archive/stories.ts), because random faults would need minutes to hit the
+ * (directed.ts, deposed.ts, trimmed.ts, foundDisk.ts, ../archive/stories.ts, ../fitness/stories.ts), because random faults would need minutes to hit the
  * critical moment, if they ever did.
  *
  * Two bugs are not listed, because other rules mask them. Each ran for over a hundred seeds without a violation:
@@ -180,6 +180,11 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['outageIsGone', 'R67', 'archive/history', 'outage', 1, /^I34/]),
   bug(['expiresEarlier', 'R68', 'archive/cleaner', 'restoredEarlier', 1, /^I32/]),
   bug(['leapsFromPoint', 'R69', 'restore/timelines', 'restoredEarlier', 1, /^I35/]),
+  // A sick node
+  bug(['believesOwnClock', 'R101', 'runtime/agreedClock', 'clockAhead', 1, /^R101.*early/]),
+  bug(['alwaysFit', 'R100', 'protocol/election/fitness', 'slowLeader', 1, /^R100: after 15 s/]),
+  bug(['relapsesIgnored', 'R100', 'protocol/election/ballot', 'crashLoop', 1, /^R100: the leader has changed/]),
+  bug(['failoverRenewsLeases', 'R58', 'protocol/groups/leaseAges', 'manyFailovers', 1, /^R58: a dead worker/]),
   // Liveness: these bugs are safe, but prevent progress
   bug(['neverProbes', 'R13, R15', 'protocol/election/ballot', ['wall clock'], 1, /^I16/]),
   bug(['neverHandsOver', 'R17', 'protocol/election/ballot', ['kill'], 7, /^I17/]),

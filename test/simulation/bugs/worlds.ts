@@ -2,6 +2,7 @@
 import type { Broken } from '../../support/invariants.ts';
 import * as archiveStories from '../archive/stories.ts';
 import type { FaultName } from '../faults.ts';
+import { leasesThroughFailovers, slowDisk, unsteadyNode, wrongClock } from '../fitness/stories.ts';
 import { smallControlledRun, smallGroupRun } from '../groups/smallRun.ts';
 import { runSimulation } from '../run.ts';
 import { deposedReads, lateAppends, longTail, rottenVoter, toldAhead } from './deposed.ts';
@@ -13,7 +14,9 @@ import { beginsAnew, copiesStreams, endsAtStart, fullDisks, keptForAWhile, leads
 const scripts = {
   ...archiveStories,
   beginsAnew,
+  clockAhead: (seed: number) => wrongClock({ seed }, 7_200_000, 'step'),
   copiesStreams,
+  crashLoop: (seed: number) => unsteadyNode({ seed }, 150_000),
   deposedReads,
   endsAtStart,
   figure8,
@@ -26,7 +29,9 @@ const scripts = {
   lateAppends,
   leadsAnew,
   longTail,
+  manyFailovers: (seed: number) => leasesThroughFailovers({ seed, size: 5 }, 9000),
   rottenVoter,
+  slowLeader: (seed: number) => slowDisk({ seed }, 700),
   toldAhead,
 };
 export type ScriptName = keyof typeof scripts;
@@ -42,8 +47,12 @@ const headline = (violation: string): string => violation.replace(/\n.*/s, '').s
 const describe = ({ invariant, words }: Broken): string => headline(`${invariant}: ${words}`);
 
 /** Runs the bug's world with this seed, and returns the violations. A random simulation ends once one matches `wanted`. */
-export function play({ world, streams, groups }: SeededBug, seed: number, wanted?: RegExp): readonly string[] {
-  if (isStory(world)) return scripts[world](seed).map(headline);
+export async function play(
+  { world, streams, groups }: SeededBug,
+  seed: number,
+  wanted?: RegExp,
+): Promise<readonly string[]> {
+  if (isStory(world)) return (await scripts[world](seed)).map(headline);
   const options = world === 'all' ? small : { ...small, faults: world, faultEveryMs: 300 };
   const stopsAt = (broken: Broken): boolean => wanted?.test(describe(broken)) ?? false;
   const smallRun = groups && (groups === 'controlled' ? smallControlledRun : smallGroupRun);
