@@ -10,7 +10,7 @@ import { type Bounds, notStarted } from './calls.ts';
 import { takesJson } from './fold.ts';
 import { type History, thrownIn } from './history.ts';
 import type { Decision, Instances } from './instances.ts';
-import { eventOf, isReserved, messageOf, withoutRecord } from './messages.ts';
+import { eventOf, isEvent, isReserved, messageOf, withoutRecord } from './messages.ts';
 import type { Program } from './program.ts';
 import { messagesOf } from './reading.ts';
 import { snapshotOf } from './snapshots.ts';
@@ -34,9 +34,9 @@ export async function send(sending: Sending, history: History): Promise<AnyMachi
   const key = sending.key === undefined ? undefined : `${sending.key}@${hashOf(stream)}`;
   const keyed = (): AppendOptions => ({ ...bounds(), ...(key !== undefined && { key }) });
   const choose = (now: History): Decision => decide(sending, now);
-  // A function's event depends on the state that it has seen, so it must directly follow that.
-  const pushIn =
-    typeof sending.command === 'function' ? undefined : () => instances.pushInAndDecide(stream, keyed, choose);
+  // A function's event must directly follow the state that it has seen. And an event that lands where it is refused would use up its key.
+  const mayPushIn = typeof sending.command !== 'function' && key === undefined;
+  const pushIn = mayPushIn ? () => instances.pushInAndDecide(stream, bounds, choose) : undefined;
   for (let known = history; ; known = await instances.read(stream, bounds, known)) {
     try {
       const instance = await instances.update(stream, known, keyed, choose, pushIn);
@@ -91,7 +91,8 @@ async function wasSent(
     // There is no telling what a function made then.
     if (!isLast || typeof command === 'function') continue;
     const event = eventOf(messageOf(withoutRecord(command, program), program), program);
-    if (recent.every(({ value }) => differenceOf(eventOf(Object(value), program), event))) throw answer;
+    const events = recent.map(({ value }) => Object(value)).filter(isEvent);
+    if (events.every((message) => differenceOf(eventOf(message, program), event))) throw answer;
   }
   return true;
 }

@@ -3,7 +3,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine, fromPromise } from 'xstate';
 import { workflows } from '../../../client/xstate.ts';
-import { failureOf } from '../outcomes.ts';
+import { untilTrue } from '../../support/waiting.ts';
+import { all, failureOf } from '../outcomes.ts';
 import { clientTests, type World } from '../world.ts';
 
 const Busy = suite('workflows: a busy instance');
@@ -42,6 +43,16 @@ test('send rejects if the state in which its event lands refuses it', async (wor
   const { orders } = await overtaken(world, 'refused', 'book');
   const { code, outcome } = await failureOf(orders.send('1', { type: 'book' }));
   assert.equal([code, outcome], ['EVENT_REFUSED', 'not_done']);
+});
+
+test('a send that is repeated with its key counts once, also after a step that has no event', async ({ log }) => {
+  const orders = workflows(log, 'repeated', machine, { version: 'v1' });
+  await orders.start('1');
+  await log.stream('repeated/1').append([{ type: 'tick' }]);
+  orders.work();
+  await untilTrue('the record', async () => (await all(log.stream('repeated/1').read())).length > 2);
+  assert.is((await orders.send('1', { type: 'tick' }, { key: 't' })).context.ticks, 2);
+  assert.is((await orders.send('1', { type: 'tick' }, { key: 't' })).context.ticks, 2);
 });
 
 test('cancel ends it', async (world) => {
