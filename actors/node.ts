@@ -88,6 +88,8 @@ export interface Node {
   start(): void;
   /** Transfers leadership, lets pending writes finish, and shuts down. Resolves when the store is closed. */
   stop(): Promise<void>;
+  /** The time on which the nodes agree (R101). */
+  readonly agreedClock: AgreedClock;
   /** The root actor, for tests and inspection. */
   readonly root: ActorRefFrom<typeof nodeMachine>;
 }
@@ -246,7 +248,13 @@ export const nodeMachine = setup({
       id: 'observer',
       systemId: 'observer',
       src: 'observer',
-      input: ({ context: { nodeId, voters, ports, record, past } }) => ({ nodeId, voters, ports, record, past }),
+      input: ({ context: { nodeId, voters, ports, agreedClock, record, past } }) => ({
+        nodeId,
+        voters,
+        ports: { clock: ports.clock, wallClock: agreedClock },
+        record,
+        past,
+      }),
     },
   ],
   initial: 'recovering',
@@ -357,7 +365,8 @@ const describeError = (error: unknown): string =>
   error instanceof Error ? (error.stack ?? error.message) : String(error);
 
 export function createNode(options: NodeOptions): Node {
-  const record = makeRecord(options.nodeId, options.ports, () => look.standing);
+  const agreedClock = new AgreedClock(options.ports.clock, options.ports.wallClock);
+  const record = makeRecord(options.nodeId, { ...options.ports, wallClock: agreedClock }, () => look.standing);
   const settings: Settings = {
     priority: 0,
     timing: defaultTiming,
@@ -375,7 +384,7 @@ export function createNode(options: NodeOptions): Node {
     voters: [...options.voters].sort((a, b) => a - b),
     ports: { ...options.ports, log: record.history },
     record,
-    agreedClock: new AgreedClock(options.ports.clock, options.ports.wallClock),
+    agreedClock,
   };
   const root = createActor(nodeMachine, {
     id: 'node',
@@ -396,6 +405,7 @@ export function createNode(options: NodeOptions): Node {
   });
   return {
     root,
+    agreedClock,
     facade: makeFacade({ self: root, system: root.system }, nodeMachine, look),
     start: () => {
       root.start();

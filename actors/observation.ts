@@ -9,6 +9,7 @@
  *   between has all events since then.
  * - Every list is bounded, and a view takes at most `maxViewBytes` as JSON.
  */
+import type { Fitness } from './protocol/election/fitness.ts';
 import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
 import type { FrameKind } from './protocol/formats/frames.ts';
 import type { ArchiveProgress, BlockedTrim, PeerStatus, Role } from './status.ts';
@@ -30,7 +31,7 @@ export interface NodeView {
   /** The node's boot number, and the view's sequence number within that boot. */
   readonly boot: number;
   readonly seq: number;
-  /** That node's wall clock in milliseconds since 1970, for display only. */
+  /** That node's time in milliseconds since 1970, for display only. If its clock is wrong, this is the agreed time (R101). */
   readonly wallMs: number;
   readonly status: StatusView;
   readonly links: readonly LinkView[];
@@ -73,6 +74,10 @@ export interface StatusView {
   readonly archive?: ArchiveProgress;
   /** Only a leader that has given up a trim has this. */
   readonly blockedTrim?: BlockedTrim;
+  /** Only a node that is sick or recovering has this. */
+  readonly fitness?: Fitness;
+  /** Present only while the voters' clocks disagree, and nothing tells which is right. */
+  readonly clocksApartMs?: number;
 }
 export interface LinkView {
   readonly peer: NodeId;
@@ -83,6 +88,8 @@ export interface LinkView {
   readonly lag: number | null;
   /** How long the peer has been behind. Older releases omit it. */
   readonly lagMs?: number | null;
+  /** Present only if the peer is sick or recovering. */
+  readonly fitness?: Fitness;
   /** Why the connection last failed, or null. */
   readonly error: string | null;
 }
@@ -123,6 +130,9 @@ const nodeEventNames = [
   'disk full',
   'disk nearly full',
   'disk has room',
+  'sick',
+  'recovering',
+  'fit',
   'violation',
   'failed',
 ] as const;

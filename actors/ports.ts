@@ -200,6 +200,8 @@ export type LogFields = Readonly<Record<string, string | number | boolean | null
 
 /** This node's incident history, which any node can query. Queries and answers are opaque to the actors. */
 export interface Past {
+  /** The present, by the clock that the history's times use. */
+  now(): number;
   recall(question: string, done: (answer: Buffer) => void): void;
 }
 

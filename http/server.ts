@@ -160,6 +160,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     feed: new Feed({
       node: options.node,
       release: version,
+      now: () => incidentHistory.now(),
       takeRecentWrites: () => incidentHistory.takeRecentWrites(),
       groupMonitor,
       chaos,

@@ -15,6 +15,7 @@ import { createNode } from '../actors/node.ts';
 import { inspectActors } from '../actors/observer/inspection.ts';
 import type { Clock } from '../actors/ports.ts';
 import { streamSizes } from '../actors/protocol/streams/limits.ts';
+import type { AgreedClock } from '../actors/runtime/agreedClock.ts';
 import { identityName } from '../actors/store/identityFile.ts';
 import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { historyResponder } from '../diagnosis/incidents/recalled.ts';
@@ -164,7 +165,14 @@ export async function startNode(
   const isForeign = (ownerOf(dataDir) ?? config.nodeId) !== config.nodeId;
   const historyFile = config.memory || isForeign ? null : new HistoryInFolder(dataDir, config.nodeId, logger);
   closers.push(() => historyFile?.close());
-  const incidentHistory = new IncidentHistory({ nodeId: config.nodeId, release, file: historyFile });
+  let agreedClock: AgreedClock | undefined;
+  const incidentHistory = new IncidentHistory({
+    nodeId: config.nodeId,
+    release,
+    file: historyFile,
+    now: () => (agreedClock ?? realWallClock).now(),
+    isTimeAgreed: () => config.voters.length < 2 || agreedClock?.isAgreed === true,
+  });
   const cuttable = config.chaos ? new CuttableLinks(links) : undefined;
   const flushLog = (): void => logger.flushSync();
   const chaos =
@@ -196,6 +204,7 @@ export async function startNode(
       log: incidentHistory.listening(logger),
     },
   });
+  agreedClock = node.agreedClock;
   on.made?.(node.facade);
 
   const kill = (): void => {

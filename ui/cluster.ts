@@ -6,6 +6,7 @@
  */
 
 import type { EventView } from '../actors/observation.ts';
+import type { Fitness } from '../actors/protocol/election/fitness.ts';
 import type { Epoch, NodeId } from '../actors/protocol/epoch.ts';
 import type { Role } from '../actors/status.ts';
 import type { LiveView } from '../http/live/protocol.ts';
@@ -44,6 +45,8 @@ export interface Member {
   readonly madeAtMs: number | null;
   /** The nodes that have kept reaching it while the serving node could not. They prove that a link is at fault. */
   readonly heardBy: readonly NodeId[];
+  /** Whether it is fit to lead, according to the serving node. */
+  readonly fitness: Fitness;
 }
 
 /** The round, counted from 1, is what the dashboard shows as the epoch. The id of the epoch's owner is shown separately. */
@@ -62,15 +65,27 @@ export function membersOf(facts: Facts): readonly Member[] {
   const known = all.map((member): Member => {
     const { node, standing } = member;
     const heardBy = heard.map((other) => other.node).filter((other) => isWitness(facts, other, node));
-    return { ...member, heardBy, standing: standing === 'leading' && node !== leader ? 'unconfirmed' : standing };
+    const fitness = fitnessIn(facts.nodes.get(facts.self)?.view, node);
+    return {
+      ...member,
+      heardBy,
+      fitness,
+      standing: standing === 'leading' && node !== leader ? 'unconfirmed' : standing,
+    };
   });
   return [...known.filter(votes), ...known.filter((member) => !votes(member))];
 }
-type Known = Omit<Member, 'heardBy'>;
+type Known = Omit<Member, 'heardBy' | 'fitness'>;
 export const votes = ({ standing }: Known): boolean => standing !== 'copying';
 
 export const reaches = (view: LiveView | null | undefined, node: NodeId): boolean =>
   view?.node === node || view?.links.some(({ peer, up }) => up && peer === node) === true;
+
+/** A node that is down is not recovering, even if its rest is still being counted. */
+function fitnessIn(view: LiveView | undefined, node: NodeId): Fitness {
+  const { fitness } = (view?.node === node ? view.status : view?.links.find(({ peer }) => peer === node)) ?? {};
+  return fitness && (fitness.state === 'sick' || reaches(view, node)) ? fitness : { state: 'fit' };
+}
 
 /** Whether `other` kept reaching `node` during a period in which the serving node was running and could not. */
 function isWitness({ self, nodes }: Facts, other: NodeId, node: NodeId): boolean {

@@ -25,6 +25,9 @@ const eventNamesEs: Readonly<Record<NodeEventName, string>> = {
   'disk full': 'disco lleno',
   'disk nearly full': 'disco casi lleno',
   'disk has room': 'disco con espacio',
+  sick: 'enfermo',
+  recovering: 'en recuperación',
+  fit: 'apto',
   violation: 'violación',
   failed: 'falló',
 };

@@ -4,7 +4,9 @@ import { type Fitness, fit } from '../protocol/election/fitness.ts';
 import { sayFitness } from '../protocol/election/fitnessWords.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 
-const kindOf = (fitness: Fitness): string => (fitness.state === 'sick' ? fitness.cause : fitness.state);
+/** Each further failure of an unsteady node is news too. */
+const kindOf = (fitness: Fitness): string =>
+  fitness.state !== 'sick' ? fitness.state : `${fitness.cause} ${'failures' in fitness ? fitness.failures : ''}`;
 const events = { sick: 'node_sick', recovering: 'node_recovering', fit: 'node_fit' } as const;
 
 export class FitnessLog {

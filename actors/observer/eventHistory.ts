@@ -57,6 +57,9 @@ const told: ReadonlyMap<string, Told> = new Map([
   ['disk_full', fault('disk full')],
   ['disk_nearly_full', fault('disk nearly full')],
   ['disk_has_room', fault('disk has room')],
+  ['node_sick', fault('sick')],
+  ['node_recovering', fault('recovering')],
+  ['node_fit', fault('fit')],
   ['causality_violation', fault('violation')],
   ['node_failed', fault('failed')],
 ]);

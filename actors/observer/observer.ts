@@ -115,7 +115,11 @@ export class Observer {
     this.#scope = scope;
     this.#look = new StateReader(scope.system, input);
     this.#wake = new Wake(input.ports.clock, () => tell(scope, 'observer', { type: 'view.due' }));
-    this.#recall = new Recall({ ...input.ports, past: input.past }, scope, this.#look);
+    this.#recall = new Recall(
+      { ...input.ports, wallClock: input.past ?? input.ports.wallClock, past: input.past },
+      scope,
+      this.#look,
+    );
   }
 
   /** The number of peer views that were dropped as malformed, unsolicited or excessive. */

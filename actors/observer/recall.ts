@@ -19,6 +19,7 @@ import type { StateReader } from './stateReader.ts';
 
 export interface RecallInput {
   readonly clock: Clock;
+  /** The clock of the history. Peers compare theirs with it, to convert its times. */
   readonly wallClock: WallClock;
   readonly past: Past | null;
 }

@@ -117,6 +117,8 @@ const noCluster: ClusterStatus = {
 };
 const roleOf = ({ isNow, isBefore }: Voter): ClusterNode['role'] => (isNow ? (isBefore ? 'votes' : 'joins') : 'leaves');
 
+const unlessFit = (fitness: Fitness) => (fitness.state === 'fit' ? {} : { fitness });
+
 export class StateReader {
   readonly #system: System;
   readonly #settings: LookSettings;
@@ -357,15 +359,18 @@ export class StateReader {
         trouble: status.identityTrouble,
         ...(status.archive && { archive: status.archive }),
         ...(status.blockedTrim && { blockedTrim: status.blockedTrim }),
+        ...unlessFit(status.fitness),
+        ...(status.clocksApartMs !== null && { clocksApartMs: status.clocksApartMs }),
         log: this.logId,
       },
-      links: status.peers.slice(0, maxLinks).map(({ id, link, up, rttMs, lagEntries, lagMs }) => ({
+      links: status.peers.slice(0, maxLinks).map(({ id, link, up, rttMs, lagEntries, lagMs, fitness }) => ({
         peer: id,
         link,
         up,
         rttMs,
         lag: lagEntries,
         lagMs,
+        ...unlessFit(fitness),
         error: errors.get(id) ?? null,
       })),
     };

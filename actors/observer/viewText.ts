@@ -112,6 +112,7 @@ const election = record({
   why: orNull(text),
   leaderlessMs: orNull(number),
 });
+const fitness = record({ state: text, cause: text });
 const eventView = record({
   wallMs: number,
   lamport: whole,
@@ -141,6 +142,8 @@ const nodeView = record({
     trouble: orNull(text),
     archive: maybe(record({ lagSeconds: orNull(number), error: orNull(record({ kind: text, message: text })) })),
     blockedTrim: maybe(record({ cause: oneOf('noRoom', 'smallLog'), streamId: whole, neededBytes: maybe(whole) })),
+    fitness: maybe(fitness),
+    clocksApartMs: maybe(number),
     log: maybe(orNull(text)),
   }),
   links: list(
@@ -152,6 +155,7 @@ const nodeView = record({
       rttMs: orNull(number),
       lag: orNull(whole),
       lagMs: maybe(orNull(number)),
+      fitness: maybe(fitness),
       error: orNull(text),
     }),
   ),

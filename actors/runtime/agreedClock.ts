@@ -3,7 +3,7 @@
  * Otherwise it is the agreed time, continued on the monotonic clock. So a step of the own clock has no effect, even before the next ping.
  */
 import type { Clock, WallClock } from '../ports.ts';
-import type { AgreedTime } from '../protocol/election/agreedTime.ts';
+import { type AgreedTime, isSettled } from '../protocol/election/agreedTime.ts';
 
 export class AgreedClock implements WallClock {
   /** The election sets this. It is null while there is no other clock to compare with. */
@@ -14,6 +14,11 @@ export class AgreedClock implements WallClock {
   constructor(clock: Clock, own: WallClock) {
     this.#clock = clock;
     this.#own = own;
+  }
+
+  /** Whether the nodes have settled on one time. */
+  get isAgreed(): boolean {
+    return this.agreed !== null && isSettled(this.agreed);
   }
 
   /** The time for deciding what is due. If the clocks disagree, it is the earlier one. */

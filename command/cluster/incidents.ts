@@ -1,4 +1,5 @@
 /** `distributed-log incidents`: what happened, and why. */
+import { remedies } from '../../diagnosis/cluster/sickness.ts';
 import { judge } from '../../diagnosis/incidents/judge.ts';
 import { byHarm } from '../../diagnosis/incidents/outages.ts';
 import type { IncidentsView, NodePast } from '../../diagnosis/incidents/view.ts';
@@ -91,13 +92,18 @@ function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: bo
   for (const { leader, ...term } of leaders)
     if (leader !== null) led.set(leader, (led.get(leader) ?? 0) + term.to - term.from);
   const shares = [...led].map(([id, ms]) => `${id} for ${duration(ms)}`).join(', ');
+  const sick = found.flatMap(({ kind, goes_on, cause }) =>
+    kind === 'node_sick' && goes_on && cause.kind === 'sick'
+      ? `${cause.node} is still sick. ${remedies[cause.sickness]}`
+      : [],
+  );
   const silent = nodes.flatMap((node) => missing(node, from));
   return [
     rows.length === 0
       ? `Nothing happened in the ${duration(to - from)} up to ${timeOf(known_until)}.\n`
       : aligned(rows),
     shares === '' ? '' : `Leaders: ${shares}.\n`,
-    ...silent.map((line) => `${line}\n`),
+    ...[...sick, ...silent].map((line) => `${line}\n`),
   ].join('');
 }
 

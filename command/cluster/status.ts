@@ -13,6 +13,7 @@ import { spanOf } from '../shared/span.ts';
 import { aligned } from '../shared/table.ts';
 import type { Target } from '../shared/target.ts';
 import { nameBlockingStream } from '../streams/streams.ts';
+import { fitnessIn } from './fitness.ts';
 import { spaceAt, textOf } from './space.ts';
 
 export const status = clientCommand({
@@ -48,7 +49,7 @@ for example without the right token.
     ];
     const leader = nodes.find(({ health }) => health?.is_leader)?.health ?? nodes.find(knowsLeader)?.health;
     const archive = formed?.view.archive && (await archiveProgress(formed, target));
-    const members = formed ? `\n${membersOf(formed, archive)}` : '';
+    const members = formed ? `\n${membersOf(formed, nodes, archive)}` : '';
     await out.say(
       isJson
         ? `${JSON.stringify({ leader_id: leader?.leader_id ?? null, nodes, advice, cluster, archive, space })}\n`
@@ -98,7 +99,11 @@ const wordsOfRescue = ({ first_id, next_id, physical_timestamp }: RescueView): s
   `rescued ${new Date(physical_timestamp * 1000).toISOString().slice(0, 16)}Z: acknowledged messages from ${first_id} on may be lost; ids continue at ${next_id}`;
 
 /** The membership table. It includes lost disks and nodes that are not in `--urls`. */
-function membersOf({ view, nodeId, isLeader }: Seen, progress: ArchiveProgressView | undefined): string {
+function membersOf(
+  { view, nodeId, isLeader }: Seen,
+  answers: readonly NodeAnswer[],
+  progress: ArchiveProgressView | undefined,
+): string {
   const { nodes, format, is_changing, rescue, first_id, keep, archive } = view;
   const rows = nodes.map(({ id, role, is_leader, is_up, release, missing }) => [
     `${id}`,
@@ -106,6 +111,7 @@ function membersOf({ view, nodeId, isLeader }: Seen, progress: ArchiveProgressVi
     is_up ? 'up' : 'down',
     release ?? '',
     is_up && missing !== null ? `${missing}` : '',
+    fitnessIn(answers, id),
   ]);
   const change = is_changing ? '; a membership change is in progress' : '';
   const facts = [
@@ -115,5 +121,5 @@ function membersOf({ view, nodeId, isLeader }: Seen, progress: ArchiveProgressVi
     ...(rescue ? [wordsOfRescue(rescue)] : []),
     ...(isLeader ? [] : [`as seen by node ${nodeId}, which is not the leader`]),
   ];
-  return `${aligned([['node', 'role', '', 'release', 'behind'], ...rows])}${facts.join('\n')}\n`;
+  return `${aligned([['node', 'role', '', 'release', 'behind', ''], ...rows])}${facts.join('\n')}\n`;
 }

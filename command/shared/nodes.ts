@@ -10,6 +10,7 @@ import {
 } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import { fitnessCodes } from '../../diagnosis/cluster/fitnessProblems.ts';
 import type { AnswerOf } from '../../http/api/call.ts';
 import type { getHealth } from '../../http/api/health.ts';
 import { called } from './called.ts';
@@ -157,11 +158,17 @@ function adviceAfterRescue(nodes: readonly NodeAnswer[], view: ClusterView): rea
 /** Hints speak of "this node", so each names the nodes that gave it. */
 function hintsOf(nodes: readonly NodeAnswer[], replaced: readonly string[]): readonly string[] {
   const sources = new Map<string, Set<number>>();
+  const firstHints = new Map<string, string>();
   for (const node of nodes) {
     const { health } = node;
     if (health === undefined) continue;
-    for (const { code, hint } of health.troubles ?? []) {
+    for (const problem of health.troubles ?? []) {
+      const { code } = problem;
       if (replaced.includes(code)) continue;
+      // The nodes' figures for one sickness differ a little, and one of them is enough.
+      const subject = fitnessCodes.includes(code) ? `${code} ${problem.nodes}` : problem.hint;
+      const hint = firstHints.get(subject) ?? problem.hint;
+      firstHints.set(subject, hint);
       // Releases up to 0.7.1 advise `voters` even without a leader, where it cannot work.
       const isStranded = isLearnerCode(code) && !knowsLeader(node);
       const line = `${code}: ${isStranded ? `${learnerCauses[code]} ${learnerWithoutLeader}` : hint}`;

@@ -18,6 +18,7 @@ import {
 } from './clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
 import { type ClusterView, viewOf } from './clusterView.ts';
+import { disagreeingClocks, sickNodes } from './fitnessProblems.ts';
 import type { HealthProblem } from './healthProblem.ts';
 import { limitUses } from './limitUse.ts';
 import { spaceAdviceOf } from './space/advice.ts';
@@ -251,6 +252,8 @@ const kinds = (space: Situation): readonly Kind[] => [
   certificate,
   () => fullDisks(space),
   voterDown,
+  sickNodes,
+  disagreeingClocks,
   notReloaded,
   archive,
   () => spaceWarnings(space),

@@ -11,6 +11,7 @@
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { covers, eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsBetween, cutsOf, isAccountedFor, lengthOf, linkFailures, slackMs, sum, withoutMajority } from './reach.ts';
+import { type SickSpell, sickSpellsIn } from './sickSpells.ts';
 import type { Absence, Cause, NodePast, PastEvent } from './view.ts';
 
 /** A stopping leader first transfers leadership. A stop request explains a loss of leadership for at most this long. */
@@ -112,7 +113,7 @@ function whyLost(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, 
   if (left?.why === 'renewed') return { kind: 'renewed', node: lost };
   const slow = lasting(own, 'disk_slow', { from: during.from - 2000, to: during.to });
   if (left?.why === 'stuck' && slow) return { kind: 'disk_slow', node: lost, ms: slow.ms ?? 0 };
-  return isolation;
+  return (left?.why === 'stuck' && sicknessAt(nodes, lost, during)) || isolation;
 }
 
 /** Why a leader had to transfer its leadership, or null if it only made way for the preferred leader. */
@@ -123,8 +124,13 @@ function whyUnfit(nodes: readonly NodePast[], own: NodePast, next: NodeId | null
   const room = own.events.findLast(
     ({ kind, at }) => at <= during.from && (kind === 'disk_full' || kind === 'disk_has_room'),
   );
-  return room?.kind === 'disk_full' ? { kind: 'disk_full', nodes: [own.id] } : null;
+  if (room?.kind === 'disk_full') return { kind: 'disk_full', nodes: [own.id] };
+  const sickness = sicknessAt(nodes, own.id, during);
+  return sickness && { ...sickness, ...(next !== null && { to: next }) };
 }
+
+const sicknessAt = (nodes: readonly NodePast[], id: NodeId, during: Span): SickSpell['cause'] | null =>
+  sickSpellsIn(nodes).find((spell) => spell.cause.node === id && overlap(spell, during) >= 0)?.cause ?? null;
 
 function notHeard(nodes: readonly NodePast[], lost: NodeId, around: Span): Cause {
   const by = nodes.filter(

@@ -28,6 +28,7 @@ function stateKeyOf(event: PastEvent): string | null {
   if (kind === 'format' || kind === 'trimmed' || kind.startsWith('archive_')) return settingOf(event);
   if (kind === 'leads' || kind === 'follows') return 'leader';
   if (kind === 'link_up' || kind === 'link_down') return `link ${peer}`;
+  if (kind === 'sick' || kind === 'recovering' || kind === 'fit') return `fitness ${peer}`;
   if (kind === 'disk_full' || kind === 'disk_has_room') return 'room';
   return kind === 'lost_leader' || kind === 'steps_down' || kind === 'voters' || kind === 'started' ? kind : null;
 }

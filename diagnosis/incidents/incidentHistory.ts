@@ -6,15 +6,18 @@
  *   event loop pauses ------------------/
  *
  * - The history is only for diagnosis. Nothing waits for it, and an error in its file never affects the node.
+ * - A wrong wall clock neither moves nor expires a record: see historyClock.ts.
  * - Everything is bounded. Events and slices are limited in number, and the file is compacted when it has grown.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
+import { clockToleranceMs } from '../../actors/protocol/election/agreedTime.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { ClientWaits } from './clientWaits.ts';
 import { delayIn, usualIn } from './delays.ts';
 import { EventList } from './eventList.ts';
-import { type Entry, entriesIn, headerOf, lineOf } from './historyFormat.ts';
+import { HistoryClock, type TimeSources } from './historyClock.ts';
+import { type Entry, entriesIn, headerOf, lineOf, moved } from './historyFormat.ts';
 import { eventOfLogLine, LogTap, type UntimedEvent } from './logTap.ts';
 import { aged, isQuiet, type KeptSlice, keptMs, shownOf } from './slices.ts';
 import { added, noTally, waitsOf } from './tally.ts';
@@ -33,15 +36,11 @@ export interface HistoryFile {
   /** True if a write failed, so the whole file has to be written again. */
   readonly hasLost: boolean;
 }
-export interface IncidentHistoryOptions {
+export interface IncidentHistoryOptions extends TimeSources {
   readonly nodeId: NodeId;
   readonly release: string;
   /** If null, the history is kept in memory only. */
   readonly file: HistoryFile | null;
-  /** Returns milliseconds since the Unix epoch. */
-  readonly now?: () => number;
-  /** The clock by which `waits` are timed. Default: `performance.now`. */
-  readonly monotonicNow?: () => number;
 }
 
 export type KeptPast = Pick<NodePast, 'events' | 'slices' | 'absences' | 'delays'> & { readonly since: number };
@@ -70,16 +69,18 @@ function worstOf<T extends Absence | Delay>(spans: readonly T[], now: number, we
 export class IncidentHistory {
   readonly waits = { writes: new ClientWaits(), reads: new ClientWaits() } as const;
   readonly #options: IncidentHistoryOptions;
-  readonly #now: () => number;
-  readonly #events = new EventList();
+  readonly #clock: HistoryClock;
+  #events = new EventList();
   #slices: KeptSlice[] = [];
   #absences: Absence[] = [];
   #delays: Delay[] = [];
-  readonly #since: number;
+  #since = 0;
+  /** While the clock is provisional: the entries of earlier runs, when the last of them ended, and the entries of this run. */
+  #provisional: { readonly earlier: readonly Entry[]; readonly lastAt: number; readonly own: Entry[] } | null = null;
   /** When and how the previous run ended. Cleared once the node serves requests. */
   #away: Absence | null = null;
   #serves = false;
-  readonly #doubtful: { readonly at: number; readonly observed: UntimedEvent }[] = [];
+  readonly #doubtful: { at: number; readonly observed: UntimedEvent }[] = [];
   #sliceFrom: number;
   #recentWrites = noTally;
   #unsaved: Entry[] = [];
@@ -91,21 +92,24 @@ export class IncidentHistory {
 
   constructor(options: IncidentHistoryOptions) {
     this.#options = options;
-    this.#now = options.now ?? Date.now;
-    const now = this.#now();
-    this.#sliceFrom = now;
     const text = options.file?.read() ?? null;
     const entries = text === null ? [] : entriesIn(text);
-    for (const entry of entries) this.#take(entry);
-    // The files of older releases have no delays.
-    if (this.#delays.length === 0) this.#findDelays(this.#slices);
-    const last = this.#events.all.findLast(({ kind }) => kind === 'stopping' || kind === 'started');
     const lastAt = entries.reduce((latest, { until }) => Math.max(latest, until), 0);
+    this.#clock = new HistoryClock(options, lastAt + 1, (ms) => this.#correct(ms));
+    const now = this.now();
+    this.#sliceFrom = now;
+    this.#load(entries, now);
+    if (this.#clock.isProvisional) this.#provisional = { earlier: entries, lastAt, own: [] };
+    const last = this.#events.all.findLast(({ kind }) => kind === 'stopping' || kind === 'started');
     if (lastAt > 0 && lastAt < now) {
       this.#away = { from: lastAt, to: now, kind: last?.kind === 'stopping' ? 'stopped' : 'died' };
     }
-    this.#since = entries.reduce((earliest, { from }) => Math.min(earliest, from), now);
     this.#rewrite();
+  }
+
+  /** The present, by the clock that all records use. */
+  now(): number {
+    return this.#clock.now();
   }
 
   /** Wraps the node's logger, so that the history sees every log line. */
@@ -118,7 +122,7 @@ export class IncidentHistory {
     this.#timer = setInterval(() => {
       // After a pause, skip one tick. The requests that arrived during the pause have not been read yet, and without them the
       // slice would look fast.
-      isPutOff = !isPutOff && this.#now() - this.#sliceFrom > 1.5 * tickMs;
+      isPutOff = !isPutOff && this.now() - this.#sliceFrom > 1.5 * tickMs;
       if (!isPutOff) this.tick();
     }, tickMs).unref();
   }
@@ -140,15 +144,15 @@ export class IncidentHistory {
   /** Reports that the event loop was blocked for the last `ms` milliseconds. */
   paused(ms: number): void {
     if (ms < pauseMs || !this.#serves) return;
-    const now = this.#now();
+    const now = this.now();
     this.#absent({ from: Math.round(now - ms), to: now, kind: 'paused' });
   }
 
   /** Runs once a second. */
   tick(): void {
+    const now = this.now();
     this.#settleDoubts();
-    const now = this.#now();
-    const clock = this.#options.monotonicNow?.() ?? performance.now();
+    const clock = this.#clock.monotonicNow();
     const slice = {
       from: this.#sliceFrom,
       ms: now - this.#sliceFrom,
@@ -159,7 +163,7 @@ export class IncidentHistory {
     this.#recentWrites = added([this.#recentWrites, slice.writes]);
     if (!isQuiet(slice) && slice.ms > 0) {
       this.#slices.push(slice);
-      this.#unsaved.push({ kind: 'slice', from: slice.from, until: now, slice });
+      this.#record({ kind: 'slice', from: slice.from, until: now, slice });
       this.#findDelays([slice]);
     }
     if (now - this.#agedAt >= ageMs) {
@@ -177,7 +181,7 @@ export class IncidentHistory {
   }
 
   past(from: number, to: number): KeptPast {
-    const now = this.#now();
+    const now = this.now();
     const away = this.#away ? [{ ...this.#away, to: now }] : [];
     const { since, events } = this.#events.shown(from - contextMs, to + contextMs);
     const isNear = (span: Absence | Delay): boolean => span.to >= from - contextMs && span.from <= to + contextMs;
@@ -198,7 +202,7 @@ export class IncidentHistory {
         const delay = delayIn(slice, calls, usualMs, this.#lastDelay(calls));
         if (delay.is_usual && this.#slices.length > fewSlices) continue;
         this.#putDelay(delay);
-        this.#unsaved.push(entryOf(delay));
+        this.#record(entryOf(delay));
       }
     }
   }
@@ -230,7 +234,7 @@ export class IncidentHistory {
     const observed = eventOfLogLine(nodeId, event, fields);
     if (!observed || this.#isOld(observed)) return;
     if (observed.kind === 'disk_slow' || observed.kind === 'link_slow')
-      this.#doubtful.push({ at: Math.round(this.#now()), observed });
+      this.#doubtful.push({ at: this.now(), observed });
     else this.#keep(observed);
   }
   /** Whether a link event only repeats the last one, as happens while an unreachable peer is redialled. */
@@ -244,22 +248,51 @@ export class IncidentHistory {
   }
 
   #begin(release: string): void {
-    if (this.#away) this.#absent({ ...this.#away, to: this.#now() });
+    if (this.#away) this.#absent({ ...this.#away, to: this.now() });
     this.#away = null;
     this.#serves = true;
     this.#keep({ kind: 'started', release });
   }
 
-  #keep(observed: UntimedEvent, at = Math.round(this.#now())): void {
+  #keep(observed: UntimedEvent, at = this.now()): void {
     const event = this.#events.add(at, observed);
-    this.#unsaved.push({ kind: 'event', from: event.at, until: event.until ?? event.at, event });
+    this.#record({ kind: 'event', from: event.at, until: event.until ?? event.at, event });
   }
   #absent(absence: Absence): void {
     this.#absences.push(absence);
-    this.#unsaved.push({ kind: 'absence', from: absence.from, until: absence.to, absence });
+    this.#record({ kind: 'absence', from: absence.from, until: absence.to, absence });
   }
 
   // ------------------------------------------------------------------------------------------------------ the file
+
+  #record(entry: Entry): void {
+    this.#unsaved.push(entry);
+    this.#provisional?.own.push(entry);
+  }
+
+  #load(entries: readonly Entry[], now: number): void {
+    this.#events = new EventList();
+    this.#slices = [];
+    this.#absences = [];
+    this.#delays = [];
+    for (const entry of entries) this.#take(entry);
+    // The files of older releases have no delays.
+    if (this.#delays.length === 0) this.#findDelays(this.#slices);
+    this.#since = entries.reduce((earliest, { from }) => Math.min(earliest, from), now);
+  }
+
+  /** Moves this run's records to the agreed time. Earlier ones that lie in the future come from a wrong clock, and are dropped. */
+  #correct(ms: number): void {
+    const provisional = this.#provisional;
+    this.#provisional = null;
+    if (!provisional || Math.abs(ms) <= clockToleranceMs) return;
+    const now = this.now();
+    const earlier = provisional.earlier.filter(({ until }) => until <= now);
+    this.#load([...earlier, ...provisional.own.map((entry) => moved(entry, ms))], now);
+    this.#sliceFrom += ms;
+    for (const doubt of this.#doubtful) doubt.at += ms;
+    this.#rewrite();
+  }
 
   #take(entry: Entry): void {
     if (entry.kind === 'event') this.#events.put(entry.event);
@@ -268,8 +301,10 @@ export class IncidentHistory {
     if (entry.kind === 'delay') this.#putDelay(entry.delay);
   }
 
-  #age(now: number): void {
-    this.#agedAt = now;
+  #age(clockNow: number): void {
+    this.#agedAt = clockNow;
+    // A provisional clock may be years ahead, and would then expire everything.
+    const now = Math.min(clockNow, this.#provisional?.lastAt ?? clockNow);
     this.#events.age(now);
     this.#slices = aged(this.#slices, now);
     this.#absences = worstOf(this.#absences, now, ({ kind, from, to }) => (kind === 'paused' ? to - from : keptMs));
@@ -278,7 +313,7 @@ export class IncidentHistory {
 
   #save(): void {
     if (this.#away) return;
-    const now = this.#now();
+    const now = this.now();
     this.#savedAt = now;
     const sign: Entry = { kind: 'sign', from: now, until: now };
     const text = [...this.#unsaved, sign].map(lineOf).join('');
@@ -289,7 +324,7 @@ export class IncidentHistory {
   }
   /** Compacts the file. It shrinks because old slices have been merged. */
   #rewrite(): void {
-    const now = this.#now();
+    const now = this.now();
     this.#age(now);
     this.#unsaved = [];
     const { file, nodeId } = this.#options;

@@ -29,13 +29,13 @@ export async function incidentsIn(
 ): Promise<IncidentsView | undefined> {
   const { nodeId, peers } = needs.node.status();
   const farthestMs = Math.max(0, ...peers.map(({ rttMs }) => rttMs ?? 0));
-  const known = Date.now() - noticedMs - Math.ceil(roundTrips * farthestMs);
+  const known = needs.incidentHistory.now() - noticedMs - Math.ceil(roundTrips * farthestMs);
   const found = await investigate((period) => historiesOf(needs, period), span, known, isWanted);
   return found && { node: nodeId, ...found };
 }
 
 async function historiesOf({ node, incidentHistory }: Needs, { from, to }: Span): Promise<readonly NodePast[]> {
-  const told = await node.recall(historyRequest(from, to, Date.now()));
+  const told = await node.recall(historyRequest(from, to, incidentHistory.now()));
   const own: NodePast = {
     id: node.status().nodeId,
     heard: 'itself',

@@ -3,7 +3,9 @@
  * history. Every line is passed on unchanged.
  */
 import type { LogFields, LogLines } from '../../actors/ports.ts';
+import type { Cause } from '../../actors/protocol/election/fitness.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { sicknessOf } from '../cluster/sickness.ts';
 import type { EventKind, PastEvent, Why } from './view.ts';
 
 export type UntimedEvent = Omit<PastEvent, 'at' | 'until'>;
@@ -34,6 +36,8 @@ const kinds: Readonly<Record<string, EventKind>> = {
   disk_slow: 'disk_slow',
   disk_full: 'disk_full',
   disk_has_room: 'disk_has_room',
+  node_recovering: 'recovering',
+  node_fit: 'fit',
   node_started: 'voters',
   voters_changed: 'voters',
   format_agreed: 'format',
@@ -53,12 +57,18 @@ const whole = (value: unknown): number | undefined => (typeof value === 'number'
 /** The event that a log line describes, or null if the history does not record such lines. */
 export function eventOfLogLine(self: NodeId, event: string, fields: LogFields = {}): UntimedEvent | null {
   if (event === 'deed') return callOf(fields);
+  if (event === 'node_sick') return sickOf(fields);
   const kind = kinds[event];
   if (kind === undefined) return null;
   const leader = whole(fields.leader ?? fields.lost);
   const why = whys[String(fields.why)];
   const ms = whole(fields.ms ?? fields.unheard_ms);
-  const [epoch, peer, first_id, format] = [fields.epoch, fields.peer, fields.first_id, fields.format].map(whole);
+  const [epoch, peer, first_id, format] = [
+    fields.epoch,
+    fields.peer ?? fields.about,
+    fields.first_id,
+    fields.format,
+  ].map(whole);
   const [seconds, bytes, revision] = [fields.seconds, fields.bytes, fields.revision].map(whole);
   const voters = Array.isArray(fields.voters) ? (fields.voters as NodeId[]) : undefined;
   return {
@@ -76,6 +86,13 @@ export function eventOfLogLine(self: NodeId, event: string, fields: LogFields = 
     ...(revision !== undefined && { revision }),
     ...(kind === 'trimmed' && revision === undefined && { automatic: true }),
   };
+}
+
+function sickOf({ about, cause, ms, others_ms, failures, ago_ms }: LogFields): UntimedEvent {
+  const sick = { kind: 'sick', peer: Number(about), sickness: sicknessOf[cause as Cause] } as const;
+  if (cause === 'clock') return { ...sick, ahead_ms: Number(ms) };
+  if (cause === 'unsteady') return { ...sick, failures: Number(failures), ms: Number(ago_ms) };
+  return { ...sick, ms: Number(ms), others_ms: Number(others_ms) };
 }
 
 /** A line of the audit log (auth/auditLog.ts). The caller is left out, because more people may read incidents than that log. */

@@ -67,6 +67,8 @@ function explains(fault: Incident, symptom: Incident): boolean {
   return cause.kind === own.kind || (fault.kind === 'node_away' && cause.kind !== 'cut_off');
 }
 
+const isDiskSickness = (cause: Cause): boolean => cause.kind === 'sick' && cause.sickness.endsWith('_disk');
+
 const sameCause = (a: Cause, b: Cause): boolean => a.kind === b.kind && `${culpritsOf(a)}` === `${culpritsOf(b)}`;
 
 function belongTogether(a: Incident, b: Incident): boolean {
@@ -78,6 +80,8 @@ function belongTogether(a: Incident, b: Incident): boolean {
 function follows(one: Incident, other: Incident): boolean {
   const { cause } = one;
   if (cause.kind === 'no_leader') return other.kind === 'no_leader' && Math.round(lengthOf(other)) === cause.ms;
+  // A sick disk is the one fault behind the slow writes that were recorded on it.
+  if (one.kind === 'node_sick') return other.kind === 'disk_slow' && other.node === one.node && isDiskSickness(cause);
   if (!isSymptom(one)) return one.kind === other.kind && Math.abs(one.from - other.from) <= slackMs;
   return isSymptom(other) ? isWait(one) && isWait(other) && sameCause(cause, other.cause) : explains(other, one);
 }
@@ -174,15 +178,15 @@ function outageOf(nodes: readonly NodePast[], core: readonly Incident[], blips: 
 }
 
 /**
- * The reason for losing a leader comes first, and the steps of a recovery come last. Otherwise the longest incident decides. An
- * unexplained one counts half, so that the cause is unknown only if the known causes are much too small.
+ * The reason for losing a leader comes first, then a sickness, and the steps of a recovery come last. Otherwise the longest incident
+ * decides. An unexplained one counts half, so that the cause is unknown only if the known causes are much too small.
  */
 function causeOf(details: readonly Incident[]): Cause {
   const ranked = details.map((one) => {
     const cause = rootOf(one);
     const isRecovery = cause.kind === 'started' || cause.kind === 'handed_over';
     const isKnown = cause.kind !== 'unknown';
-    const rank = isRecovery ? 2 : one.kind === 'no_leader' && isKnown ? 0 : 1;
+    const rank = isRecovery ? 3 : one.kind === 'no_leader' && isKnown ? 0 : one.kind === 'node_sick' ? 1 : 2;
     return { cause, rank, ms: lengthOf(one) / (isKnown ? 1 : 2) };
   });
   const cause = ranked.sort((a, b) => a.rank - b.rank || b.ms - a.ms)[0]?.cause ?? unknown;
@@ -196,10 +200,12 @@ function causeOf(details: readonly Incident[]): Cause {
 
 const heldUpMs = (harm: Harm): number => Math.max(harm.leaderless_ms, harm.longest_wait_ms);
 export const isNodeLoss = ({ cause }: Outage): boolean => cause.kind === 'died' || cause.kind === 'not_heard';
-/** A failover may take only milliseconds, but the cluster is then one failure closer to stopping. So it outranks brief delays. */
+/** A failover may take only milliseconds, but the cluster is then one failure closer to stopping. So it outranks brief delays, as does a sickness. */
 function rankOf(outage: Outage): number {
   if (outage.severity === 'major') return 3;
-  return isNodeLoss(outage) ? 1 + Number(outage.details.some(({ kind }) => kind === 'no_leader')) : 0;
+  return isNodeLoss(outage) || outage.cause.kind === 'sick'
+    ? 1 + Number(outage.details.some(({ kind }) => kind === 'no_leader'))
+    : 0;
 }
 /** Sorts the worst outage first: by rank, then by how long clients were held up, by failed calls, and newest first. */
 export const byHarm = (a: Outage, b: Outage): number =>

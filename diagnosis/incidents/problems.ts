@@ -2,6 +2,7 @@
 import { unknown } from './causes.ts';
 import { isHeard } from './leaderTerms.ts';
 import { cutsOf, linkFailures } from './reach.ts';
+import { sickSpellsIn } from './sickSpells.ts';
 import type { Incident, NodePast } from './view.ts';
 
 /** Slow responses within this time of each other count as one incident. */
@@ -14,6 +15,7 @@ export function problemsIn(nodes: readonly NodePast[], until: number): readonly 
     ...lostLinks(nodes, until),
     ...heard.flatMap((node) => [...slowDisks(node, until), ...fullDisks(node, until)]),
     ...slowLinks(heard, until),
+    ...sickNodes(nodes, until),
   ];
 }
 
@@ -35,6 +37,19 @@ function absencesOf(nodes: readonly NodePast[], node: NodePast, until: number): 
     return { kind: 'node_away', ...lasts, ...seen, cause: { kind, node: id } };
   });
 }
+
+const sickNodes = (nodes: readonly NodePast[], until: number): readonly Incident[] =>
+  sickSpellsIn(nodes)
+    .filter(({ from }) => from <= until)
+    .map(({ from, to, cause, seenBy }) => ({
+      kind: 'node_sick',
+      node: cause.node,
+      from,
+      to: Math.min(to, until),
+      goes_on: to > until,
+      cause,
+      seen_by: seenBy,
+    }));
 
 function lostLinks(nodes: readonly NodePast[], until: number): readonly Incident[] {
   return pairsOf(nodes).flatMap(([a, b]) =>

@@ -19,11 +19,12 @@ export const historyRequest = (from: number, to: number, now: number): string =>
   JSON.stringify([Math.round(now - from), Math.round(now - to)]);
 
 /** Answers the requests of this node's peers. */
-export const historyResponder = (history: IncidentHistory, now: () => number = Date.now): Past => ({
+export const historyResponder = (history: IncidentHistory): Past => ({
+  now: () => history.now(),
   recall: (question, done) => {
     const ago = agoIn(question);
     if (!ago) return done(nothing);
-    const [from, to] = ago.map((ms) => now() - ms) as [number, number];
+    const [from, to] = ago.map((ms) => history.now() - ms) as [number, number];
     // A process that resumes may read this request before the overdue timer that records its pause. A history without that pause
     // would put the blame on the links, so we let that timer run first.
     setTimeout(() => pack(history.past(from, to), done));
@@ -115,10 +116,10 @@ function keptIn(text: string): KeptPast | null {
       isTime(past.since) &&
       isList(
         past.events,
-        ({ at, kind, until, ms, epoch, leader, peer, revision, voters }) =>
+        ({ at, kind, until, ms, epoch, leader, peer, revision, voters, ahead_ms, others_ms, failures }) =>
           isTime(at) &&
           typeof kind === 'string' &&
-          [until, ms, epoch, leader, peer, revision].every(isMaybeTime) &&
+          [until, ms, epoch, leader, peer, revision, ahead_ms, others_ms, failures].every(isMaybeTime) &&
           isVoters(voters),
       ) &&
       isList(

@@ -1,10 +1,12 @@
 /**
  * The types of the `GET /incidents` response: each node's history for a period, and the conclusions drawn from them.
  *
- * All times (`from`, `to`, `at`, `until`) are Unix milliseconds on the responding node's clock, to which its peers' times are
- * converted. The names of durations end in `_ms`. Unknown values are absent, null or `unknown`, and are never guessed.
+ * All times (`from`, `to`, `at`, `until`) are Unix milliseconds on the responding node's history clock (historyClock.ts), to
+ * which its peers' times are converted. The names of durations end in `_ms`. Unknown values are absent, null or `unknown`, and
+ * are never guessed.
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
+import type { Sickness } from '../cluster/sickness.ts';
 
 export interface IncidentsView extends Judgement {
   /** The responding node. */
@@ -22,7 +24,7 @@ export interface NodePast {
   readonly id: NodeId;
   /** `itself`: the responding node. `unreachable`: it did not answer in time. `too_old`: its release keeps no history. */
   readonly heard: 'itself' | 'answered' | 'unreachable' | 'too_old';
-  /** How far its clock is ahead of the responding node's, and the margin of error. Null unless it answered. */
+  /** How far its history's clock is ahead of the responding node's, and the margin of error. Null unless it answered. */
   readonly clock: { readonly ahead_ms: number; readonly within_ms: number } | null;
   /** The start of its history, at most 7 days ago. Null unless it answered. */
   readonly since: number | null;
@@ -112,6 +114,10 @@ export interface PastEvent {
   readonly automatic?: boolean;
   readonly call?: string;
   readonly outcome?: 'done' | 'begun' | 'unknown';
+  readonly sickness?: Sickness;
+  readonly ahead_ms?: number;
+  readonly others_ms?: number;
+  readonly failures?: number;
 }
 export const eventKinds = [
   'started', // release
@@ -130,6 +136,11 @@ export const eventKinds = [
   'disk_slow', // until, ms: the longest write
   'disk_full',
   'disk_has_room',
+  // The verdict on `peer`, which may be this node. For a disk that hangs, `ms` is how long it has, and for a node that keeps failing,
+  // how long ago it last did.
+  'sick', // peer, sickness, and its figures: ahead_ms; ms and others_ms; ms; or failures and ms
+  'recovering', // peer
+  'fit', // peer
   'voters', // voters
   'format', // format: the log format that the cluster agreed on
   'trimmed', // first_id, automatic, until: consecutive automatic trims count as one
@@ -242,6 +253,8 @@ export type IncidentDetails =
     }
   /** `node_away`: it did not run, or no peer heard it. */
   | { readonly kind: 'node_away' | 'node_paused' | 'disk_full'; readonly node: NodeId }
+  /** The node was unfit to lead (R100). The cause says why. */
+  | { readonly kind: 'node_sick'; readonly node: NodeId }
   /** `max_ms` is the longest write, or for a link the longest round trip. */
   | { readonly kind: 'disk_slow'; readonly node: NodeId; readonly max_ms: number }
   /** Both nodes were running. `node` is the lower id. */
@@ -295,6 +308,20 @@ export type Cause =
       readonly away: readonly NodeId[];
       readonly state?: Absence['kind'];
       readonly all?: true;
+    }
+  /**
+   * The node was unfit to lead. Its clock was `ahead_ms` ahead, its writes took `ms` and the other nodes' `others_ms`, its disk
+   * hung, or it had failed `failures` times. `to` is the node to which it therefore transferred leadership.
+   */
+  | {
+      readonly kind: 'sick';
+      readonly node: NodeId;
+      readonly sickness: Sickness;
+      readonly ahead_ms?: number;
+      readonly ms?: number;
+      readonly others_ms?: number;
+      readonly failures?: number;
+      readonly to?: NodeId;
     }
   /** The leader transferred leadership to the preferred node. */
   | { readonly kind: 'handed_over'; readonly node: NodeId; readonly to: NodeId }

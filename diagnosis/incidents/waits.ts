@@ -8,6 +8,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { lasting, tooFewRunning, unknown, whyIsolated } from './causes.ts';
 import { eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsOf, linkFailures } from './reach.ts';
+import { sickSpellsIn } from './sickSpells.ts';
 import type { Steps } from './steps.ts';
 import type { Calls, Cause, Delay, Incident, LeaderTerm, NodePast, Slice, Waits } from './view.ts';
 
@@ -149,6 +150,10 @@ function underLeader(nodes: readonly NodePast[], node: NodePast, leader: NodeId,
     const ms = slow?.ms ?? 0;
     reasons.push({ cause: { kind: 'disk_slow', node: one.id, ms }, explainsMs: writesInTurn * ms });
   }
+  // A write that never ends is not recorded as a slow one.
+  for (const spell of sickSpellsIn(nodes))
+    if (spell.cause.sickness === 'hung_disk' && [node.id, leader].includes(spell.cause.node))
+      reasons.push({ cause: spell.cause, explainsMs: overlap(spell, time) });
   const { peer, ms } = slowLink(nodes, node, leader, time);
   // Frames that were stuck in a broken connection arrive late once it recovers. That is not a slow link.
   if (!cutsOf(node, peer).some((cut) => overlap(cut, time) > 0))
@@ -235,7 +240,7 @@ export function* waitsAt(known: Known, node: NodePast, calls: Calls, until: numb
   return found;
 }
 
-const sizeOf = (cause: Cause): number => ('ms' in cause ? cause.ms : 0);
+const sizeOf = (cause: Cause): number => ('ms' in cause ? (cause.ms ?? 0) : 0);
 /** Whether two causes have the same kind and concern the same nodes. */
 function isSame(a: Cause, b: Cause): boolean {
   if (a.kind !== b.kind) return false;

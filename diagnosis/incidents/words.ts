@@ -55,6 +55,19 @@ export const limitsOf = ({ bytes, seconds }: OfKind<Incident, 'retention_set'>, 
 ];
 const states = { paused: 'stalled', died: 'crashed or were killed', stopped: 'were shut down' } as const;
 
+/** Like `duration`, but a wrong clock can be off by years. */
+export const offsetOf = (ms: number, comma = '.'): string =>
+  Math.abs(ms) < 2 * 86_400_000 ? duration(Math.abs(ms), comma) : `${Math.round(Math.abs(ms) / 86_400_000)} d`;
+
+function sickWords({ node, sickness, ahead_ms = 0, ms = 0, others_ms = 0, failures }: OfKind<Cause, 'sick'>): string {
+  return {
+    clock: `the clock on ${node} was ${offsetOf(ahead_ms)} ${ahead_ms > 0 ? 'ahead' : 'behind'}`,
+    slow_disk: `disk writes on ${node} took ${duration(ms)}, against ${duration(others_ms)} on the other nodes`,
+    hung_disk: `the disk on ${node} hung`,
+    unsteady: `${node} had failed ${failures} times`,
+  }[sickness];
+}
+
 export const english: Words = {
   what: {
     no_leader: (one) =>
@@ -64,6 +77,7 @@ export const english: Words = {
     node_away: (one) =>
       `${one.node} ${one.cause.kind === 'not_heard' ? 'did not respond' : 'was unavailable'} for ${lasted(one)}`,
     node_paused: (one) => `${one.node} stalled for ${lasted(one)}`,
+    node_sick: (one) => `${one.node} was unfit to lead for ${lasted(one)}`,
     disk_full: (one) => `the disk on ${one.node} was full for ${lasted(one)}`,
     disk_slow: (one) => `disk writes on ${one.node} took up to ${duration(one.max_ms)}`,
     link_slow: (one) => `round trips between ${one.node} and ${one.peer} took up to ${duration(one.max_ms)}`,
@@ -97,6 +111,7 @@ export const english: Words = {
       if (all) return `all nodes ${what}`;
       return `${nodes(away)} ${away.length > 1 ? what : what.replace('were', 'was')}, which left no majority`;
     },
+    sick: (one) => `${sickWords(one)}${one.to ? `, so ${one.node} transferred leadership to ${one.to}` : ''}`,
     handed_over: ({ node, to }) => `${node} transferred leadership to ${to}, the preferred leader`,
     renewed: ({ node }) => `${node} renewed its leadership in a higher epoch`,
     voters_changed: ({ voters }) => `the voters changed to ${nodes(voters)}`,
@@ -151,7 +166,7 @@ function withoutRepeats(text: string, words: Words, before = ''): string {
 export function factsOf(outage: Outage, words = english, isCurrent = true): string {
   const { from, to, goes_on, cause, harm, missing, severity } = outage;
   const { leaderless_ms, longest_wait_ms, failed, overlapping_wait_ms } = harm;
-  const inCause = 'ms' in cause ? words.duration(cause.ms) : '';
+  const inCause = 'ms' in cause && cause.ms !== undefined ? words.duration(cause.ms) : '';
   const fact = (phrase: keyof Words['phrases'], ms: number, ...more: string[]) =>
     ms > 0 ? [{ time: words.duration(ms), texts: [`${words.phrases[phrase]} ${words.duration(ms)}`, ...more] }] : [];
   // A node that is down measures no waits, and calls time out, so the longest wait may be far shorter than the outage.

@@ -40,6 +40,51 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot vote; see its /health for the reason'
 
+      # The next four follow the election's own verdict. Only a node itself reports its figure, and dlog_build_info adds its id.
+      - alert: ClockWrong
+        expr: >-
+          dlog_clock_ahead_seconds * on (cluster, instance) group_left (node) dlog_build_info
+          and on (cluster, instance, node) dlog_node_sick{cause="clock"} == 1
+        for: 15s
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the clock of node {{ $labels.node }} is off by {{ $value | humanizeDuration }}; correct it, and check NTP'
+
+      - alert: DiskSlow
+        expr: >-
+          dlog_disk_write_seconds * on (cluster, instance) group_left (node) dlog_build_info
+          and on (cluster, instance, node) dlog_node_sick{cause="slow_disk"} == 1
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the disk of node {{ $labels.node }} takes {{ $value | humanizeDuration }} for a write, far longer than the others; look for other load on it'
+
+      - alert: DiskHung
+        expr: max by (cluster, node) (dlog_node_sick{cause="hung_disk"}) == 1
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'the disk of node {{ $labels.node }} has not finished a write for over 15 seconds; check its volume'
+
+      # A node is sick for only half a minute after each failure, so this looks back far enough to bridge the gaps.
+      - alert: NodeUnsteady
+        expr: max by (cluster, node) (max_over_time(dlog_node_sick{cause="unsteady"}[5m])) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: 'node {{ $labels.node }} has crashed, paused or dropped out repeatedly; read its log'
+
+      - alert: ClocksDisagree
+        expr: max by (cluster) (dlog_clocks_apart_seconds) > 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'the clocks are {{ $value | humanizeDuration }} apart and no majority agrees, so timers may be late; check NTP on every machine'
+
       # Fires only if the peer itself is running. Otherwise NodeDown already reports the problem.
       - alert: LinkDown
         expr: dlog_peer_up == 0 and on (cluster, peer) label_replace(dlog_build_info, "peer", "$1", "node", "(.+)")

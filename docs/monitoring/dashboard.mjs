@@ -183,6 +183,21 @@ const panels = [
     stacked: true,
   }),
   lines('Epoch', 'The leader epoch (term) on each node. It never decreases.', 'none', [['dlog_epoch{%}', node]]),
+  lines('Sick nodes', 'This is 1 while a node is sick. It then leads only if no fitter node can.', 'short', [
+    ['max by (node, cause) (dlog_node_sick{%}) > 0', '{{node}} {{cause}}'],
+  ]),
+  lines('Recovering nodes', 'The time until a node that was sick may lead again.', 's', [
+    ['max by (node) (dlog_node_rest_seconds{%})', '{{node}}'],
+  ]),
+  lines(
+    'Clock error',
+    'How far each clock is from the agreed time, and how far they are apart if there is none.',
+    's',
+    [
+      ['abs(dlog_clock_ahead_seconds{%})', node],
+      ['max(dlog_clocks_apart_seconds{%})', 'apart'],
+    ],
+  ),
 
   row('Messages'),
   lines('Throughput', 'Committed messages that each node accepted from clients.', 'cps', [
@@ -248,6 +263,9 @@ const panels = [
   row('Disk'),
   lines('Fsync latency', 'Time to write to the log and fdatasync it.', 's', [
     ...quantiles('dlog_fsync_seconds_bucket{%}', 50, 95, 99),
+  ]),
+  lines('Write time by node', 'The median of recent writes, by which a slow disk is recognized.', 's', [
+    ['dlog_disk_write_seconds{%}', node],
   ]),
   lines('Fsync rate', 'How often a node syncs its log.', 'cps', [[rate('dlog_fsyncs_total{%}', 'instance'), node]]),
   lines('Log on disk', 'Size of the log. It grows until it is trimmed.', 'bytes', [['dlog_log_bytes{%}', node]]),

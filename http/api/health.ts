@@ -1,5 +1,7 @@
 /** The calls that report a node's own status. */
+import type { Recovery } from '../../diagnosis/cluster/fitnessProblems.ts';
 import { type HealthProblem, problemCodes } from '../../diagnosis/cluster/healthProblem.ts';
+import { sicknesses } from '../../diagnosis/cluster/sickness.ts';
 import { type Call, call } from './call.ts';
 import { rescue, showsOwnView } from './cluster.ts';
 import { jsonAnswer, mediaTypes, otherAnswer } from './content.ts';
@@ -19,6 +21,12 @@ const problem = view<HealthProblem>()('', {
   hint: shape.text('What to do about it.'),
 });
 
+const recovery = view<Recovery>()('', {
+  node: nodeId(),
+  cause: shape.oneOf('What was wrong with it.', sicknesses),
+  rest_seconds: shape.integer('The time until it may lead again.'),
+});
+
 /** The optional members are present only while they apply. */
 const report = {
   node_id: nodeId(),
@@ -34,6 +42,9 @@ const report = {
         problem,
       ),
     ),
+  ),
+  recovering: shape.optional(
+    nonEmpty(shape.list('Nodes that were sick, and rest before they may lead again. They need no operator.', recovery)),
   ),
   archive_lag_seconds: shape.optional(
     amount('How far the archive is behind the log. Only a leader with `ARCHIVE_URL` reports it.'),
@@ -136,9 +147,9 @@ const ready = shape.object('This node votes and has caught up.', {
   status: shape.constant('', 'ready'),
   node_id: nodeId(),
 });
-const notReady = shape.object('This node cannot stand in for another one yet.', {
+const notReady = shape.object('This node cannot stand in for another one.', {
   status: shape.constant('', 'not_ready'),
-  reason: shape.oneOf('', ['starting', 'no_leader', 'catching_up', 'no_vote']),
+  reason: shape.oneOf('', ['starting', 'no_leader', 'catching_up', 'no_vote', 'hung_disk']),
   node_id: nodeId(),
 });
 export type NotReadyReason = shape.TypeOf<typeof notReady>['reason'];
@@ -148,7 +159,8 @@ export const getReady = call({
   id: 'getReady',
   path: '/health/ready',
   summary: { en: 'Check readiness, for Kubernetes', es: 'Comprobar si el nodo está listo, para Kubernetes' },
-  description: 'Succeeds once the node votes and has caught up with the leader, and from then on until the node stops.',
+  description:
+    'Succeeds once the node votes and has caught up with the leader, and from then on unless its disk hangs.',
   query: {
     leader: field.optional(
       field.oneOf('Also fail from when the node loses its leader until it has caught up again.', ['required']),

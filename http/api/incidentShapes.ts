@@ -1,4 +1,5 @@
 /** The answer to `GET /incidents`. The types that it is checked against explain each kind of incident and cause. Pure. */
+import { sicknesses } from '../../diagnosis/cluster/sickness.ts';
 import type * as past from '../../diagnosis/incidents/view.ts';
 import { eventKinds, whys } from '../../diagnosis/incidents/view.ts';
 import { referenceTo } from './jsonSchema.ts';
@@ -21,11 +22,17 @@ import { view } from './views.ts';
 
 const id = nodeId();
 const ids = nodeIds();
-const time = number("Milliseconds since 1970, on the responding node's clock.");
+const time = number('Milliseconds since 1970, by the time on which the nodes agree.');
 const ms = number('Milliseconds.');
 const count = integer('');
 const call = text('The call, as in the audit log.');
 const absenceKind = oneOf('', ['stopped', 'died', 'paused']);
+const sicknessFields = {
+  sickness: optional(oneOf('Why the node was unfit to lead.', sicknesses)),
+  ahead_ms: optional(number('How far its clock was ahead. Negative if it was behind.')),
+  others_ms: optional(number("How long the other nodes' writes took.")),
+  failures: optional(integer('How often it had failed lately.')),
+};
 
 // ----------------------------------------------------------------------------------------------- a node's history
 
@@ -48,6 +55,7 @@ const event = view<past.PastEvent>()('An event that the node observed.', {
   automatic: optional(flag('')),
   call: optional(call),
   outcome: optional(oneOf('', ['done', 'begun', 'unknown'])),
+  ...sicknessFields,
 });
 
 const waits = named(
@@ -87,7 +95,7 @@ const delay = view<past.Delay>()('A period in which requests failed or took more
 });
 
 const clock = view<NonNullable<past.NodePast['clock']>>()(
-  "How far the node's clock is ahead, and the margin of error.",
+  "How far the node's times were ahead before they were converted, and the margin of error.",
   {
     ahead_ms: ms,
     within_ms: ms,
@@ -127,6 +135,7 @@ const cause = named(
       'disk_slow',
       'disk_full',
       'no_majority',
+      'sick',
       'handed_over',
       'renewed',
       'voters_changed',
@@ -145,6 +154,7 @@ const cause = named(
     nodes: optional(ids),
     away: optional(ids),
     voters: optional(ids),
+    ...sicknessFields,
   }),
 );
 
@@ -157,6 +167,7 @@ const incident = named(
       'reads',
       'node_away',
       'node_paused',
+      'node_sick',
       'disk_slow',
       'disk_full',
       'link_slow',

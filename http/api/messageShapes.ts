@@ -47,7 +47,7 @@ const id = shape.integer(
 const lamport = shape.integer('The Lamport time, which increases along the log.', 1);
 const origin = nodeId('The node that accepted the message from the client.');
 const seen = shape.integer('The highest id that this node had committed when it accepted the message.');
-const seconds = shape.number("That node's wall clock, in seconds; for debugging only.");
+const seconds = shape.number('The time at that node, in seconds; for debugging only.');
 
 export const message = shape.named(
   'Message',

@@ -10,7 +10,7 @@ const hourMs = 3_600_000;
 
 export const getIncidents = route(api.getIncidents, async ({ edge, ctx, query }) => {
   const isWanted = (): boolean => !ctx.req.socket.destroyed;
-  return (await incidentsIn(edge, spanOf(query, Date.now()), isWanted)) ?? answered;
+  return (await incidentsIn(edge, spanOf(query, edge.incidentHistory.now()), isWanted)) ?? answered;
 });
 
 /** The default period is the last hour. No period reaches beyond now. */

@@ -3,6 +3,7 @@
  * update never stops the next node while this one is still catching up.
  *
  * It then stays ready, even without a majority: it can still serve reads, and its errors say more than a refused connection.
+ * Only a disk that hangs makes it unready again, because every write at this node then hangs too.
  *
  * With `?leader=required`, a node that loses its leader is unready until it has caught up again. That takes a node that is cut off
  * out of its Service. It cannot tell this from the loss of all the others, so without a majority no node is ready.
@@ -39,7 +40,9 @@ export class Readiness {
 
   /** Resolves to null if the node is ready. */
   async check({ requiresLeader }: { readonly requiresLeader: boolean }): Promise<NotReadyReason | null> {
-    this.#isCaughtUp &&= reachesLeader(this.#node.status());
+    const status = this.#node.status();
+    if (status.fitness.state === 'sick' && status.fitness.cause === 'hungDisk') return 'hung_disk';
+    this.#isCaughtUp &&= reachesLeader(status);
     // The read is not repeated while a leader is in reach. Under load it could time out on all nodes at once.
     if (requiresLeader ? this.#isCaughtUp : this.#wasReady) return null;
     const reason = await whyNotReady(this.#node);

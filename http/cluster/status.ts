@@ -1,6 +1,7 @@
 /** The routes that report the node's own status: health, leader, state and Lamport time. */
 import type { NodeStatus } from '../../actors/status.ts';
 import { rescueView, roundedLag } from '../../diagnosis/cluster/clusterView.ts';
+import { recoveriesIn } from '../../diagnosis/cluster/fitnessProblems.ts';
 import type { HealthProblem } from '../../diagnosis/cluster/healthProblem.ts';
 import { problemsOf } from '../../diagnosis/cluster/problems.ts';
 import { send, textType } from '../answer/answer.ts';
@@ -19,6 +20,7 @@ export const getHealth = route(api.getHealth, ({ edge, ctx }) => {
   const lag = roundedLag(status.archive);
   const rescue = rescueView(edge.node.cluster().rescue);
   const strangers = problems.find(({ code }) => code === 'WRONG_SECRET')?.nodes;
+  const recovering = recoveriesIn(status);
   const common = {
     node_id: nodeId,
     leader_id: leaderId,
@@ -30,6 +32,7 @@ export const getHealth = route(api.getHealth, ({ edge, ctx }) => {
     ...(status.diskFull && { disk_full: true as const }),
     ...(strangers && { wrong_secret: strangers }),
     ...(problems.length > 0 && { troubles: problems }),
+    ...(recovering.length > 0 && { recovering }),
     ...(rescue && { rescue }),
   };
   ctx.res.setHeader('Lamport-Time', String(status.lastLamport));

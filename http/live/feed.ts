@@ -26,6 +26,8 @@ const freshMs = 3000;
 export interface FeedSettings {
   readonly node: NodeFacade;
   readonly release: string;
+  /** The time on which the nodes agree. */
+  readonly now: () => number;
   readonly takeRecentWrites: () => Waits;
   readonly groupMonitor: GroupMonitor;
   readonly chaos: Chaos | undefined;
@@ -75,7 +77,7 @@ export class Feed {
       const { messagesPerSecond, streamMessages } = this.#settings.node.metrics();
       const { p50_ms, max_ms } = this.#settings.takeRecentWrites();
       this.#history.addPoint([
-        Date.now(),
+        this.#settings.now(),
         messagesPerSecond,
         ...this.#latency(),
         p50_ms,
@@ -176,7 +178,13 @@ export class Feed {
     const { node, chaos, maxUnreadBytes } = this.#settings;
     const { eventCount, newestPoints: points } = this.#history;
     const everySecond = () => ({ cluster: node.cluster(), points, ...this.#application() });
-    const owed = { everySecond, faults: chaos?.active(), events: () => this.#history.events, eventCount };
+    const owed = {
+      wallMs: this.#settings.now(),
+      everySecond,
+      faults: chaos?.active(),
+      events: () => this.#history.events,
+      eventCount,
+    };
     for (const group of this.#groups.all) {
       if (group.isDue(now)) this.skipped += group.tick(now, owed, maxUnreadBytes);
     }

@@ -59,6 +59,8 @@ export type { Arrived };
 
 /** Data that a viewer gets only occasionally, or only when it is out of date. */
 export interface Owed {
+  /** The time on which the nodes agree. Every tick has it. */
+  readonly wallMs: number;
   readonly everySecond: () => Pick<Tick, 'cluster' | 'points' | 'application'>;
   readonly faults: readonly ActiveFault[] | undefined;
   readonly events: () => EventsByNode;
@@ -102,13 +104,13 @@ export class Group {
   }
 
   /** Sends a tick even if nothing is new, to show that the node is alive. Returns how many viewers were skipped. */
-  tick(now: number, { everySecond, faults, events, eventCount }: Owed, maxUnreadBytes: number): number {
+  tick(now: number, { wallMs, everySecond, faults, events, eventCount }: Owed, maxUnreadBytes: number): number {
     this.#sentAt = now;
     const views = JSON.stringify([...this.#pending.values()].map((arrived) => asSeen(arrived, now)));
     this.#pending = new Map();
     const frames = new Map<string, Buffer>();
     const known = this.#isClusterDue(now) ? `,${JSON.stringify(everySecond()).slice(1, -1)}` : '';
-    const head = `{"type":"tick","wallMs":${Date.now()}${known}`;
+    const head = `{"type":"tick","wallMs":${wallMs}${known}`;
     let allEvents: string | undefined;
     let passedOver = 0;
     for (const viewer of this.members) {

@@ -13,6 +13,7 @@ import { isLeader } from '../cluster/status.ts';
 import type { Edge } from '../edge.ts';
 import { negotiate } from '../request/accept.ts';
 import { answered, route } from '../routing/route.ts';
+import { fitnessFamilies } from './fitnessMetrics.ts';
 import { processFamilies } from './processMetrics.ts';
 import { counter, exposition, type Family, gauge, type Sample } from './prometheus.ts';
 import { queueFamilies } from './queueMetrics.ts';
@@ -49,6 +50,7 @@ function sendText(edge: Needs, ctx: Exchange, type: (typeof types)[number]): voi
   const reading = node.metrics();
   const families = [
     ...nodeFamilies(status),
+    ...fitnessFamilies(status),
     ...voterFamilies(node.cluster(), status),
     ...archiveFamilies(node.cluster(), status),
     ...readingFamilies(reading),
@@ -147,7 +149,7 @@ function nodeFamilies(status: NodeStatus): Family[] {
     gauge('node_id', 'Id of this node.', status.nodeId),
     gauge(
       'priority',
-      'NODE_PRIORITY. The eligible node with the highest priority leads; the highest id breaks ties.',
+      'NODE_PRIORITY. The fit node with the highest priority leads; the highest id breaks ties.',
       status.priority,
     ),
     gauge('is_leader', '1 if this node is the leader.', isLeader(status)),

@@ -1,6 +1,6 @@
 /**
  * Turns a wall time into an offset, for `since` and `until` (R75). Both searches are binary, and take times to rise along the log.
- * If a leader's clock was set back, the result can be off by as much.
+ * If the agreed time (R101) was set back, the result can be off by as much.
  */
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';

@@ -76,7 +76,7 @@ export const variables: readonly Variable[] = [
   integerRow(
     'NODE_ID',
     'required',
-    "this node's id; the live node with the highest `NODE_PRIORITY`, then the highest id, is the leader",
+    "this node's id; the fit node with the highest `NODE_PRIORITY`, then the highest id, is the leader",
   ),
   integerRow('PORT', '`NODE_ID`, if that is 1024 or more', 'HTTP port for clients'),
   { name: 'HOST', accepted: 'address or name', byDefault: '127.0.0.1', meaning: 'address to listen on for clients' },

@@ -5,7 +5,7 @@ import { changesIn } from '../../diagnosis/incidents/changes.ts';
 import { investigate } from '../../diagnosis/incidents/investigate.ts';
 import type { Span } from '../../diagnosis/incidents/leaderTerms.ts';
 import type { Cause, Incident, Judgement, Outage } from '../../diagnosis/incidents/view.ts';
-import { sentence } from '../../diagnosis/incidents/words.ts';
+import { causeWords, sentence } from '../../diagnosis/incidents/words.ts';
 import { heartbeatMs, RecordedCluster } from '../support/recordedCluster.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds } from '../support/seeds.ts';
@@ -101,6 +101,75 @@ Incidents('a shutdown transfers leadership, and shows as a short gap', () => {
   const vacancy = vacancyIn(town.judge(1, 2));
   assert.ok(vacancy.to - vacancy.from < 100);
   assert.equal(town.contradictions(), []);
+});
+
+// ------------------------------------------------------------------------------------------------------ a sick node
+
+const sicknessesIn = ({ incidents }: Judgement): readonly Incident[] =>
+  incidents.filter(({ kind }) => kind === 'node_sick');
+
+Incidents('a wrong clock is one outage, from the transfer of leadership to its return', () => {
+  const town = new RecordedCluster();
+  const at = town.now;
+  town.scenario.cluster.jumpWall(3, 365 * 86_400_000);
+  town.run(10_000);
+  assert.match(
+    sicknessesIn(town.judge(1, 2))
+      .map((one) => sentence(one))
+      .join(),
+    /^3 was unfit to lead for [\d.]+ s so far: the clock on 3 was 365 d ahead$/,
+  );
+  town.scenario.cluster.jumpWall(3, -365 * 86_400_000);
+  town.run(36_000);
+  const { outages, leaders } = town.judge(1, 2, 3);
+  assert.equal(
+    outages.map(({ cause, goes_on, from, to }) => [
+      causeWords(cause),
+      goes_on,
+      ...[from, to].map((ms) => Math.round((ms - at) / 1000)),
+    ]),
+    [['the clock on 3 was 365 d ahead, so 3 transferred leadership to 2', false, 1, 11]],
+  );
+  assert.equal(
+    leaders.flatMap(({ leader }) => leader ?? []),
+    [3, 2, 3],
+  );
+});
+
+for (const [writeMs, words] of [
+  [700, /^disk writes on 1 took 7\d\d ms, against \d ms on the other nodes$/],
+  [20_000, /^the disk on 1 hung$/],
+] as const)
+  Incidents(
+    `a disk that takes ${writeMs} ms is the one cause of its clients' waits, while it lasts and afterwards`,
+    () => {
+      const town = new RecordedCluster();
+      town.run(6000);
+      const { faults } = town.scenario.cluster.disk(1);
+      for (const slowFsyncMs of [writeMs, 0]) {
+        faults.slowFsyncMs = slowFsyncMs;
+        town.run(14_000);
+        const { outages } = town.judge(1, 2, 3);
+        assert.match(outages.map(({ cause }) => causeWords(cause)).join(), words);
+        assert.is(outages[0]?.goes_on, slowFsyncMs > 0);
+        assert.ok(outages[0]?.details.some(({ kind }) => kind === 'writes'));
+      }
+    },
+  );
+
+Incidents('a node that keeps crashing is sick from its second failure on, and not for ever if it stays down', () => {
+  const town = new RecordedCluster();
+  const at = town.now;
+  for (let crash = 0; crash < 3; crash++) {
+    town.kill(3);
+    town.run(1000);
+    if (crash < 2) town.start(3);
+    town.run(crash < 2 ? 9000 : 35_000);
+  }
+  assert.equal(
+    sicknessesIn(town.judge(1, 2)).map((one) => [Math.round((one.from - at) / 1000), sentence(one)]),
+    [[10, '3 was unfit to lead for 40 s: 3 had failed 3 times']],
+  );
 });
 
 // ------------------------------------------------------------------------------------------ two paused followers

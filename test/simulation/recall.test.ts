@@ -8,8 +8,15 @@ import { Scenario } from '../support/scenario.ts';
 const Recall = suite('recall');
 
 const pastOf = (id: NodeId, question: string): Buffer => Buffer.from(`${id}: ${question} `.repeat(5000));
-const aClusterWithHistory = (): Scenario =>
-  Scenario.up({ past: (id) => ({ recall: (question, done) => done(pastOf(id, question)) }) });
+function aClusterWithHistory(): Scenario {
+  const scenario: Scenario = Scenario.up({
+    past: (id) => ({
+      now: () => scenario.cluster.trueTime + scenario.cluster.wallSkewOf(id),
+      recall: (question, done) => done(pastOf(id, question)),
+    }),
+  });
+  return scenario;
+}
 const asked = (scenario: Scenario, at: NodeId): { pasts: readonly PastOfPeer[] | undefined } => {
   const answer: { pasts: readonly PastOfPeer[] | undefined } = { pasts: undefined };
   void scenario.cluster.ask(at, 'observer', {

@@ -24,7 +24,14 @@ Page('shows a learner at 100 % only when nothing is missing', () => {
 Page('does not treat a node as lost while other nodes hear it', () => {
   const voters = aCluster.nodes.slice(0, 3); // 8002 is unreachable.
   const member = (node: number, heardBy: readonly number[]) =>
-    ({ node, standing: node === 8002 ? 'unheard' : 'follower', view: null, madeAtMs: null, heardBy }) as const;
+    ({
+      node,
+      standing: node === 8002 ? 'unheard' : 'follower',
+      view: null,
+      madeAtMs: null,
+      heardBy,
+      fitness: { state: 'fit' },
+    }) as const;
   const cutOff = (heardBy: readonly number[]) =>
     cutOffIn(voters, [member(8001, [8003]), member(8002, heardBy), member(8003, [])]).map(({ node }) => node);
   assert.equal([cutOff([8003]), cutOff([])], [[8002], []]);

@@ -153,4 +153,19 @@ Health('does not announce a peer as reachable just because the page has reconnec
   assert.equal([before.unheard, announcements(before, after, words.en)], [[8002], []]);
 });
 
+Health('names a sick node, even while it is down, and explains a rest without calling it a problem', () => {
+  const after = (own: ViewParts): string => new Page().gets(200, { ...allWell, 8001: own }).health();
+  assert.is(
+    after({ status: { fitness: { state: 'sick', cause: 'clock', ms: -7_200_000, othersMs: 0 } } }),
+    'degraded: The clock on node 8001 is 2 h behind: correct it, and check NTP.',
+  );
+  const fitness = { state: 'sick', cause: 'unsteady', failures: 3, agoMs: 0 } as const;
+  assert.match(after({ links: [{ peer: 8002, up: false, fitness }] }), /^degraded: .*Node 8002 has failed 3 times/);
+  assert.match(after({ status: { clocksApartMs: 90_000 } }), /^degraded: The nodes' clocks are 90 s apart/);
+  assert.match(
+    after({ links: [{ peer: 8002, fitness: { state: 'recovering', cause: 'slowDisk', restMs: 25_000 } }] }),
+    /^healthy: .* Node 8002 is recovering \(slow disk\), and may lead again in 25 s\.$/,
+  );
+});
+
 Health.run();

@@ -12,6 +12,7 @@ const member = (node: number, links: ViewParts['links'] = [], standing: Member['
   view: aView(node, { links }),
   madeAtMs: 0,
   heardBy: [],
+  fitness: { state: 'fit' },
 });
 
 Links('are all ordered pairs, each as its first node measures it', () => {

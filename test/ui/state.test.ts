@@ -99,6 +99,7 @@ const member = (node: number, leader: number | null, round = 5): Member => ({
   view: aView(node, { status: { leader, epoch: epochOf(round, leader ?? 0) } }),
   madeAtMs: 0,
   heardBy: [],
+  fitness: { state: 'fit' },
 });
 
 Cluster('includes all voters, even those without data', () => {

@@ -73,12 +73,11 @@ const event = record({
   at: number,
   kind: text,
   ...Object.fromEntries(
-    ['epoch', 'leader', 'peer', 'ms', 'until', 'first_id', 'format', 'seconds', 'bytes', 'revision'].map((name) => [
-      name,
-      maybe(number),
-    ]),
+    ['epoch', 'leader', 'peer', 'ms', 'until', 'first_id', 'format', 'seconds', 'bytes', 'revision']
+      .concat('ahead_ms', 'others_ms', 'failures')
+      .map((name) => [name, maybe(number)]),
   ),
-  ...Object.fromEntries(['why', 'release', 'call', 'outcome'].map((name) => [name, maybe(text)])),
+  ...Object.fromEntries(['why', 'release', 'call', 'outcome', 'sickness'].map((name) => [name, maybe(text)])),
   voters: maybe(list(number)),
 } satisfies Partial<Record<keyof PastEvent, Shape>>);
 const waits = record({

@@ -1,7 +1,16 @@
 /** The texts of the incidents page. The English sentences about incidents come from diagnosis/incidents/words.ts. Pure. */
 
-import type { Incident } from '../../diagnosis/incidents/view.ts';
-import { duration, english, limitsOf, listOf, partsOf, period, type Words } from '../../diagnosis/incidents/words.ts';
+import type { Cause, Incident, OfKind } from '../../diagnosis/incidents/view.ts';
+import {
+  duration,
+  english,
+  limitsOf,
+  listOf,
+  offsetOf,
+  partsOf,
+  period,
+  type Words,
+} from '../../diagnosis/incidents/words.ts';
 import { formats } from '../format.ts';
 import { dictionary } from '../words.ts';
 
@@ -14,6 +23,15 @@ const waited = ({ max_ms, failed, goes_on }: Extract<Incident, { failed: number 
 const states = { paused: 'un bloqueo', died: 'una caída', stopped: 'una parada ordenada' } as const;
 const allStates = { paused: 'se bloquearon', died: 'se cayeron', stopped: 'se detuvieron de forma ordenada' } as const;
 
+function sickWords({ node, sickness, ahead_ms = 0, ms = 0, others_ms = 0, failures }: OfKind<Cause, 'sick'>): string {
+  return {
+    clock: `el reloj de ${node} iba ${offsetOf(ahead_ms, ',')} ${ahead_ms > 0 ? 'adelantado' : 'atrasado'}`,
+    slow_disk: `el disco de ${node} tardaba ${time(ms)} por escritura, frente a ${time(others_ms)} en los demás nodos`,
+    hung_disk: `el disco de ${node} dejó de responder`,
+    unsteady: `${node} había fallado ${failures} veces`,
+  }[sickness];
+}
+
 const spanish: Words = {
   what: {
     no_leader: (one) =>
@@ -23,6 +41,7 @@ const spanish: Words = {
     node_away: (one) =>
       `${one.node} ${one.cause.kind === 'not_heard' ? 'no respondió' : 'no estuvo disponible'} durante ${lasted(one)}`,
     node_paused: (one) => `${one.node} se quedó bloqueado durante ${lasted(one)}`,
+    node_sick: (one) => `${one.node} no fue apto para liderar durante ${lasted(one)}`,
     disk_full: (one) => `el disco de ${one.node} estuvo lleno durante ${lasted(one)}`,
     disk_slow: (one) => `el disco de ${one.node} tardó hasta ${time(one.max_ms)} en una escritura`,
     link_slow: (one) => `las respuestas entre ${one.node} y ${one.peer} tardaron hasta ${time(one.max_ms)}`,
@@ -56,6 +75,7 @@ const spanish: Words = {
       all
         ? `todos los nodos ${state ? allStates[state] : 'quedaron fuera de servicio'}`
         : `no había mayoría sin ${list(away)}${state ? `, debido a ${states[state]}` : ''}`,
+    sick: (one) => `${sickWords(one)}${one.to ? `, así que ${one.node} transfirió el liderazgo a ${one.to}` : ''}`,
     handed_over: ({ node, to }) => `${node} transfirió el liderazgo a ${to}, el líder preferido`,
     renewed: ({ node }) => `${node} renovó su liderazgo en una época posterior`,
     voters_changed: ({ voters }) => `los votantes pasaron a ser ${list(voters)}`,

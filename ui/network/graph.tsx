@@ -1,5 +1,6 @@
 /** Draws the nodes on a circle. Each link is a line that shows its round-trip time and the follower's lag, or that it is down. */
 import { isHeard } from '../cluster.ts';
+import { fitnessLabel } from '../fitness.ts';
 import { members } from '../live.ts';
 import { format } from '../preferences.ts';
 import { markOf, roleWord, toneOf } from '../standing.tsx';
@@ -33,7 +34,9 @@ export function Graph() {
     .filter(({ cell }) => cell.kind === 'cut')
     .map(({ from, to }) => w.doesNotHear(from, to));
   const label = w.pictureOf(
-    all.map(({ node, standing }) => `${node} ${roleWord(standing, w)}`).join(', '),
+    all
+      .map(({ node, standing, fitness }) => `${node} ${roleWord(standing, w)} ${fitnessLabel(fitness, w, f)}`.trim())
+      .join(', '),
     edges.every(({ kind }) => kind === 'up') ? w.allLinksUp : cuts.join(' '),
   );
   return (
@@ -69,6 +72,11 @@ export function Graph() {
             <text x={x} y={y + radius + 16} class="role">
               {roleWord(member.standing, w)}
             </text>
+            {member.fitness.state !== 'fit' && (
+              <text x={x} y={y + radius + 32} class={`role ${member.fitness.state}`}>
+                {fitnessLabel(member.fitness, w, f)}
+              </text>
+            )}
           </g>
         );
       })}

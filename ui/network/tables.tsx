@@ -4,7 +4,7 @@ import { members } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
 import { Behind } from '../overview/nodes.tsx';
 import { format } from '../preferences.ts';
-import { StandingMark } from '../standing.tsx';
+import { FitnessMark, StandingMark } from '../standing.tsx';
 import { Table } from '../table.tsx';
 import { type Cell, cellOf, pairsOf, warmthOf } from './links.ts';
 import { words } from './texts.ts';
@@ -31,6 +31,7 @@ export function NodesTable() {
               </th>
               <td>
                 <StandingMark standing={member.standing} />
+                <FitnessMark fitness={member.fitness} />
                 {!isHeard(member) && member.madeAtMs !== null && (
                   <span class="faint"> {w.lastHeard(f.clock(member.madeAtMs))}</span>
                 )}

@@ -56,7 +56,8 @@ export const networkWords = dictionary(
     healThis: 'Heal',
     noFaults: 'No active faults.',
     reviveAsk: (node: number) => `Restart node ${node}?`,
-    reviveWill: 'It loads its log from disk, catches up, and may become the leader again if it has the highest id.',
+    reviveWill:
+      'It loads its log from disk, catches up, and leads again if it has the highest id. After repeated failures, it rests first.',
     healAsk: 'Heal everything?',
     healWill: 'All faults end now, and killed nodes are restarted.',
   },
@@ -115,7 +116,8 @@ export const networkWords = dictionary(
     healThis: 'Restablecer',
     noFaults: 'No hay fallos activos.',
     reviveAsk: (node: number) => `¿Arrancar de nuevo el nodo ${node}?`,
-    reviveWill: 'Carga su registro del disco, se pone al día y puede volver a ser el líder si tiene el id más alto.',
+    reviveWill:
+      'Carga su registro del disco, se pone al día y vuelve a liderar si tiene el id más alto. Tras fallos repetidos, antes descansa un tiempo.',
     healAsk: '¿Restablecer todo?',
     healWill: 'Todos los fallos acaban ahora y los nodos terminados se reinician.',
   },

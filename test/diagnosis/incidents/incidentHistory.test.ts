@@ -240,4 +240,58 @@ Kept('tells a peer of a pause, even if it reads the request before it has notice
   );
 });
 
+for (const [name, offMs] of [
+  ['ahead', 365 * 24 * hourMs],
+  ['behind', -365 * 24 * hourMs],
+] as const)
+  Kept(`is right, and stored so, after a start with a clock that is a year ${name}`, () =>
+    inFolder(async (folder) => {
+      const begunAt = 1_800_000_000_000;
+      const clock = { at: begunAt };
+      const first = aLife(folder, clock);
+      first.says('node_started');
+      first.says('peer_connected', { peer: 8002 });
+      first.history.tick();
+      await first.file.close();
+      clock.at += 5000;
+
+      let isAgreed = false;
+      const file = new HistoryInFolder(folder, 8001, nothing);
+      open.push(file);
+      const history = new IncidentHistory({
+        nodeId: 8001,
+        release: '0.6.0',
+        file,
+        now: () => clock.at + (isAgreed ? 0 : offMs),
+        isTimeAgreed: () => isAgreed,
+        monotonicNow: () => clock.at - begunAt,
+      });
+      const lines = history.listening(nothing);
+      lines.write('info', 'node_started', '');
+      history.waits.writes.begin(clock.at - begunAt);
+      clock.at += 1000;
+      history.tick();
+      lines.write('info', 'peer_connected', '', { peer: 8002 });
+      isAgreed = true;
+      clock.at += 1000;
+      history.tick();
+      await file.close();
+
+      for (const { since, events, absences, slices } of [history, aLife(folder, clock).history].map((one) =>
+        one.past(begunAt, clock.at),
+      )) {
+        assert.is(since, begunAt);
+        assert.equal(
+          events.filter(({ kind }) => kind !== 'voters').map(({ kind, at }) => `${kind} ${at - begunAt}`),
+          ['started 0', 'link_up 0', 'started 5000', 'link_up 6000'],
+        );
+        assert.equal(absences, [{ from: begunAt, to: begunAt + 5000, kind: 'died' }]);
+        assert.equal(
+          slices.map(({ from, ms }) => `${from - begunAt} ${ms}`),
+          ['5000 1000', '6000 1000'],
+        );
+      }
+    }),
+  );
+
 Kept.run();

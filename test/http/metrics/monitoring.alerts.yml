@@ -285,3 +285,58 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, limit: streams }
             exp_annotations: { summary: the cluster has reached 80% of its limit on streams }
+
+  - name: node 3 has a wrong clock, node 2 a slow disk, and the disk of node 1 hangs
+    interval: 15s
+    input_series:
+      - { series: 'dlog_build_info{cluster="c", instance="b", node="2"}', values: '1x8' }
+      - { series: 'dlog_build_info{cluster="c", instance="c", node="3"}', values: '1x8' }
+      - { series: 'dlog_clock_ahead_seconds{cluster="c", instance="b"}', values: '0.002x8' }
+      - { series: 'dlog_clock_ahead_seconds{cluster="c", instance="c"}', values: '-7200x4 0x3' }
+      - { series: 'dlog_disk_write_seconds{cluster="c", instance="b"}', values: '0.7x8' }
+      - { series: 'dlog_disk_write_seconds{cluster="c", instance="c"}', values: '0.002x8' }
+      - { series: 'dlog_node_sick{cluster="c", instance="b", node="3", cause="clock"}', values: '1x4 0x3' }
+      - { series: 'dlog_node_sick{cluster="c", instance="c", node="3", cause="clock"}', values: '1x4 0x3' }
+      - { series: 'dlog_node_sick{cluster="c", instance="b", node="2", cause="slow_disk"}', values: '1x8' }
+      - { series: 'dlog_node_sick{cluster="c", instance="c", node="2", cause="slow_disk"}', values: '1x8' }
+      - { series: 'dlog_node_sick{cluster="c", instance="b", node="1", cause="hung_disk"}', values: '1x8' }
+      - { series: 'dlog_node_sick{cluster="c", instance="c", node="1", cause="hung_disk"}', values: '1x8' }
+    alert_rule_test:
+      - alertname: ClockWrong
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, instance: c, node: 3 }
+            exp_annotations: { summary: 'the clock of node 3 is off by -2h 0m 0s; correct it, and check NTP' }
+      - { alertname: ClockWrong, eval_time: 2m, exp_alerts: [] }
+      - alertname: DiskSlow
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, instance: b, node: 2 }
+            exp_annotations:
+              summary: the disk of node 2 takes 700ms for a write, far longer than the others; look for other load on it
+      - alertname: DiskHung
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: c, node: 1 }
+            exp_annotations: { summary: the disk of node 1 has not finished a write for over 15 seconds; check its volume }
+
+  - name: a node that cannot be scraped keeps failing, and the clocks of the other two disagree
+    interval: 1m
+    input_series:
+      - { series: 'dlog_node_sick{cluster="c", instance="a", node="3", cause="unsteady"}', values: '0 1 0x8' }
+      - { series: 'dlog_clocks_apart_seconds{cluster="c", instance="a"}', values: '0 90x3' }
+      - { series: 'dlog_clocks_apart_seconds{cluster="c", instance="b"}', values: '0 90x3' }
+    alert_rule_test:
+      - alertname: NodeUnsteady
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, node: 3 }
+            exp_annotations: { summary: 'node 3 has crashed, paused or dropped out repeatedly; read its log' }
+      - { alertname: NodeUnsteady, eval_time: 8m, exp_alerts: [] }
+      - { alertname: ClocksDisagree, eval_time: 0m, exp_alerts: [] }
+      - alertname: ClocksDisagree
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: c }
+            exp_annotations:
+              summary: the clocks are 1m 30s apart and no majority agrees, so timers may be late; check NTP on every machine
