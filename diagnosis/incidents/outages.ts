@@ -20,6 +20,8 @@ const togetherMs = 3000;
 const recoveryMs = 3000;
 /** A slow call is recorded when it ends, or at the next full second while it waits. So it began at most this much earlier. */
 const unrecordedMs = 1000;
+/** A disk's writes have been slow for up to this long before it counts as sick. */
+const diagnosisMs = 8000;
 /** No call waits longer than this. */
 const longestWaitMs = 60_000;
 /** An outage is major if a call failed, or if clients were held up for this long. */
@@ -72,8 +74,10 @@ const isDiskSickness = (cause: Cause): boolean => cause.kind === 'sick' && cause
 const sameCause = (a: Cause, b: Cause): boolean => a.kind === b.kind && `${culpritsOf(a)}` === `${culpritsOf(b)}`;
 
 function belongTogether(a: Incident, b: Incident): boolean {
-  const began = (one: Incident): number =>
-    one.from - (isWait(one) && isWait(a) !== isWait(b) ? Math.min(one.max_ms, unrecordedMs) : 0);
+  const began = (one: Incident): number => {
+    if (one.kind === 'node_sick' && [a, b].some(({ kind }) => kind === 'disk_slow')) return one.from - diagnosisMs;
+    return one.from - (isWait(one) && isWait(a) !== isWait(b) ? Math.min(one.max_ms, unrecordedMs) : 0);
+  };
   if (Math.max(began(a), began(b)) - Math.min(a.to, b.to) > slackMs) return false;
   return follows(a, b) || follows(b, a);
 }

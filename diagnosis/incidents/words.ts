@@ -62,9 +62,9 @@ export const offsetOf = (ms: number, comma = '.'): string =>
 function sickWords({ node, sickness, ahead_ms = 0, ms = 0, others_ms = 0, failures }: OfKind<Cause, 'sick'>): string {
   return {
     clock: `the clock on ${node} was ${offsetOf(ahead_ms)} ${ahead_ms > 0 ? 'ahead' : 'behind'}`,
-    slow_disk: `disk writes on ${node} took ${duration(ms)}, against ${duration(others_ms)} on the other nodes`,
+    slow_disk: `disk writes on ${node} took ${duration(ms)}, against ${duration(Math.max(1, others_ms))} on the other nodes`,
     hung_disk: `the disk on ${node} hung`,
-    unsteady: `${node} had failed ${failures} times`,
+    unsteady: `${node} had failed ${failures === 2 ? 'twice' : `${failures} times`}`,
   }[sickness];
 }
 

@@ -137,25 +137,26 @@ Incidents('a wrong clock is one outage, from the transfer of leadership to its r
 });
 
 for (const [writeMs, words] of [
-  [700, /^disk writes on 1 took 7\d\d ms, against \d ms on the other nodes$/],
-  [20_000, /^the disk on 1 hung$/],
+  [700, /^disk writes on 3 took up to 700 ms$/],
+  [20_000, /^the disk on 3 hung$/],
 ] as const)
-  Incidents(
-    `a disk that takes ${writeMs} ms is the one cause of its clients' waits, while it lasts and afterwards`,
-    () => {
-      const town = new RecordedCluster();
-      town.run(6000);
-      const { faults } = town.scenario.cluster.disk(1);
-      for (const slowFsyncMs of [writeMs, 0]) {
-        faults.slowFsyncMs = slowFsyncMs;
-        town.run(14_000);
-        const { outages } = town.judge(1, 2, 3);
-        assert.match(outages.map(({ cause }) => causeWords(cause)).join(), words);
-        assert.is(outages[0]?.goes_on, slowFsyncMs > 0);
-        assert.ok(outages[0]?.details.some(({ kind }) => kind === 'writes'));
-      }
-    },
-  );
+  Incidents(`a leader's disk that takes ${writeMs} ms is one outage, while it lasts and afterwards`, () => {
+    const town = new RecordedCluster();
+    town.run(6000);
+    const { faults } = town.scenario.cluster.disk(3);
+    for (const slowFsyncMs of [writeMs, 0]) {
+      faults.slowFsyncMs = slowFsyncMs;
+      town.run(14_000);
+      const { outages } = town.judge(1, 2, 3);
+      assert.match(outages.map(({ cause }) => causeWords(cause)).join(), words);
+      assert.is(outages[0]?.goes_on, slowFsyncMs > 0);
+      for (const kind of ['writes', 'no_leader', 'node_sick'])
+        assert.ok(
+          outages[0]?.details.some((one) => one.kind === kind),
+          kind,
+        );
+    }
+  });
 
 Incidents('a node that keeps crashing is sick from its second failure on, and not for ever if it stays down', () => {
   const town = new RecordedCluster();
@@ -317,13 +318,20 @@ for (const seed of [5, 1])
       const story = outages
         .map(({ details }) => details.map((one) => `${one.from} ${sentence(one)}`).join('\n'))
         .join('\n\n');
+      // A leader that fails again is sick for a while, and that is an outage of its own.
+      const struck = outages.filter(({ cause }) => cause.kind !== 'sick');
+      for (const { from, cause } of outages.filter((one) => !struck.includes(one)))
+        assert.ok(
+          cause.kind === 'sick' && cause.node === 3 && truths.some((one) => one.from <= from && from <= one.to),
+          story,
+        );
       assert.equal(
-        outages.map(({ cause }) => cause),
+        struck.map(({ cause }) => cause),
         truths.map(({ cause }) => cause),
         story,
       );
       for (const [i, { name, from, to, cause }] of truths.entries()) {
-        const { details, harm, severity, ...outage } = outages[i] as Outage;
+        const { details, harm, severity, ...outage } = struck[i] as Outage;
         assert.ok(
           Math.abs(outage.from - from) <= 2 * heartbeatMs && outage.to >= to,
           `${name}: ${outage.from}, not ${from}`,

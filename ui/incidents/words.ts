@@ -26,7 +26,7 @@ const allStates = { paused: 'se bloquearon', died: 'se cayeron', stopped: 'se de
 function sickWords({ node, sickness, ahead_ms = 0, ms = 0, others_ms = 0, failures }: OfKind<Cause, 'sick'>): string {
   return {
     clock: `el reloj de ${node} iba ${offsetOf(ahead_ms, ',')} ${ahead_ms > 0 ? 'adelantado' : 'atrasado'}`,
-    slow_disk: `el disco de ${node} tardaba ${time(ms)} por escritura, frente a ${time(others_ms)} en los demás nodos`,
+    slow_disk: `el disco de ${node} tardaba ${time(ms)} por escritura, frente a ${time(Math.max(1, others_ms))} en los demás nodos`,
     hung_disk: `el disco de ${node} dejó de responder`,
     unsteady: `${node} había fallado ${failures} veces`,
   }[sickness];
