@@ -3,8 +3,9 @@
  * `connect` on a runtime of its choice, and can follow the workers that its clients start. It is not part of the public API.
  */
 export type { Connect } from './connect.ts';
-export { InstanceFailed, isRetryLater, LogError } from './errors.ts';
+export { LogError } from './errors.ts';
 export { connectIn } from './full.ts';
+export { InstanceFailed, isRetryLater } from './handlerErrors.ts';
 export { nodeRuntime } from './runtime/nodeRuntime.ts';
 export type { Runtime } from './runtime/runtime.ts';
 export { sleep } from './runtime/waiting.ts';

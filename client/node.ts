@@ -5,7 +5,8 @@ import { connectIn } from './full.ts';
 import { nodeRuntime } from './runtime/nodeRuntime.ts';
 
 export { json } from './codec.ts';
-export { LogError, type Outcome, PermanentFailure, RetryLater } from './errors.ts';
+export { LogError, type Outcome } from './errors.ts';
+export { PermanentFailure, RetryLater } from './handlerErrors.ts';
 export type * from './types.ts';
 
 /** Creates a client for a cluster. */

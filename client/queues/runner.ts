@@ -1,6 +1,6 @@
 /** Runs the application's handler for a job, with its schema and its callbacks. */
 
-import { PermanentFailure } from '../errors.ts';
+import { PermanentFailure } from '../handlerErrors.ts';
 import type { Delivery } from '../types.ts';
 import { Completion, type LeaseControl } from '../workers/plan.ts';
 import { reasonOf } from '../workers/reasons.ts';

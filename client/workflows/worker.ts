@@ -6,7 +6,7 @@
  */
 
 import { sourceOf } from '../copies.ts';
-import { RetryLater } from '../errors.ts';
+import { RetryLater } from '../handlerErrors.ts';
 import type { Consumer } from '../types.ts';
 import { unknownOptionsIn } from '../workers/options.ts';
 import type { GroupWork, WorkerSource } from '../workers/plan.ts';

@@ -6,7 +6,7 @@
  */
 
 import { companionOf, folderOf, keyOf } from '../../../actors/protocol/jobs/names.ts';
-import { PermanentFailure } from '../../errors.ts';
+import { PermanentFailure } from '../../handlerErrors.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { listings } from '../../streams/listings.ts';
 import { readStream } from '../../streams/reader.ts';

@@ -1,6 +1,7 @@
 /** Workflows of a generated machine, whose second release adds an action to every state (L16). Some are lost and restored. */
 import { isDeepStrictEqual } from 'node:util';
-import { LogError, RetryLater } from '../../../client/errors.ts';
+import { LogError } from '../../../client/errors.ts';
+import { RetryLater } from '../../../client/handlerErrors.ts';
 import type { Consumer, Envelope } from '../../../client/types.ts';
 import { runMark } from '../../../client/workflows/instance.ts';
 import { type Message, startType } from '../../../client/workflows/messages.ts';
