@@ -10,6 +10,8 @@ export const shortestTryMs = 100;
 export const healthFreshMs = 1_000;
 /** For this long, a node that has failed is tried after the others. */
 export const rememberMs = 60_000;
+/** While a node is sick or has failed lately, a client that makes calls asks all nodes this often how they are. */
+export const sickCheckMs = 5_000;
 /** How many notices are remembered, so that they are not repeated. */
 export const maxNoticed = 1_000;
 /** The pause after all nodes have failed. It doubles with each round. */

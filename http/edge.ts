@@ -8,6 +8,7 @@ import type { AnswerRoom } from './answer/answerRoom.ts';
 import type { FixedAnswer } from './answer/fixedAnswer.ts';
 import type { LimitedReads } from './answer/limitedReads.ts';
 import type { LiveCalls } from './answer/liveCalls.ts';
+import type { Sickness } from './answer/sickness.ts';
 import type { Access } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
 import type { Readiness } from './cluster/readiness.ts';
@@ -60,6 +61,7 @@ export interface Edge extends HealthNeeds {
   readonly longTurns: Turns;
   readonly longReads: LimitedReads;
   readonly liveCalls: LiveCalls;
+  readonly sickness: Sickness;
   readonly webSockets: WebSockets;
   /** The open append streams, which are ended on shutdown. */
   readonly streams: Set<{ end(): void; endWithin(ms: number): void }>;

@@ -21,6 +21,7 @@ import { AnswerRoom } from './answer/answerRoom.ts';
 import { type ErrorCode, HttpError } from './answer/errors.ts';
 import { LimitedReads } from './answer/limitedReads.ts';
 import { LiveCalls } from './answer/liveCalls.ts';
+import { Sickness } from './answer/sickness.ts';
 import { maxBodyBytes } from './api/content.ts';
 import { createHandlers } from './app.ts';
 import { Access, type AccessOptions, type NamedToken } from './auth/access.ts';
@@ -150,6 +151,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     longTurns,
     longReads,
     liveCalls: new LiveCalls(),
+    sickness: new Sickness(options.node),
     webSockets: createWebSockets({ maxFrameBytes: maxBodyBytes, stallMs: limits.stallMs }),
     streams: new Set(),
     callSockets: new Set(),

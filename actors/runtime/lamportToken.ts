@@ -18,6 +18,7 @@ export function absurdToken(token: Lamport, commitLamport: Lamport): RequestErro
 }
 
 export function notCaughtUp(token: Lamport, commitLamport: Lamport): RequestError {
-  const detail = detailOf(token, commitLamport);
+  // A linearizable read may have its token already, and wait for the leader's commit.
+  const detail = token > commitLamport ? detailOf(token, commitLamport) : 'this node is behind the leader';
   return { kind: errorKind, code: 'LOG_NOT_CAUGHT_UP', outcome: 'not_done', detail, retryAfterMs };
 }

@@ -4,10 +4,11 @@
  * - A call is tried at one node after another until it succeeds, fails permanently, or times out.
  * - The next node is the one with the fewest failures in the last minute. Ties go to the nearest in the initial health check, or to
  *   the leader if that is about as near, because a follower would only forward the writes to it.
+ * - A node that says that it is sick comes last, as long as another one works (sickNodes.ts).
  * - An idle client has no timers running.
  */
 
-import { InvalidAnswer, type LogError } from '../errors.ts';
+import { InvalidAnswer, LogError } from '../errors.ts';
 import {
   firstTryMs,
   healthFreshMs,
@@ -17,6 +18,7 @@ import {
   pauseMsMin,
   rememberMs,
   shortestTryMs,
+  sickCheckMs,
 } from '../limits.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
 import { onAbort, type Signal, Stop, setPatientTimer, sleep, whenAborted, within } from '../runtime/waiting.ts';
@@ -25,6 +27,7 @@ import type { Attempts } from './attempts.ts';
 import { type Failure, failureOfAnswer, failureOfThrow, lacksRoom, objectIn } from './failure.ts';
 import type { Reply, Transport } from './request.ts';
 import { SessionPosition } from './sessionPosition.ts';
+import { SickNodes } from './sickNodes.ts';
 import { type Cancel, SocketBroken, type Sockets } from './sockets.ts';
 
 export interface Call {
@@ -74,6 +77,8 @@ export interface Health {
   /** The Lamport time of the node's newest message, or 0 if it does not say. */
   readonly lamport: number;
   readonly isLeader?: boolean;
+  /** Why the node is sick, if it is. */
+  readonly sickness?: string | null;
 }
 
 interface Node {
@@ -109,6 +114,7 @@ export class Nodes {
   format = 0;
   readonly #nodes: readonly Node[];
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
+  readonly #sick: SickNodes;
   readonly #options: Options;
   readonly #transport: Transport;
   readonly #send: Runtime['fetch'] | undefined;
@@ -120,6 +126,7 @@ export class Nodes {
   readonly #noticed = new Set<string>();
   #met: Promise<void> | undefined;
   #haveMet = false;
+  #checkedAt: number;
   #token: string | undefined;
 
   constructor(
@@ -135,6 +142,8 @@ export class Nodes {
     this.#locate = locate;
     this.urls = [...new Set(urls.map(baseOf))];
     this.#nodes = this.urls.map((url) => ({ url, distanceMs: Infinity, failedAt: [] }));
+    this.#sick = new SickNodes(runtime, this.urls);
+    this.#checkedAt = runtime.monotonicNow();
     if (urls.length === 0) throw new TypeError('connect needs the URL of a node');
     this.#options = options;
   }
@@ -166,6 +175,7 @@ export class Nodes {
     let round = 0;
     let waitMs = 0;
     let isTokenNew = false;
+    let wasSentAway = false;
     for (;;) {
       if (!this.#haveMet) await this.#untilMet(until - this.runtime.now(), signal);
       const node = this.#best(tried, question.firstUrl);
@@ -179,8 +189,7 @@ export class Nodes {
       const result = known ?? (await this.#try(node, question, Math.ceil(tryMs), maySocket));
       if ('value' in result) return result.value;
       const { error, retry } = result;
-      if (!known && error.code === 'UNREACHABLE' && error.outcome === 'not_done')
-        node.unreached = { at: this.runtime.monotonicNow(), failure: result };
+      if (!known) this.#noteIfUnreached(node, result);
       tries.note(node.url, error);
       if (signal?.aborted) throw tries.aborted(signal.reason);
       if (error.code === 'TOKEN_REQUIRED' && typeof this.#options.auth === 'function' && !isTokenNew) {
@@ -190,6 +199,11 @@ export class Nodes {
       }
       if (error instanceof SocketBroken) {
         this.notice(`${node.url}: ${error.message}`, error);
+        continue;
+      }
+      // This refusal is advice, and no failure. If there is no better node, the same one takes the call now.
+      if (error.code === 'NODE_SICK' && !wasSentAway) {
+        wasSentAway = true;
         continue;
       }
       if (retry === 'elsewhere') refusing = new Set(refusing).add(node.url);
@@ -208,6 +222,10 @@ export class Nodes {
     }
   }
 
+  #noteIfUnreached(node: Node, failure: Failure): void {
+    const { code, outcome } = failure.error;
+    if (code === 'UNREACHABLE' && outcome === 'not_done') node.unreached = { at: this.runtime.monotonicNow(), failure };
+  }
   #justUnreached({ unreached }: Node): Failure | undefined {
     return unreached && this.runtime.monotonicNow() < unreached.at + unreachedMs ? unreached.failure : undefined;
   }
@@ -239,19 +257,43 @@ export class Nodes {
     const answer = this.#fetch(url, { path: '/health' }, new SessionPosition(), stop.signal)
       .then(async (response) => {
         const { is_leader: isLeader } = objectIn(await response.text());
-        return { status: response.status, lamport: Number(response.headers.get('lamport-time')), isLeader };
+        const { status, headers } = response;
+        this.#noteAnswer(url, response);
+        return { status, lamport: Number(headers.get('lamport-time')), isLeader, sickness: headers.get('node-sick') };
       })
       .catch(() => ({ status: 0, lamport: 0 }))
+      .then((health) => {
+        if (health.status === 0 || health.status >= 500) this.#sick.noteFailure(url);
+        return health;
+      })
       .finally(cancelTimer)
       .finally(unsubscribe);
     this.#health.set(url, { askedAt: this.runtime.monotonicNow(), answer });
     return answer;
   }
 
+  /** Whether a connection that brings no further headers, such as a live tail, should move to another node. */
+  shouldLeave(url: string): boolean {
+    this.#checkAll();
+    return this.#sick.avoids(url);
+  }
+  #checkAll(): void {
+    const now = this.runtime.monotonicNow();
+    if (this.urls.length === 1 || now < this.#checkedAt + sickCheckMs) return;
+    this.#checkedAt = now;
+    for (const url of this.urls) void this.health(url);
+  }
+  #noteAnswer(url: string, reply: Reply): void {
+    const why = this.#sick.noteAnswer(url, reply);
+    if (why) this.notice(`${url}: ${why}; switching to another node`, new LogError('NODE_SICK', why));
+  }
+
   /** Records a failure against a node and reports it to `notice`. */
   failed(url: string, why: Error): void {
     this.#nodes.find((node) => node.url === url)?.failedAt.push(this.runtime.now());
-    this.notice(`${url}: ${why.message}`, why);
+    this.#sick.noteFailure(url);
+    const isBehind = (why as LogError).code === 'LOG_NOT_CAUGHT_UP' && !this.#sick.isSick(url);
+    this.notice(`${url}: ${isBehind ? 'the node has fallen behind the others' : why.message}`, why);
   }
   get hasNotice(): boolean {
     return this.#options.notice !== undefined;
@@ -284,7 +326,10 @@ export class Nodes {
   #best(tried: ReadonlySet<string>, firstUrl?: string): Node {
     const since = this.runtime.now() - rememberMs;
     for (const { failedAt } of this.#nodes) while ((failedAt[0] ?? Infinity) <= since) failedAt.shift();
-    const priority = ({ url }: Node): number => (tried.has(url) ? 2 : url === firstUrl ? 0 : 1);
+    const sick = this.#sick;
+    // A node that has failed may be sick. The client should know before that failure is forgotten.
+    if (this.#nodes.some(({ url, failedAt }) => failedAt.length > 0 || sick.isSick(url))) this.#checkAll();
+    const priority = ({ url }: Node): number => (tried.has(url) ? 3 : url === firstUrl ? 0 : sick.avoids(url) ? 2 : 1);
     const order = (a: Node, b: Node): number =>
       priority(a) - priority(b) || a.failedAt.length - b.failedAt.length || a.distanceMs - b.distanceMs;
     return this.#nodes.reduce((best, node) => (order(node, best) < 0 ? node : best));
@@ -295,13 +340,14 @@ export class Nodes {
     const beganAt = this.runtime.monotonicNow();
     const met = new Stop();
     const meet = async (node: Node): Promise<void> => {
-      const { status, isLeader } = await this.health(node.url);
+      const { status, isLeader, sickness } = await this.health(node.url);
       // An address that redirects or refuses is the quickest to answer, but must not become the favourite.
       if (status === 200 || status >= 500) node.distanceMs = this.runtime.monotonicNow() - beganAt;
       if (status !== 200) {
         node.failedAt.push(this.runtime.now());
         throw node;
       }
+      if (sickness) throw node;
       if (met.aborted) return;
       if (isLeader) node.distanceMs = -1;
       else if (isLeader === false) await sleep(this.runtime, leaderWaitMs, met);
@@ -358,6 +404,7 @@ export class Nodes {
       const ready = (): true => true;
       if (question.watch) await question.watch(url, coming.then(ready, ready));
       const response = await coming;
+      this.#noteAnswer(node.url, response);
       if (response.status >= 300) {
         const failure = await failureOfAnswer(response, this.runtime.now());
         return failure.retry === 'elsewhere' && question.hasFallback?.() ? { ...failure, retry: 'never' } : failure;

@@ -3,7 +3,7 @@
  *
  * A node that is paused, or cut off from the majority, keeps its connections open and sends nothing. So while a reader hears
  * nothing, it asks for /health, which nodes of every release answer. It moves only when there is a better place to read: a healthy
- * node that has newer messages, or any healthy node if its own is not. Otherwise it stays, and reports an unhealthy node once.
+ * node that has newer messages, or any healthy node if its own is not, or a node that is well if its own is sick. Otherwise it stays, and reports an unhealthy node once.
  */
 import { askAllEvery, graceMs, maxSilenceMs, readerCheckMs } from '../limits.ts';
 import { blockedAfterMs, within } from '../runtime/waiting.ts';
@@ -72,11 +72,12 @@ export class Watchdog {
     const nodes = this.#nodes;
     const own = await nodes.health(pending.url);
     const problem = problemOf(own);
-    const urls = problem || ++this.#checks % askAllEvery === 0 ? nodes.urls : [pending.url];
+    const urls = problem || own.sickness || ++this.#checks % askAllEvery === 0 ? nodes.urls : [pending.url];
     const asked = urls.map(async (url) => {
       const health = url === pending.url ? own : await nodes.health(url);
-      if (health.status !== 200 || !(problem || health.lamport > lamport)) throw health;
-      return { url, reason: problem ?? 'new messages are missing' };
+      const isBetter = problem || health.lamport > lamport || (own.sickness && !health.sickness);
+      if (health.status !== 200 || !isBetter) throw health;
+      return { url, reason: own.sickness ?? problem ?? 'new messages are missing' };
     });
     const move = await Promise.any(asked).catch(() => undefined);
     if (move || pending.isStopped) return move;

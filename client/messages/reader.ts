@@ -48,8 +48,8 @@ export class Reader<T> {
   /** The number of failures since the last message. */
   #failures = 0;
   #lines: Lines | undefined;
-  /** Set when the node skipped an id. It is thrown once the messages before the gap have been delivered. */
-  #gap: Error | undefined;
+  /** Set when the node has skipped an id, or is sick. It is thrown once the messages that came before have been delivered. */
+  #whyLeave: Error | undefined;
   readonly #ended = new AbortController();
   readonly #watchdog: Watchdog;
 
@@ -96,7 +96,7 @@ export class Reader<T> {
     const tries = new Attempts('read');
     while (!this.#isComplete && !signal.aborted) {
       try {
-        if (this.#gap) throw this.#gap;
+        if (this.#whyLeave) throw this.#whyLeave;
         if (this.#lines === undefined) {
           this.#lines = await this.#open(beganAt, tries);
           continue;
@@ -108,6 +108,7 @@ export class Reader<T> {
         if (signal.aborted) break;
         if (lines !== undefined) {
           const taken = this.#taken(lines);
+          if (this.#follows && nodes.shouldLeave(this.#lines.url)) this.#whyLeave ??= new Error('the node is sick');
           if (taken.length > 0) return taken;
           continue;
         }
@@ -123,7 +124,7 @@ export class Reader<T> {
       }
       this.#lines?.stop();
       this.#lines = undefined;
-      this.#gap = undefined;
+      this.#whyLeave = undefined;
       if (this.#failures > 1 && !this.#isComplete) await nodes.pause(this.#failures, signal);
     }
     this.#lines?.stop(); // The lines may have been opened just as the reader ended.
@@ -157,7 +158,7 @@ export class Reader<T> {
       this.#at ??= found.id - 1;
       if (found.id <= this.#at) continue;
       if (found.id > this.#at + 1) {
-        this.#gap = new Error(`message ${this.#at + 1} is missing before ${found.id}`);
+        this.#whyLeave = new Error(`message ${this.#at + 1} is missing before ${found.id}`);
         break;
       }
       this.#at = found.id;

@@ -7,7 +7,7 @@ import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { isEventSource } from '../request/accept.ts';
 import { discardRest } from '../request/body.ts';
 import { offHeapIfLarge } from './answerTurn.ts';
-import type { HttpError } from './errors.ts';
+import type { ErrorCode, HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 import { signInPageFor, signInPolicy } from './signInPage.ts';
 
@@ -29,11 +29,16 @@ const streams = /^(?:text\/event-stream|application\/x-ndjson)/;
 export function begin(ctx: Exchange, status: number, type: string, more: readonly string[] = []): void {
   ctx.respond = false;
   const kept = streams.test(type) ? 'no-store, no-transform' : 'no-store';
-  ctx.res.writeHead(status, ['Content-Type', type, ...protection, kept, ...logHeader(ctx.logId()), ...more]);
+  ctx.res.writeHead(status, ['Content-Type', type, ...protection, kept, ...nodeHeaders(ctx), ...more]);
 }
 
-/** The `Log-Id` header, once the log has an id. */
-const logHeader = (logId: string | null): readonly string[] => (logId === null ? [] : ['Log-Id', logId]);
+/** `Log-Id` once the log has an id, and `Node-Sick` while the node is sick. */
+function nodeHeaders(ctx: Exchange): readonly string[] {
+  const logId = ctx.logId();
+  const ailment = ctx.ailment();
+  const headers = logId === null ? [] : ['Log-Id', logId];
+  return ailment ? [...headers, 'Node-Sick', ailment.words] : headers;
+}
 
 export function send(
   ctx: Exchange,
@@ -52,7 +57,7 @@ export function send(
 /** Responds with 204 No Content. */
 export function sendNothing(ctx: Exchange): void {
   ctx.respond = false;
-  ctx.res.writeHead(204, [...protection, 'no-store', ...logHeader(ctx.logId())]).end();
+  ctx.res.writeHead(204, [...protection, 'no-store', ...nodeHeaders(ctx)]).end();
 }
 
 /** Responds to a read or write of messages, with the client's new Lamport token (PROTOCOL §8). */
@@ -81,7 +86,14 @@ export function refuse(ctx: Exchange, refusal: HttpError, retrySafe = refusal.ou
   if (refusal.code === 'REQUEST_TIMEOUT') more.push('Connection', 'close');
   const page = signInPageFor(ctx.req, refusal);
   if (page !== undefined) return sendPage(ctx, refusal.status, page, more);
-  send(ctx, refusal.status, jsonType, `${refusal.toJson(retrySafe)}\n`, more);
+  send(ctx, refusal.status, jsonType, `${refusal.toJson(retrySafe, detailOf(ctx, refusal))}\n`, more);
+}
+
+/** These errors say that a call has waited in vain. If the node's disk is the reason, that tells a user more than where it has waited. */
+const ofWaits: readonly ErrorCode[] = ['LOG_NOT_CAUGHT_UP', 'OUTCOME_UNKNOWN'];
+function detailOf(ctx: Exchange, { code, detail }: HttpError): string | undefined {
+  const ailment = ctx.ailment();
+  return ailment?.disk && ofWaits.includes(code) ? ailment.words : detail;
 }
 
 function sendPage(ctx: Exchange, status: number, page: string, more: readonly string[]): void {

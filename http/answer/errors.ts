@@ -203,6 +203,12 @@ export const errors = {
     hint: 'Close some connections, or use another node.',
     retryAfterMs: 1000,
   },
+  NODE_SICK: {
+    status: 503,
+    error: 'Node sick',
+    hint: 'Use another node. If you know no other, repeat the call: this node still serves as well as it can.',
+    retryAfterMs: 10,
+  },
   TOO_MANY_TAILS: {
     status: 503,
     error: 'Too many tails',
@@ -403,14 +409,14 @@ export class HttpError {
   }
 
   /** The response body. A retry is safe if nothing was done, or if the write has an idempotency key. */
-  toJson(retrySafe: boolean): string {
+  toJson(retrySafe: boolean, detail = this.detail): string {
     const { error, hint } = errors[this.code];
     return JSON.stringify({
       error,
       code: this.code,
       outcome: this.outcome,
       hint,
-      detail: this.detail,
+      detail,
       retry_after_ms: retrySafe ? this.retryAfterMs : undefined,
       ...this.fields,
     });

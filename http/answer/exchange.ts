@@ -4,10 +4,12 @@ import type { IncomingMessage } from 'node:http';
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { LogFields } from '../../actors/ports.ts';
 import type { HttpError } from './errors.ts';
+import type { Ailment, Sickness } from './sickness.ts';
 
 declare module 'koa' {
   interface ExtendableContext {
     logId(): string | null;
+    ailment(): Ailment | undefined;
   }
 }
 
@@ -68,6 +70,13 @@ export interface Exchange {
     partErrors?: readonly (HttpError | undefined)[];
   };
   logId(): string | null;
+  ailment(): Ailment | undefined;
+}
+
+/** What every answer says about the node comes from these. */
+interface Origin {
+  readonly node: Pick<NodeFacade, 'logId'>;
+  readonly sickness: Sickness;
 }
 
 /** A route that is served without Koa. `pattern` is its label in the metrics. */
@@ -85,23 +94,20 @@ export class DirectExchange<Res extends Answer = Answer> implements Exchange {
   isOnSocket = false;
   respond = false;
   readonly state: Exchange['state'] = {};
-  readonly #node: Pick<NodeFacade, 'logId'>;
+  readonly #origin: Origin;
 
-  constructor(
-    req: IncomingMessage,
-    res: Res,
-    node: Pick<NodeFacade, 'logId'>,
-    whole?: Buffer,
-    parts?: readonly RawPart[],
-  ) {
+  constructor(req: IncomingMessage, res: Res, origin: Origin, whole?: Buffer, parts?: readonly RawPart[]) {
     this.req = req;
     this.res = res;
     this.whole = whole;
     this.parts = parts;
-    this.#node = node;
+    this.#origin = origin;
   }
 
   logId(): string | null {
-    return this.#node.logId();
+    return this.#origin.node.logId();
+  }
+  ailment(): Ailment | undefined {
+    return this.#origin.sickness.ailment;
   }
 }

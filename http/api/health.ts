@@ -100,6 +100,7 @@ export const getHealth = call({
       shape.named('Healthy', healthy),
       'Lamport-Time',
       'Log-Id',
+      'Node-Sick',
     ),
     jsonAnswer(503, 'The node is not serving, or knows no leader.', shape.named('Unhealthy', unhealthy)),
   ],

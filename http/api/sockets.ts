@@ -21,7 +21,7 @@ export const openSocket = call({
     'by a line such as `{"id":1,"status":200,"headers":{}}` and a body. Each call carries its own token. With `keys`, one call ' +
     'carries several independent appends or acknowledgements. See docs/socket.md.',
   rights: 'none', // Each call on the socket is checked by itself.
-  errors: [],
+  errors: ['NODE_SICK'], // Only the calls on a socket get this error.
   examples: [{ path: '/v1/socket', status: 426, code: 'UPGRADE_REQUIRED' }],
 });
 

@@ -140,7 +140,7 @@ const allowedHeaders = [
   .sort()
   .join(', ');
 const exposedHeaders = [
-  'ETag, Lamport-Time, Log-Id, Last-Id, Log-Format, Retry-After, Location',
+  'ETag, Lamport-Time, Log-Id, Last-Id, Log-Format, Node-Sick, Retry-After, Location',
   'Producer-Epoch, Producer-Expected-Seq, Producer-Received-Seq, Producer-Seq, Stream-Closed, Stream-Cursor, Stream-Expires-At',
   'Stream-Id, Stream-Keep, Stream-Next-Offset, Stream-Previous-Offset, Stream-SSE-Data-Encoding, Stream-Time-Range, Stream-TTL, Stream-Up-To-Date',
 ].join(', ');

@@ -43,6 +43,9 @@ export class ClientRequest extends IncomingMessage {
   #mayWait = true;
   #stopWaiting: (() => void) | undefined;
 
+  get waitsForNews(): boolean {
+    return this.#stopWaiting !== undefined;
+  }
   /** Makes a call that waits for news answer now, or as soon as it begins to wait. */
   endWait(): void {
     this.#mayWait = false;

@@ -3,6 +3,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { keyOf, streamOf } from '../../actors/protocol/jobs/names.ts';
 import { orThrow } from '../answer/errors.ts';
 import * as api from '../api/jobs.ts';
+import type { Edge } from '../edge.ts';
 import { errorFor } from '../groups/calls.ts';
 import type { Write } from '../request/writes.ts';
 import { route } from '../routing/route.ts';
@@ -12,7 +13,7 @@ import { declareQueue } from './calls.ts';
 import { appendsForJob } from './newJob.ts';
 
 export const addJob = route(api.addJob, async ({ edge, ctx, params: { name }, body, write }) => {
-  const id = body.id ?? newIdFor(write);
+  const id = body.id ?? newIdFor(edge, write);
   const appends = appendsForJob(name, id, body);
   orThrow(denialToAppend(edge, ctx, appends));
   await declareQueue(edge, ctx, name, write);
@@ -28,7 +29,9 @@ export const addJob = route(api.addJob, async ({ edge, ctx, params: { name }, bo
 });
 
 /** A repeat with an idempotency key must make the same write at any node, so its id follows from the call. Other ids sort by time. */
-function newIdFor({ key, body }: Write): string {
-  if (key === undefined) return `${Date.now().toString(36)}-${randomBytes(8).toString('hex')}`;
-  return createHash('sha256').update(`${key}\n`).update(body).digest('hex').slice(0, 24);
+function newIdFor({ node }: Pick<Edge, 'node'>, { key, body }: Write): string {
+  if (key !== undefined) return createHash('sha256').update(`${key}\n`).update(body).digest('hex').slice(0, 24);
+  const view = node.streams.view();
+  const now = view.kind === 'view' ? view.wallClock.now() : Date.now(); // This node's own clock may be wrong (R101).
+  return `${Math.floor(now).toString(36)}-${randomBytes(8).toString('hex')}`;
 }

@@ -34,10 +34,12 @@ export const openSocket = koaRoute(api.openSocket, async ({ edge, ctx }) => {
     onGone: () => socket.terminate(),
     onStalled: (detail) => socket.end(new HttpError('REQUEST_TIMEOUT', detail)),
   });
+  const unwatchSickness = edge.sickness.watch((ailment) => socket.noteAilment(ailment));
   sockets.add(socket);
   await socket.closed;
   sockets.delete(socket);
   unwatch();
+  unwatchSickness();
   ctx.state.tail = true; // The lifetime of a socket must not count as request latency.
   ctx.state.refusal = socket.refusal;
   ctx.state.status = 101;

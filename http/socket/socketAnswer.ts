@@ -10,6 +10,7 @@ const sentHeaders: ReadonlyMap<string, string> = new Map(
     'Log-Format',
     'Log-Id',
     'Max-Parts',
+    'Node-Sick',
     'Stream-Id',
     'Stream-Next-Offset',
     'Stream-Up-To-Date',

@@ -29,7 +29,7 @@ const protection = [
 ];
 
 export function beginAnswer(ctx: Exchange, status: number, headers: HeaderValues): void {
-  setHeaders(ctx, { 'Cache-Control': 'no-store', 'Log-Id': ctx.logId() });
+  setHeaders(ctx, { 'Cache-Control': 'no-store', 'Log-Id': ctx.logId(), 'Node-Sick': ctx.ailment()?.words });
   setHeaders(ctx, headers);
   ctx.respond = false;
   ctx.res.writeHead(status, protection);

@@ -89,9 +89,12 @@ export class OpenApiValidator {
     if (!response) return [`${call} does not say that it may answer ${status}: ${given.body.slice(0, 200)}`];
     // OpenAPI lists headers by status, not by media type, and a live tail has no last message.
     const isTail = String(headers['content-type']).startsWith('text/event-stream');
-    // Whether these are sent depends on the request: a prefix has no id, and a 204 may not be for a producer.
+    // Whether these are sent depends on the request: a prefix has no id, and a 204 may not be for a producer. A node is rarely sick.
     const isOptional = (name: string): boolean =>
-      name === 'Stream-Id' || (status === 204 && name.startsWith('Producer-')) || (isTail && name === 'Last-Id');
+      name === 'Node-Sick' ||
+      name === 'Stream-Id' ||
+      (status === 204 && name.startsWith('Producer-')) ||
+      (isTail && name === 'Last-Id');
     const expected = Object.keys(response.headers ?? {}).filter((name) => !isOptional(name));
     const missing = status >= 400 ? [] : expected.filter((name) => !headers[name.toLowerCase()]);
     return [

@@ -68,7 +68,7 @@ const prefixLengthOf = (stream: string): number =>
   stream.startsWith(jobsPrefix) ? stream.indexOf('/', jobsPrefix.length) + 1 : 0;
 
 /** A job's every change asks for its queue, which is usually the same. A new string would have to be hashed for each lookup. */
-let last = { prefix: prefixOf(''), queue: '' };
+let last = { prefix: /* @__PURE__ */ prefixOf(''), queue: '' };
 
 /** The name of the queue that the stream would belong to. It is an ordinary stream unless that queue is declared. */
 export function queueNameOf(stream: string): string | undefined {

@@ -66,4 +66,55 @@ Choice('is a session read only for a result that directly follows its add', asyn
   assert.equal(world.asked, ['b session', 'b linearizable']);
 });
 
+/** `a` leads, so it is the favourite. */
+function sickCluster() {
+  const clock = new VirtualClock();
+  const world = { sick: new Set<string>(), down: new Set<string>(), notices: [] as string[] };
+  let user = '';
+  const fetch = async (input: unknown): Promise<Response> => {
+    const { hostname, pathname } = new URL(`${input}`);
+    if (world.down.has(hostname)) throw new Error('ECONNREFUSED');
+    if (pathname !== '/health') user = hostname;
+    const headers = { 'Lamport-Time': '1', ...(world.sick.has(hostname) && { 'Node-Sick': 'its disk is slow' }) };
+    return Response.json({ is_leader: hostname === 'a', offsets: ['0000000000000001_0000000000000000'] }, { headers });
+  };
+  const time = { now: () => clock.now(), monotonicNow: () => clock.now() };
+  const connect = connectIn({ ...standardRuntime, ...time }, () => 'worker');
+  const log = connect(['http://a', 'http://b'], { fetch, notice: (text) => world.notices.push(text) });
+  /** Makes two writes after this time, and returns the node that has taken the second. */
+  const usedAfter = async (ms: number): Promise<string> => {
+    clock.advance(ms);
+    await log.stream('s').append([1]);
+    await settle();
+    await log.stream('s').append([2]);
+    return user;
+  };
+  return { ...world, log, usedAfter };
+}
+
+Choice('is another node for as long as the favourite says that it is sick', async () => {
+  const { sick, notices, log, usedAfter } = sickCluster();
+  assert.is(await usedAfter(0), 'a');
+  sick.add('a');
+  for (let i = 0; i < 4; i++) assert.is(await usedAfter(30_000), 'b');
+  sick.clear();
+  assert.is(await usedAfter(5_000), 'a');
+  assert.equal(notices, ['http://a: its disk is slow; switching to another node']);
+  await log.close();
+});
+
+Choice('is a sick node while the other is sick too or down, and no call waits for the one that is down', async () => {
+  const { sick, down, notices, log, usedAfter } = sickCluster();
+  sick.add('a').add('b');
+  assert.is(await usedAfter(0), 'a');
+  sick.delete('b');
+  down.add('b');
+  notices.length = 0;
+  for (let i = 0; i < 4; i++) assert.is(await usedAfter(30_000), 'a');
+  assert.equal(notices, []);
+  down.clear();
+  assert.is(await usedAfter(5_000), 'b');
+  await log.close();
+});
+
 Choice.run();

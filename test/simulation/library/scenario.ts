@@ -12,6 +12,7 @@ export interface Scenario {
   /** The process that runs the script. Its link is healthy. */
   readonly own: AppProcess;
   readonly journal: Journal;
+  readonly nodes: Nodes;
   /** Starts a process on a machine of its own. It must use its client only in `main`, or in `host.soon`. */
   start(main: (process: AppProcess) => unknown, link?: Partial<LinkShape>): AppProcess;
   /** Waits for a condition, for at most a minute of virtual time. */
@@ -47,7 +48,7 @@ export async function play(script: (scenario: Scenario) => Promise<void>): Promi
         assert.ok(journal.now < end, `waited a minute for ${what}`);
     };
     await own.host.sleep(3000);
-    await script({ own, journal, start, until });
+    await script({ own, journal, nodes, start, until });
     isOver = true;
   });
   await runSteps(
