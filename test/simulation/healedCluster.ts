@@ -88,6 +88,8 @@ export class HealedCluster {
   check(): void {
     const { cluster, random } = this.#run;
     const { invariants } = cluster;
+    // A clock that drifts away from the others is a fault (R100).
+    cluster.endWallDrift();
     // Writes to a slow or failing disk, and graceful shutdowns, may still be in progress.
     cluster.run(lateMs);
     waitFor(cluster, () => cluster.nodes.every((id) => !cluster.isStopping(id)), lateMs);

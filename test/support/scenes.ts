@@ -56,17 +56,12 @@ export function assertAgrees(scenario: Scenario, what: string): void {
   scenario.waitFor(areWell, 5000, `${what}: a node is in trouble`);
 }
 
-/** Heals the cluster and asserts that the highest node leads, once it has rested (R100), and that all responses were correct. */
+/** Heals the cluster and asserts that the highest node leads and that all responses were correct. */
 export function assertHeals(scenario: Scenario, what = ''): void {
   const { cluster } = scenario;
   const best = Math.max(...cluster.voters);
   scenario.healAll();
-  if (cluster.settleLeader(best, 60_000) !== best) {
-    const { fitness } = cluster.node(best).facade.status();
-    scenario.stopWriting();
-    if (fitness.state === 'recovering') cluster.settleLeader(best, fitness.restMs + 5000);
-  }
-  assert.is(cluster.leader, best, scenario.withLogLines(`${what}: node ${best} does not lead`));
+  assert.is(cluster.settleLeader(best, 60_000), best, scenario.withLogLines(`${what}: node ${best} does not lead`));
   scenario.run(1000);
   assert.equal(scenario.verdict(), [], what);
 }

@@ -14,6 +14,7 @@ import { StateReader } from '../../actors/observer/stateReader.ts';
 import type { Disk, FailpointName, LogFields, Past } from '../../actors/ports.ts';
 import type { ArchiveSizes } from '../../actors/protocol/archive/sizes.ts';
 import type { KeyMemory } from '../../actors/protocol/dedup/keyTable.ts';
+import { maxRestMs } from '../../actors/protocol/election/fitness.ts';
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
@@ -121,6 +122,7 @@ interface Machine {
   readonly doomed: Map<FailpointName, number>;
   /** The offset of its wall clock from the true time. */
   wallSkewMs: number;
+  wallRate: number;
 }
 
 const decoded = new WeakMap<Batch, readonly ShownMessage[]>();
@@ -222,6 +224,7 @@ export class SimulatedCluster {
       stopping: null,
       doomed: new Map(),
       wallSkewMs,
+      wallRate: this.#options.wallRates?.get(id) ?? 1,
     });
   }
 
@@ -346,7 +349,6 @@ export class SimulatedCluster {
     const { priorities, segmentBytes, tailBytes, keyMemory, streamSizes, archive, memory, watch } = this.#options;
     const process = new SimulatedProcess(this.clock, { rate: this.#options.clockRates?.get(id) ?? 1 });
     const random = this.random.fork(`node ${id} at ${this.clock.now()}`);
-    const wallRate = this.#options.wallRates?.get(id) ?? 1;
     this.#auditStart(id, machine);
     const real = diskSeenBy(process, machine.disk.restart());
     const { nodeId } = machine;
@@ -389,7 +391,7 @@ export class SimulatedCluster {
       },
       ports: {
         clock: process.clock,
-        wallClock: { now: () => wallOrigin + this.clock.now() * wallRate + machine.wallSkewMs },
+        wallClock: { now: () => wallOrigin + this.clock.now() * machine.wallRate + machine.wallSkewMs },
         random,
         failpoints: {
           reach: (name) => {
@@ -519,6 +521,10 @@ export class SimulatedCluster {
   jumpWall(id: NodeId, ms: number): void {
     this.#machine(id).wallSkewMs += ms;
   }
+  /** Ends the drift of all wall clocks, and takes back what they have drifted. A clock that has jumped stays wrong. */
+  endWallDrift(): void {
+    for (const machine of this.#machines.values()) machine.wallRate = 1;
+  }
   /** Whether the node was asked to stop and is still running. */
   isStopping(id: NodeId): boolean {
     const { node, stopping } = this.#machine(id);
@@ -609,8 +615,15 @@ export class SimulatedCluster {
     }
     return best?.id ?? null;
   }
+  /** If the wanted node must rest first (R100), that time comes on top of `ms`. */
   settleLeader(wanted?: NodeId, ms = 15_000): NodeId | null {
-    this.runUntil(() => this.leader !== null && (wanted === undefined || this.leader === wanted), ms);
+    const leads = (): boolean => this.leader !== null && (wanted === undefined || this.leader === wanted);
+    if (!this.runUntil(leads, ms) && wanted !== undefined && this.isUp(wanted)) {
+      const rests = (): boolean => this.isUp(wanted) && this.node(wanted).facade.status().fitness.state !== 'fit';
+      const hadToRest = rests();
+      for (let restedMs = 0; restedMs < maxRestMs && rests() && !leads(); restedMs += 1000) this.run(1000);
+      if (hadToRest) this.runUntil(leads, ms);
+    }
     return this.leader;
   }
 

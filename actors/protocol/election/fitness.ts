@@ -48,7 +48,7 @@ const slowFromMs = 100;
 const hungFromMs = 2000;
 const timesOthers = 5;
 const firstRestMs = 30_000;
-const maxRestMs = 3_600_000;
+export const maxRestMs = 3_600_000;
 
 /** A symptom that the node already has ends only at half its threshold, so that it does not come and go. */
 export function symptomIn({ clock, writeMs, othersWriteMs, waitingMs }: Signs, had: Symptom | null): Symptom | null {

@@ -128,7 +128,7 @@ Fitness('is not one that restarts on purpose, however often (R100)', () => {
     cluster.stop(3);
     cluster.runUntil(() => !cluster.isUp(3));
     cluster.start(3);
-    assert.is(cluster.settleLeader(3, 4000), 3, scenario.withLogLines(`round ${round}`));
+    scenario.waitFor(() => cluster.leader === 3, 4000, `round ${round}: node 3 has to rest`);
     cluster.run(3000);
   }
 });
