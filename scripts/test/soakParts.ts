@@ -36,6 +36,10 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     files: /torture.*\.soak\./,
     script: (minutes) => ['torture', `--minutes=${minutes / 2}`],
   },
+  sick: {
+    about: 'jobs and workflows beside a real node with a wrong clock, a bad disk, or recurring failures',
+    files: /\/sickNode\.soak\./,
+  },
   queue: { about: 'a job queue at full speed for 20 minutes', files: /\/queue\.soak\./ },
   waits: { about: 'floods of every call that can wait, at a node with a small heap', files: /\/waitingCalls\./ },
   processes: {

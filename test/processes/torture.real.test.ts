@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ordinaryFaults } from '../../tools/torture/faults.ts';
 import { reported } from '../../tools/torture/report.ts';
+import { sickFaults } from '../../tools/torture/sick/faults.ts';
 import { isSoak } from '../support/seeds.ts';
 
 const Torture = suite('torture');
@@ -32,6 +33,25 @@ Torture('with overlapping faults and trims violates nothing, and the cluster rec
   assert.ok((result.jobs?.results ?? 0) > 0);
   assert.ok((result.bank?.transfers ?? 0) > 0);
   assert.ok(result.skipped.some(({ name }) => name === 'packet faults'));
+});
+
+Torture('with a leader whose clock steps ahead runs no job or workflow early, and loses none', async () => {
+  const fault = 'sick clock steps 2 hours ahead';
+  const { violations, shops, sick } = await reported({
+    seed: '1',
+    nodes: 3,
+    clients: 4,
+    faults: sickFaults({ node: 3, ms: 2_000 }).filter(({ name }) => name === fault),
+    length: { rounds: 1 },
+    calmMs: 0,
+    say: (line) => process.stdout.write(`    ${line}\n`),
+    out: 'results',
+    onlyViolated: true,
+    command: `npm run torture -- --faults '${fault}' --node 3 --seconds 2`,
+  });
+  assert.equal(violations, []);
+  assert.ok(shops && shops.jobs > 0 && shops.instances > 0 && shops.scheduledRuns > 0);
+  assert.equal([sick[0]?.fault, sick[0]?.node], [fault, 3]);
 });
 
 Torture.run();

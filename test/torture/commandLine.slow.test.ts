@@ -29,6 +29,10 @@ Line('lists every option in its help', () => {
     'seed',
     'out',
     'keep',
+    'node',
+    'seconds',
+    'release',
+    'release-at',
   ])
     assert.match(stdout, new RegExp(`^  --${name}\\b`, 'm'));
 });
@@ -50,6 +54,8 @@ Line('rejects invalid arguments without starting anything', () => {
     [['--releases', '--workers', '2'], /--workers: 2; accepted: 0 with --releases/],
     [['--faults', 'flood'], /--faults: flood; accepted: the faults that --list shows/],
     [['--faults', 'cut,packets'], /either packet faults or cable faults/],
+    [['--node', '3'], /--node needs a fault of a sick node/],
+    [['--faults', 'sick', '--node', '4', '--release-at', '1'], /--node: 4; accepted: integer 1..3\n.*needs --release/],
   ] as const) {
     const { status, stderr, stdout } = command(...args);
     assert.is(status, 2, args.join(' '));

@@ -5,17 +5,18 @@ import { allFaults, faultsWithCables, faultsWithPackets, leftOut, ordinaryFaults
 
 const LeftOut = suite('faults that a torture run leaves out');
 
+const sick = 'faults of a sick node';
 const names = (chosen: Parameters<typeof leftOut>[0]): string[] => leftOut(chosen).map(({ name }) => name);
 
 LeftOut('are reported by kind', () => {
   assert.equal(names(allFaults), []);
-  assert.equal(names(faultsWithCables), ['packet faults']);
-  assert.equal(names(faultsWithPackets), ['cable faults']);
-  assert.equal(names(ordinaryFaults), ['disk faults', 'packet faults']);
+  assert.equal(names(faultsWithCables), ['packet faults', sick]);
+  assert.equal(names(faultsWithPackets), ['cable faults', sick]);
+  assert.equal(names(ordinaryFaults), ['disk faults', 'packet faults', sick]);
   const [kill, ...others] = allFaults.filter(({ name }) => name.startsWith('kill'));
   assert.ok(kill && others.length > 0);
   assert.match(names([kill])[0] ?? '', /^\d+ of \d+ process faults$/);
-  assert.equal(names([kill]).slice(1), ['cable faults', 'disk faults', 'packet faults']);
+  assert.equal(names([kill]).slice(1), ['cable faults', 'disk faults', 'packet faults', sick]);
 });
 
 LeftOut('are reported with the reason and how to include them', () => {

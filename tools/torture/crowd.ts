@@ -4,19 +4,29 @@ import { Bank } from './applications/bank.ts';
 import { JobQueue } from './applications/jobQueue.ts';
 import { Client, type SharedClientState } from './clients.ts';
 import { LibraryClient } from './library.ts';
-import { countOf, type TortureOptions } from './options.ts';
+import { countOf, sickMsOf, type TortureOptions } from './options.ts';
 import type { Recorder } from './recorder.ts';
+import { Shops } from './shops/shops.ts';
 import { StreamUser } from './streamUser.ts';
 import { TailClient } from './tails.ts';
 
 export interface Crowd {
   readonly jobs: JobQueue | undefined;
   readonly bank: Bank | undefined;
+  readonly shops: Shops | undefined;
   stop(): Promise<void>;
 }
 
 /** One in this many clients follows the live tail instead of making requests. */
 const clientsPerTail = 5;
+
+function shopsOf({ faults, release, nodes }: TortureOptions, shared: SharedClientState): Shops | undefined {
+  const sickMs = sickMsOf(faults);
+  if (sickMs === 0) return undefined;
+  // A long fault gets the default lease, which outlasts the time between two crashes of a node.
+  const leaseMs = Math.round(Math.min(30_000, Math.max(1_000, sickMs / 4)));
+  return new Shops(shared, { leaseMs, release: release?.at.length === nodes ? release.version : undefined });
+}
 
 export function startCrowd(
   options: TortureOptions,
@@ -36,10 +46,11 @@ export function startCrowd(
   const [workers, tellers] = [countOf('workers', options), countOf('tellers', options)];
   const jobs = workers > 0 ? new JobQueue(workers, shared, seeded.fork('jobs')) : undefined;
   const bank = tellers > 0 ? new Bank(tellers, shared, seeded.fork('bank')) : undefined;
+  const shops = shopsOf(options, shared);
   const users = Array.from({ length: clients + library + countOf('streams', options) }, (_, number) =>
     clientOf(number),
   );
-  const running = [...users, jobs, bank].map(async (client, number) => {
+  const running = [...users, jobs, bank, shops].map(async (client, number) => {
     try {
       await client?.run();
     } catch (error) {
@@ -50,5 +61,5 @@ export function startCrowd(
     shared.stopping = true;
     await Promise.all(running);
   };
-  return { jobs, bank, stop };
+  return { jobs, bank, shops, stop };
 }

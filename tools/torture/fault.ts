@@ -12,7 +12,7 @@ import type { RealCluster } from '../../test/support/realCluster.ts';
 import type { SeededRandom } from '../../test/support/seededRandom.ts';
 
 /** A node's state, as shown in the chart of the run. */
-export type NodeState = 'up' | 'down' | 'paused' | 'cut' | 'slow' | 'disk';
+export type NodeState = 'up' | 'down' | 'paused' | 'cut' | 'slow' | 'disk' | 'clock' | 'unsteady';
 
 export interface World {
   readonly cluster: RealCluster;
@@ -43,6 +43,8 @@ export interface Fault {
   readonly needs?: string | undefined;
   /** Whether no other fault may run at the same time. */
   readonly alone?: boolean;
+  /** How long it lasts, if it is the fault of a sick node (sick/faults.ts). A run with such a fault has shops. */
+  readonly sickMs?: number;
   /** Runs once before any node starts, for example to mount a data directory or to create namespaces. */
   readonly prepare?: (world: World) => Promise<void>;
   /** Breaks something, waits, and repairs it. Resolves with a short description, such as `kill 2 for 0.4 s`. */

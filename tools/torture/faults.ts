@@ -11,6 +11,7 @@ import type { SeededRandom } from '../../test/support/seededRandom.ts';
 import { broken, type Fault, type NodeState, type Skipped, seconds, type World } from './fault.ts';
 import { rootFaults } from './root/faults.ts';
 import { packetFaults } from './root/packetFaults.ts';
+import { sickFaults } from './sick/faults.ts';
 
 const majorityOf = (world: World): number => Math.floor(world.cluster.ids.length / 2) + 1;
 
@@ -344,7 +345,7 @@ export const ordinaryFaults: readonly Fault[] = [...processFaults, ...cableFault
 /** Nodes are connected either by cables or by a kernel network, so the two kinds of fault need separate runs. */
 export const faultsWithCables: readonly Fault[] = [...ordinaryFaults, ...rootFaults];
 export const faultsWithPackets: readonly Fault[] = [...processFaults, ...packetFaults, ...rootFaults];
-export const allFaults: readonly Fault[] = [...faultsWithCables, ...packetFaults];
+export const allFaults: readonly Fault[] = [...faultsWithCables, ...packetFaults, ...sickFaults()];
 export const isOfCables = (fault: Fault): boolean => cableFaults.includes(fault);
 export const isOfPackets = (fault: Fault): boolean => packetFaults.includes(fault);
 
@@ -358,12 +359,13 @@ const kinds: readonly { readonly name: string; readonly faults: readonly Fault[]
     faults: packetFaults,
     why: () => `${packetFaults[0]?.needs ?? 'they need a separate run'}; use --faults packets`,
   },
+  { name: 'faults of a sick node', faults: sickFaults(), why: () => 'not selected; use --faults sick' },
 ];
 
 /** Lists the kinds of fault that a run with `chosen` leaves out, each with the reason and how to include it. */
 export const leftOut = (chosen: readonly Fault[]): readonly Skipped[] =>
   kinds.flatMap(({ name, faults, why }) => {
-    const { length: missing } = faults.filter((fault) => !chosen.includes(fault));
+    const { length: missing } = faults.filter((fault) => !chosen.some(({ name }) => name === fault.name));
     if (missing === 0) return [];
     return [{ name: missing === faults.length ? name : `${missing} of ${faults.length} ${name}`, reason: why() }];
   });

@@ -25,6 +25,8 @@ const states: Readonly<Record<NodeState | 'unhealthy', readonly [name: string, c
   cut: ['partly or fully cut off', colours.sky],
   slow: ['slow', '#e6d335'],
   disk: ['disk fault', '#8a5a35'],
+  clock: ['wrong clock', '#d9822b'],
+  unsteady: ['keeps failing', '#c2569b'],
 };
 const faultColour = '#c9574a';
 const outageColour = '#7d1515';

@@ -9,6 +9,7 @@ import { pictureOf } from './picture.ts';
 import { streamCallKinds } from './recorder.ts';
 import { type Configuration, type Result, resultOf } from './result.ts';
 import { torture } from './run.ts';
+import { sickLines } from './sick/figures.ts';
 
 export interface ReportOptions extends Omit<TortureOptions, 'atEnd'> {
   /** The output folder. */
@@ -30,7 +31,7 @@ const notRun = (skipped: readonly Skipped[]): string[] =>
     return `not run: ${[...new Set(names)].join(', ')}: ${reason}`;
   });
 
-function applicationLines({ jobs, bank, trims }: Result): string[] {
+function applicationLines({ jobs, bank, trims, shops, sick }: Result): string[] {
   const lines = [
     jobs &&
       `${jobs.jobs} jobs: ${jobs.results} results, ${jobs.deadLetters} dead letters, ${jobs.redeliveries} redeliveries, ` +
@@ -39,6 +40,11 @@ function applicationLines({ jobs, bank, trims }: Result): string[] {
       `${bank.transfers} transfers, ${bank.overdrafts} overdrafts refused, ${bank.audits} audits of the sum; ` +
         `${bank.snapshotStarts} replicas started from a snapshot`,
     trims && `${trims.count} trims; the messages before ${trims.firstId} were read from the archive`,
+    shops &&
+      `${shops.jobs} jobs, ${shops.instances} workflows and ${shops.scheduledRuns} scheduled runs; ${shops.failed} not acknowledged; ` +
+        `a worker was killed ${shops.workerKills} times, and its work ran again within ${seconds(shops.slowestRerunMs)} ` +
+        `(lease: ${seconds(shops.leaseMs)})`,
+    ...sick.flatMap(sickLines),
   ];
   return lines.filter((line) => line !== undefined);
 }

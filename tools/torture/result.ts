@@ -9,6 +9,9 @@ import type { JobCounts } from './applications/jobQueue.ts';
 import type { NodeState, Skipped } from './fault.ts';
 import { type CallOutcome, type CallRecord, callKinds } from './recorder.ts';
 import type { Torture } from './run.ts';
+import { reruns } from './shops/checks.ts';
+import type { ShopHistory } from './shops/records.ts';
+import { type SickFigures, sickFiguresOf } from './sick/figures.ts';
 import type { TrimCounts } from './trims.ts';
 
 export interface Percentiles {
@@ -36,6 +39,17 @@ interface Outage {
   readonly atMs: number;
 }
 
+interface ShopCounts {
+  readonly jobs: number;
+  readonly instances: number;
+  readonly scheduledRuns: number;
+  /** How many jobs and instances were not acknowledged. */
+  readonly failed: number;
+  readonly workerKills: number;
+  readonly leaseMs: number;
+  readonly slowestRerunMs: number;
+}
+
 export interface Configuration {
   readonly nodes: number;
   readonly clients: number;
@@ -60,6 +74,8 @@ export interface Result {
   readonly jobs: JobCounts | undefined;
   readonly bank: BankCounts | undefined;
   readonly trims: TrimCounts | undefined;
+  readonly shops: ShopCounts | undefined;
+  readonly sick: readonly SickFigures[];
   readonly counts: Readonly<Record<string, Readonly<Record<CallOutcome, number>>>>;
   /** The number of unacknowledged calls for each error code. */
   readonly codes: Readonly<Record<string, number>>;
@@ -118,6 +134,20 @@ function unreadyOf({ readiness, beganAt, endedAt }: Torture): Result['unready'] 
   });
 }
 
+function shopCountsOf(history: ShopHistory): ShopCounts {
+  const { orders, runs, killed, leaseMs } = history;
+  const done = orders.filter(({ result }) => result !== undefined);
+  return {
+    jobs: done.filter(({ kind }) => kind === 'job').length,
+    instances: done.filter(({ kind }) => kind === 'workflow').length,
+    scheduledRuns: runs.filter(({ kind }) => kind === 'schedule').length,
+    failed: orders.filter(({ isAcknowledged }) => !isAcknowledged).length,
+    workerKills: killed.length,
+    leaseMs,
+    slowestRerunMs: Math.max(0, ...reruns(history).map(({ ms }) => ms)),
+  };
+}
+
 function commit(): string {
   try {
     return execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8', stdio: 'pipe' }).trim();
@@ -153,6 +183,8 @@ export function resultOf(run: Torture, configuration: Configuration, began: Date
     jobs: run.jobs,
     bank: run.bank,
     trims: run.trims,
+    shops: run.shops && shopCountsOf(run.shops),
+    sick: sickFiguresOf(run),
     counts: Object.fromEntries(
       byKind.map(([kind, own]) => {
         const sum = { acknowledged: 0, refused: 0, unknown: 0, unsent: 0 };

@@ -24,13 +24,20 @@
  * T14. Every state that a replica of an account has shown is a state of that account in the log.
  * T15. Workers and tellers have achieved something, and have met kills, pauses, redeliveries, dead letters and overdrafts.
  * T16. The trim that runs beside each episode completes, and holds at every node after kill -9 of all nodes.
+ *
+ * A run with a sick node has shops (shops/shops.ts), whose checks go by the true time:
+ *
+ * T17. Every job and instance that was acknowledged gets its result, which every node stores once and keeps through kill -9.
+ * T18. No timer, delay or schedule is early, and every schedule goes on after the faults.
+ * T19. The work of a killed worker runs again, within two leases and a margin.
+ * T20. After each fault of a sick node, the lead settles on the highest fit node.
  */
 
 import { judge } from '../../test/history/checkers.ts';
 import type { FaultWindow, FinalLogs, History, ShownMessage, Violation } from '../../test/history/history.ts';
 import { judgeStreams } from '../../test/history/streamCheckers.ts';
 import { now } from '../../test/support/loadClient.ts';
-import { pause, RealCluster, type RealNode, until } from '../../test/support/realCluster.ts';
+import { pause, productionDefaults, RealCluster, type RealNode, until } from '../../test/support/realCluster.ts';
 import { keptReleases } from '../../test/support/releases.ts';
 import { SeededRandom } from '../../test/support/seededRandom.ts';
 import {
@@ -46,8 +53,11 @@ import type { BankCounts } from './applications/bank.ts';
 import type { JobCounts } from './applications/jobQueue.ts';
 import { type Crowd, startCrowd } from './crowd.ts';
 import type { Fault, Skipped } from './fault.ts';
-import { countOf, type TortureOptions } from './options.ts';
+import { countOf, isUsual, sickMsOf, type TortureOptions } from './options.ts';
 import { type CallKind, type CallRecord, Recorder, streamWriteKinds } from './recorder.ts';
+import { judgeShops } from './shops/checks.ts';
+import type { ShopHistory } from './shops/records.ts';
+import { type Diagnosis, diagnosesIn, judgeLead } from './sick/lead.ts';
 import { readAllStreams } from './streamUser.ts';
 import { type Mark, type ObservedLeaderTerm, type Readiness, TortureWorld } from './tortureWorld.ts';
 import { type TrimCounts, Trims } from './trims.ts';
@@ -61,6 +71,8 @@ export interface Episode {
 }
 
 export interface Torture {
+  /** The Unix time from which the run's other times count. Those of `shops` and `diagnoses` are Unix times themselves. */
+  readonly originAt: number;
   readonly beganAt: number;
   readonly endedAt: number;
   readonly history: History;
@@ -73,6 +85,8 @@ export interface Torture {
   readonly jobs: JobCounts | undefined;
   readonly bank: BankCounts | undefined;
   readonly trims: TrimCounts | undefined;
+  readonly shops: ShopHistory | undefined;
+  readonly diagnoses: readonly Diagnosis[];
   readonly skipped: readonly Skipped[];
   readonly violations: readonly Violation[];
 }
@@ -84,7 +98,11 @@ const servedAfterMend = 20;
 const writeKinds: readonly CallKind[] = ['append', 'batch', 'libraryWrite'];
 
 export async function torture(options: TortureOptions): Promise<Torture> {
-  const cluster = await RealCluster.plan({ nodes: options.nodes, cables: true });
+  const { nodes, faults, release } = options;
+  // The figures of a sick node are meant for production, so such a run has its settings and no needless proxies.
+  const isOnlySick = faults.every(({ sickMs }) => sickMs !== undefined);
+  const cluster = await RealCluster.plan(isOnlySick ? { nodes, env: productionDefaults } : { nodes, cables: true });
+  for (const id of release?.at ?? []) cluster.node(id).release = release?.version;
   const run = new Run(options, cluster);
   try {
     return await run.run();
@@ -130,7 +148,7 @@ class Run {
     this.#world = new TortureWorld(cluster);
     this.#random = new SeededRandom(options.seed);
     this.#streamUsers = countOf('streams', options);
-    if (options.trims ?? !options.releases) this.#trims = new Trims(cluster, this.#recorder);
+    if (options.trims ?? isUsual(options)) this.#trims = new Trims(cluster, this.#recorder);
     for (const { name, needs } of options.faults) if (needs !== undefined) this.#world.skip(needs, name);
     this.#faults = options.faults.filter(({ needs }) => needs === undefined);
   }
@@ -141,7 +159,8 @@ class Run {
     this.#cluster.start();
     await this.#cluster.ready();
     const beganAt = now();
-    this.#world.watch();
+    // Polling less often disturbs the shops' times less. With default settings, no lead is handed back that quickly.
+    this.#world.watch(sickMsOf(this.#faults) > 0 ? 400 : 100);
     const crowd = startCrowd(this.#options, this.#cluster.targets, this.#recorder, this.#random);
     this.#crowd = crowd;
     await this.#torment(beganAt);
@@ -158,11 +177,14 @@ class Run {
       if (this.#streamUsers > 0)
         this.#violations.push(...judgeStreams(this.#recorder.streams), ...judgeStreamUse(calls));
     }
+    const shops = crowd.shops?.history;
+    if (shops) this.#violations.push(...judgeShops(shops));
     this.#violations.push(...judgeCounters(this.#world.causalityViolations));
     this.#violations.push(...judgeAnswers(this.#recorder.complaints));
     this.#violations.push(...judgeSilence(history, beganAt, endedAt));
     this.#violations.push(...judgeDeadlines(calls));
     return {
+      originAt: Date.now() - now(),
       beganAt,
       endedAt,
       history,
@@ -175,6 +197,8 @@ class Run {
       jobs: crowd.jobs?.counts,
       bank: crowd.bank?.counts,
       trims: this.#trims?.counts,
+      shops,
+      diagnoses: shops ? diagnosesIn(this.#cluster) : [],
       skipped: this.#world.skipped,
       violations: this.#violations,
     };
@@ -214,6 +238,7 @@ class Run {
       );
     };
     await this.#serving();
+    await this.#stayHealthy();
     for (let number = 0; !this.#isHung && !isOver(number); number++) {
       const random = this.#random.fork(`episode ${number}`);
       const fault = this.#next();
@@ -224,6 +249,14 @@ class Run {
     const done = new Set(this.#windows.map(({ name }) => name));
     for (const { name } of this.#faults)
       if (!done.has(name)) this.#world.skip('the run ended first; a longer run includes them', name);
+  }
+
+  /** Lets the shops measure a healthy cluster, in which the highest node leads. */
+  async #stayHealthy(): Promise<void> {
+    const shops = this.#crowd?.shops;
+    if (!shops) return;
+    await this.#cluster.leads(this.#options.nodes);
+    await shops.stayHealthy(Math.min(20_000, sickMsOf(this.#faults) / 2));
   }
 
   /** Picks the next fault. Each round runs every fault once, in a new random order. Returns undefined after the last round. */
@@ -259,6 +292,8 @@ class Run {
     this.#episodes.push({ words, beganAt, mendedAt, readyAt });
     this.#say(words.join(' + '), works ? `ready after ${((readyAt - mendedAt) / 1000).toFixed(2)} s` : 'HANGS');
     this.#violations.push(...(await trimming));
+    if (works && first.sickMs !== undefined)
+      this.#violations.push(...(await judgeLead(this.#world, Math.min(5_000, first.sickMs / 4), mendWithinMs)));
   }
 
   /** The trim begins at about the same time as the faults, so that they hit it at any of its steps. */
@@ -270,7 +305,7 @@ class Run {
   async #break(fault: Fault, random: SeededRandom): Promise<string> {
     const beganAt = now();
     try {
-      return await within(breakWithinMs, fault.run(this.#world, random));
+      return await within(breakWithinMs + (fault.sickMs ?? 0), fault.run(this.#world, random));
     } catch (error) {
       const words = `${fault.name} failed: ${error instanceof Error ? error.message : error}`;
       this.#violations.push({ invariant: 'T2', words });
@@ -355,7 +390,7 @@ class Run {
     for (const node of this.#cluster.nodes) logs.set(node.id, this.#recorder.ndjson(await node.messages()));
     if (this.#streamUsers > 0) await readAllStreams(this.#cluster.targets, this.#recorder);
     for (const target of this.#cluster.targets)
-      for (const application of [this.#crowd?.jobs, this.#crowd?.bank])
+      for (const application of [this.#crowd?.jobs, this.#crowd?.bank, this.#crowd?.shops])
         for (const found of (await application?.judgeAt(target)) ?? [])
           if (!this.#violations.some(({ words }) => words === found.words)) this.#violations.push(found);
     return logs;

@@ -8,16 +8,20 @@
  *   always fails.
  * - Each episode of faults also trims the log. The nodes must then serve the trimmed messages from their archive.
  * - Tellers transfer money between replicas. The sum must never change, and no balance may be negative.
+ * - With the faults of a sick node, shops with jobs and workflows take the place of the last four, and are checked by the true time.
  *
  * See `--help`. It writes a JSON file and a chart to `results/`. If anything was violated, it exits with code 1 and also keeps
  * the nodes' data and logs there. The seed reproduces the fault schedule and the clients' choices, but not the machine's timing.
  */
 import { type Arguments, optionsOrExit, parse } from '../../server/program/arguments.ts';
+import { keptReleases } from '../../test/support/releases.ts';
 import type { Fault } from './fault.ts';
 import { allFaults, faultsWithCables, faultsWithPackets, isOfCables, isOfPackets } from './faults.ts';
-import { usualUsers } from './options.ts';
+import { isUsual, sickMsOf, usualUsers } from './options.ts';
+import { sickFaults } from './sick/faults.ts';
 
 const usage = `npm run torture -- [--minutes 1] [--nodes 3] [--clients 16] [--library 0] [--streams 4] [--workers 3] [--tellers 3] [--releases] [--no-trim] [--faults kill,cut,…] [--seed S] [--out results] [--keep]
+npm run torture -- --faults sick… [--node ID] [--seconds S] [--release V] [--release-at 1,2]
 
   --minutes M    duration (default: 1)
   --nodes n      number of nodes on this machine: 1, 3, 5 or 7 (default: 3)
@@ -35,6 +39,15 @@ const usage = `npm run torture -- [--minutes 1] [--nodes 3] [--clients 16] [--li
   --seed S       repeats the faults and calls of an earlier run, but not the machine's timing
   --out DIR      where to write the results (JSON) and the chart (SVG) (default: results)
   --keep         also keeps the nodes' data and logs there, which otherwise happens only after a violation
+
+The faults whose names start with 'sick' run once each, unless you give --minutes. Such a run has an application of jobs and workflows,
+four slow plain clients, and no trims, streams, workers or tellers.
+
+  --node ID      the sick node (default: the leader half of the time, and otherwise any)
+  --seconds S    how long each fault lasts (default: 20 for a clock, 45 for a disk, and 120 for crashes and pauses)
+  --release V    runs the nodes and the library of this earlier release, from 0.11.0 on
+  --release-at a,b  runs that release only at these nodes, with the current library
+
 Exit code: 0 all guarantees held, 1 one was violated, 2 the arguments were invalid.
 `;
 
@@ -42,38 +55,70 @@ const say = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
+const sickOptions = ['node', 'seconds', 'release', 'release-at'];
 const accepted = {
   flags: ['releases', 'no-trim', 'keep', 'list'],
-  values: ['minutes', 'nodes', 'clients', 'library', 'streams', 'workers', 'tellers', 'faults', 'seed', 'out'],
+  values: [
+    'minutes',
+    'nodes',
+    'clients',
+    'library',
+    'streams',
+    'workers',
+    'tellers',
+    'faults',
+    'seed',
+    'out',
+    ...sickOptions,
+  ],
 };
 
-const optionsOf = (given: Arguments) => ({
-  minutes: given.number('minutes', 'a number above 0', (n) => n > 0) ?? 1,
-  nodes: given.number('nodes', '1, 3, 5 or 7', (count) => [1, 3, 5, 7].includes(count)) ?? 3,
-  clients: given.integer('clients', { min: 1 }) ?? 16,
-  library: given.integer('library') ?? 0,
-  streams: streamUsers(given, 'streams'),
-  workers: streamUsers(given, 'workers'),
-  tellers: streamUsers(given, 'tellers'),
-  releases: given.has('releases'),
-  trims: !given.has('no-trim') && !given.has('releases'),
-  faults: chosen(given),
-  faultNames: given.text('faults'),
-  seed: given.text('seed') ?? `${Date.now() % 1_000_000}`,
-  out: given.text('out') ?? 'results',
-  keep: given.has('keep'),
-});
+function optionsOf(given: Arguments) {
+  const nodes = given.number('nodes', '1, 3, 5 or 7', (count) => [1, 3, 5, 7].includes(count)) ?? 3;
+  const faults = chosen(given, nodes);
+  const releases = given.has('releases');
+  const isSick = sickMsOf(faults) > 0;
+  const minutes = given.number('minutes', 'a number above 0', (n) => n > 0) ?? (isSick ? undefined : 1);
+  for (const name of sickOptions)
+    if (!isSick && given.has(name)) given.faults.push(`--${name} needs a fault of a sick node`);
+  if (isSick && releases) given.faults.push('a sick node cannot be used with --releases; use --release');
+  const users = (option: keyof typeof usualUsers): number => {
+    if (isUsual({ releases, faults })) return given.integer(option) ?? usualUsers[option];
+    const accepted = releases ? '0 with --releases, because earlier releases have no streams' : '0 with a sick node';
+    return given.number(option, accepted, (n) => n === 0) ?? 0;
+  };
+  return {
+    length: minutes === undefined ? { rounds: 1 } : { minutes },
+    nodes,
+    clients: given.integer('clients', { min: 1 }) ?? (isSick ? 4 : 16),
+    library: given.integer('library') ?? 0,
+    streams: users('streams'),
+    workers: users('workers'),
+    tellers: users('tellers'),
+    releases,
+    release: releaseOf(given, nodes),
+    trims: !given.has('no-trim') && isUsual({ releases, faults }),
+    faults,
+    ...(isSick && { thinkMs: 200 }),
+    seed: given.text('seed') ?? `${Date.now() % 1_000_000}`,
+    out: given.text('out') ?? 'results',
+    keep: given.has('keep'),
+  };
+}
 
-function streamUsers(given: Arguments, option: keyof typeof usualUsers): number {
-  if (!given.has('releases')) return given.integer(option) ?? usualUsers[option];
-  return given.number(option, '0 with --releases, because earlier releases have no streams', (n) => n === 0) ?? 0;
+function releaseOf(given: Arguments, nodes: number) {
+  const ids = Array.from({ length: nodes }, (_, i) => `${i + 1}`);
+  const version = given.oneOf('release', keptReleases.slice(keptReleases.indexOf('0.11.0')));
+  const at = [...new Set(given.someOf('release-at', ids) ?? ids)].map(Number);
+  if (given.has('release-at') && !given.has('release')) given.faults.push('--release-at needs --release');
+  return version === undefined ? undefined : { version, at };
 }
 
 /**
  * Selects faults by name. A word that is not a full name selects all faults that start with it. The default is every fault that
  * works with cables. `packets` on its own selects every fault that works with the kernel network.
  */
-function chosen(given: Arguments): readonly Fault[] {
+function chosen(given: Arguments, nodes: number): readonly Fault[] {
   const words = given.text('faults');
   if (words === undefined) return faultsWithCables;
   if (words === 'packets') return faultsWithPackets;
@@ -85,37 +130,26 @@ function chosen(given: Arguments): readonly Fault[] {
   });
   if (found.some(isOfCables) && found.some(isOfPackets))
     given.refuse('faults', 'either packet faults or cable faults, because they need different networks');
-  return found;
+  const node = given.integer('node', { min: 1, max: nodes });
+  const seconds = given.number('seconds', 'a number from 2 to 86400', (n) => n >= 2 && n <= 86_400);
+  const sick = sickFaults({ node, ms: seconds && 1000 * seconds });
+  return found.map((fault) => sick.find(({ name }) => name === fault.name) ?? fault);
 }
 
 async function main(): Promise<void> {
-  const parsed = parse(process.argv.slice(2), accepted, (given) => (given.has('list') ? 'list' : optionsOf(given)));
+  const args = process.argv.slice(2);
+  const parsed = parse(args, accepted, (given) => (given.has('list') ? 'list' : optionsOf(given)));
   const given = optionsOrExit('npm run torture', parsed, usage);
   if (given === 'list') {
     for (const { name, needs } of allFaults) say(needs === undefined ? name : `${name}  (not here: ${needs})`);
     return;
   }
-  const { minutes, nodes, clients, library, streams, workers, tellers } = given;
   const { reported } = await import('./report.ts'); // Its chart library takes a second to load, which `--help` need not wait for.
-  const result = await reported({
-    seed: given.seed,
-    nodes,
-    clients,
-    library,
-    streams,
-    workers,
-    tellers,
-    releases: given.releases,
-    trims: given.trims,
-    faults: given.faults,
-    length: { minutes },
-    say,
-    out: given.out,
-    keep: given.keep,
-    command: `npm run torture -- --minutes ${minutes} --nodes ${nodes} --clients ${clients} --library ${library} --streams ${streams} --workers ${workers} --tellers ${tellers} --seed ${given.seed}${
-      given.faultNames === undefined ? '' : ` --faults '${given.faultNames}'`
-    }${given.releases ? ' --releases' : given.trims ? '' : ' --no-trim'}`,
-  });
+  const hasSeed = args.some((word) => /^--seed\b/.test(word));
+  const words = [...args, ...(hasSeed ? [] : ['--seed', given.seed])].map((word) =>
+    word.includes(' ') ? `'${word}'` : word,
+  );
+  const result = await reported({ ...given, say, command: `npm run torture -- ${words.join(' ')}` });
   process.exitCode = result.violations.length === 0 ? 0 : 1;
 }
 

@@ -24,9 +24,8 @@ export interface ObservedLeaderTerm {
   readonly at: number;
 }
 
-const lookEveryMs = 100;
 /** Reading the metrics costs more than a health check, so it is done less often. */
-const countEveryMs = 1_000;
+const looksPerCount = 10;
 
 export class TortureWorld implements World {
   readonly cluster: RealCluster;
@@ -80,15 +79,15 @@ export class TortureWorld implements World {
   }
 
   /** Polls every node for its health and its leader until `stopWatching` is called. */
-  watch(): void {
-    this.#watching = Promise.all(this.cluster.ids.map((id) => this.#watchNode(id)));
+  watch(everyMs: number): void {
+    this.#watching = Promise.all(this.cluster.ids.map((id) => this.#watchNode(id, everyMs)));
   }
   async stopWatching(): Promise<void> {
     this.#ended = true;
     await this.#watching;
   }
 
-  async #watchNode(id: number): Promise<void> {
+  async #watchNode(id: number, everyMs: number): Promise<void> {
     const node = this.cluster.node(id);
     let countAt = 0;
     let wasReady: boolean | undefined;
@@ -99,10 +98,10 @@ export class TortureWorld implements World {
       if (ready !== wasReady) this.readiness.push({ node: id, ready, at: now() });
       wasReady = ready;
       if (health && now() >= countAt) {
-        countAt = now() + countEveryMs;
+        countAt = now() + looksPerCount * everyMs;
         await this.count(id);
       }
-      await pause(lookEveryMs);
+      await pause(everyMs);
     }
   }
 
