@@ -113,7 +113,7 @@ Figures('count new leaders, a schedule that stands still, and only the jobs afte
       leaders: [3, 2],
       named: { cause: 'hungDisk', afterMs: 3_000 },
       earlyMs: 40,
-      lateMs: 4_000,
+      lateMs: 3_000,
       jobs: [{ node: 1, healthyP50: 20, p50: 30, p95: 30 }],
     },
   ]);

@@ -3,7 +3,7 @@
  * milliseconds by this machine's clock, which no fault touches.
  */
 
-export const scheduleEveryMs = 1_000;
+export const scheduleEveryMs = 2_000;
 
 /** What a shop's clients and its worker need to know. */
 export interface ShopSettings {

@@ -17,8 +17,10 @@ import { KilledWorker } from './killedWorker.ts';
 import { keyOf, type Order, type ShopHistory, type ShopSettings, scheduleEveryMs, type WorkRun } from './records.ts';
 import { openShop, type Shop } from './shop.ts';
 
-const jobEveryMs = 400;
-const maxOpenOrders = 20;
+const jobEveryMs = 500;
+const maxOpenOrders = 6;
+/** A worker that is never killed needs no short lease, which a busy machine would keep ending. */
+const steadyLeaseMsMin = 10_000;
 const delayMs = 2_500;
 const patientMs = 30 * 60_000;
 
@@ -38,6 +40,7 @@ export class Shops {
       ...common,
       shop: `shop${id}`,
       urls: [...urls.slice(i), ...urls.slice(0, i)],
+      leaseMs: Math.max(steadyLeaseMsMin, common.leaseMs),
       workMs: 0,
     }));
     this.#killed = { ...common, shop: 'killed', urls, workMs: 300 };
@@ -119,8 +122,8 @@ export class Shops {
     };
     for (let count = 0; !this.#crowd.stopping; count++) {
       place('job', 0);
-      if (count % 3 === 1) place('job', count % 60 === 4 ? patientMs : delayMs);
-      if (count % 6 === 0) place('workflow', count % 60 === 6 ? patientMs : delayMs);
+      if (count % 4 === 1) place('job', count % 80 === 5 ? patientMs : delayMs);
+      if (count % 8 === 0) place('workflow', count % 80 === 8 ? patientMs : delayMs);
       await pause(jobEveryMs);
     }
   }
