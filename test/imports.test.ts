@@ -55,6 +55,7 @@ const atBothEnds = [
   'http/auth/covers.ts',
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts'],
+  ...['actors/protocol/election/fitness.ts', 'diagnosis/cluster/sickness.ts', 'diagnosis/incidents/sickSpells.ts'],
   ...['size', 'sizeLimit', 'spaceView', 'words'].map((name) => `diagnosis/cluster/space/${name}.ts`),
   ...['judge', 'leaderTerms', 'causes', 'steps', 'waits', 'problems', 'changes', 'outages', 'reach', 'words'].map(
     (name) => `diagnosis/incidents/${name}.ts`,

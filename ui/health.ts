@@ -3,7 +3,6 @@ import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../actors/status.ts';
 import type { Application, GroupStall } from '../http/live/protocol.ts';
 import { isHeard, leaderByOthers, leaderOf, type Member, type Opinion, reaches, roundOf, votes } from './cluster.ts';
-import { recoverySentence, sicknessSentence } from './fitness.ts';
 import type { Formats } from './format.ts';
 import type { Words } from './words.ts';
 
@@ -26,7 +25,7 @@ export interface Health {
    * does, but has not said enough yet.
    */
   readonly kind: 'healthy' | 'attention' | 'degraded' | 'electing' | 'noMajority' | 'split' | 'silent' | 'waiting';
-  /** These are about the nodes. consumers/troubles.tsx adds the stalls and dead letters. */
+  /** These are about the nodes. fitness/parts.tsx adds the sick ones, and consumers/troubles.tsx the stalls and dead letters. */
   readonly reasons: readonly Reason[];
 }
 
@@ -49,19 +48,14 @@ export function healthOf(evidence: Evidence): Health {
   if (leader === undefined || !own || cluster === null) return { kind: 'waiting', reasons: [] };
 
   const problems = members.flatMap((member) => problemsOf(member, evidence));
-  const { clocksApartMs } = own.status;
-  if (clocksApartMs) problems.push((w, f) => `${w.clocksApart(f.span(clocksApartMs))}.`);
   if (split.length > 0) return { kind: 'split', reasons: [...split.map(opinion), ...problems] };
   const other = leader === null ? leaderByOthers(members, self) : undefined;
   const shortfall = other || (leader !== null && leader !== self) ? undefined : shortfallOf(cluster, evidence);
   if (leader !== null && !shortfall) {
-    const rests = members.flatMap(restOf);
-    if (problems.length > 0 || application?.stalls.some(isUrgent))
-      return { kind: 'degraded', reasons: [...problems, ...rests] };
-    return {
-      kind: application && hasTroubles(application) ? 'attention' : 'healthy',
-      reasons: [(w) => w.allWell, ...rests],
-    };
+    const hasSickness = !!own.status.clocksApartMs || members.some(({ fitness }) => fitness.state === 'sick');
+    if (problems.length > 0 || hasSickness || application?.stalls.some(isUrgent))
+      return { kind: 'degraded', reasons: problems };
+    return { kind: application && hasTroubles(application) ? 'attention' : 'healthy', reasons: [(w) => w.allWell] };
   }
 
   const leaderless: Reason = (w, f) => {
@@ -75,10 +69,6 @@ export function healthOf(evidence: Evidence): Health {
   const others = members.filter(({ node }) => reaches(own, node)).flatMap((member) => problemsOf(member, evidence));
   return { kind: 'noMajority', reasons: [shortfall, (w) => w.noMajorityLong, ...others] };
 }
-
-/** A rest is no problem, but it explains why the highest id does not lead. */
-const restOf = ({ node, fitness }: Member): readonly Reason[] =>
-  fitness.state === 'recovering' ? [(w, f) => recoverySentence(node, fitness, w, f)] : [];
 
 const opinion =
   ({ node, leader, epoch }: Opinion): Reason =>
@@ -99,7 +89,7 @@ function shortfallOf({ nodes }: ClusterStatus, { self, members }: Evidence): Rea
 }
 
 function problemsOf(member: Member, { self, members }: Evidence): readonly Reason[] {
-  const { node, standing, view, madeAtMs, heardBy, fitness } = member;
+  const { node, standing, view, madeAtMs, heardBy } = member;
   const own = members.find((one) => one.node === self)?.view;
   const found: Reason[] = [];
   if (standing === 'unheard' || !reaches(own, node)) {
@@ -121,6 +111,5 @@ function problemsOf(member: Member, { self, members }: Evidence): readonly Reaso
       else if (isVoter && lagMs && lagMs >= laggingMs) found.push((w, f) => w.lagging(peer, f.span(lagMs)));
     }
   }
-  if (fitness.state === 'sick') found.push((w, f) => sicknessSentence(node, fitness, w, f));
   return found.map((reason) => (w, f) => `${reason(w, f)}.`);
 }

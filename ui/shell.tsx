@@ -3,7 +3,7 @@ import { may } from './access.ts';
 import { understoodVersion } from './feed.ts';
 import { Header } from './header.tsx';
 import { type Health, hasTroubles, settleMs } from './health.ts';
-import { hasFindings, health, spoken, state, troubledSinceMs } from './live.ts';
+import { hasFindings, health, spoken, state, troubledSinceMs, useFitness } from './live.ts';
 import { format, words } from './preferences.ts';
 import { CurrentPage, shown } from './routes.tsx';
 import { useLoaded } from './usePolled.ts';
@@ -37,6 +37,7 @@ const looks: Readonly<Record<Health['kind'], readonly [tone: string, mark: strin
 function HealthLine() {
   const w = words.value;
   const application = useLoaded(hasTroubles(state.application.value), () => import('./overview/application.tsx'));
+  const fitness = useFitness();
   if (state.hello.value === null || !may('read') || state.connection.value.kind === 'mismatch') return null;
   const { kind: reported, reasons } = health.value;
   const kind = reported === 'healthy' && hasFindings.value ? 'attention' : reported;
@@ -50,6 +51,7 @@ function HealthLine() {
         <span aria-hidden="true">{mark}</span> {w[kind]}
       </strong>{' '}
       {reasons.map((reason) => reason(w, format.value)).join(' ')}
+      {fitness && kind !== 'silent' && <fitness.FitnessNotes />}
       {application && /attention|degraded/.test(kind) && <application.Troubles />}
     </p>
   );

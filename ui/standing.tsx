@@ -1,10 +1,8 @@
 /** Shows a node's role or reachability as a word and a symbol, never by color alone, and names injected faults. */
-import type { Fitness } from '../actors/protocol/election/fitness.ts';
 import type { ActiveFault } from '../http/live/protocol.ts';
 import type { Standing } from './cluster.ts';
-import { fitnessLabel } from './fitness.ts';
 import type { Formats } from './format.ts';
-import { format, words } from './preferences.ts';
+import { words } from './preferences.ts';
 import type { Words } from './words.ts';
 
 const keys = {
@@ -42,14 +40,6 @@ export const StandingMark = ({ standing }: { readonly standing: Standing }) => (
     <span aria-hidden="true">{markOf(standing)}</span> {roleWord(standing, words.value)}
   </span>
 );
-
-export const FitnessMark = ({ fitness }: { readonly fitness: Fitness }) =>
-  fitness.state !== 'fit' && (
-    <span class={`standing ${fitness.state === 'sick' ? 'warn' : 'faint'}`}>
-      {' '}
-      {fitnessLabel(fitness, words.value, format.value)}
-    </span>
-  );
 
 export function faultWords(fault: ActiveFault, nowMs: number, w: Words, f: Formats): string {
   const peer = fault.peer === undefined ? '*' : String(fault.peer);

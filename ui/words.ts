@@ -94,20 +94,6 @@ export const words = dictionary(
     problemOf: (node: number, problem: string) => `Node ${node} is not taking part in replication: ${problem}`,
     newDiskOf: (node: number) => `Node ${node} has a different disk and cannot vote: see Cluster`,
     diskFullOf: (node: number) => `The disk on node ${node} is full: writes are rejected`,
-    wrongClockOf: (node: number, time: string, isAhead: boolean) =>
-      `The clock on node ${node} is ${time} ${isAhead ? 'ahead' : 'behind'}: correct it, and check NTP`,
-    slowDiskOf: (node: number, time: string, others: string) =>
-      `The disk on node ${node} takes ${time} for a write, and the others ${others}: look for other load on it`,
-    hungDiskOf: (node: number, time: string) => `The disk on node ${node} has hung for ${time}: check its volume`,
-    unsteadyOf: (node: number, count: number) => `Node ${node} has failed ${count} times lately: read its log`,
-    clocksApart: (time: string) => `The nodes' clocks are ${time} apart, so timers may be late: check NTP`,
-    recoveringOf: (node: number, cause: string, time: string) =>
-      `Node ${node} is recovering (${cause}), and may lead again in ${time}.`,
-    wrongClock: 'wrong clock',
-    slowDisk: 'slow disk',
-    hungDisk: 'hung disk',
-    unsteady: 'repeated failures',
-    rests: (time: string) => `may lead in ${time}`,
 
     roleStarting: 'starting',
     roleFollower: 'follower',
@@ -279,21 +265,6 @@ export const words = dictionary(
     problemOf: (node: number, problem: string) => `El nodo ${node} no participa en la replicación: ${problem}`,
     newDiskOf: (node: number) => `El nodo ${node} tiene otro disco y no puede votar: consulta Clúster`,
     diskFullOf: (node: number) => `El disco del nodo ${node} está lleno: se rechazan las escrituras`,
-    wrongClockOf: (node: number, time: string, isAhead: boolean) =>
-      `El reloj del nodo ${node} va ${time} ${isAhead ? 'adelantado' : 'atrasado'}: corrígelo y revisa NTP`,
-    slowDiskOf: (node: number, time: string, others: string) =>
-      `El disco del nodo ${node} tarda ${time} por escritura, y los demás ${others}: revisa qué más lo usa`,
-    hungDiskOf: (node: number, time: string) =>
-      `El disco del nodo ${node} lleva ${time} sin responder: revisa su volumen`,
-    unsteadyOf: (node: number, count: number) => `El nodo ${node} ha fallado ${count} veces últimamente: revisa su log`,
-    clocksApart: (time: string) => `Los relojes difieren en ${time} y los temporizadores pueden retrasarse: revisa NTP`,
-    recoveringOf: (node: number, cause: string, time: string) =>
-      `El nodo ${node} se está recuperando (${cause}) y podrá volver a liderar en ${time}.`,
-    wrongClock: 'reloj desajustado',
-    slowDisk: 'disco lento',
-    hungDisk: 'disco bloqueado',
-    unsteady: 'fallos repetidos',
-    rests: (time: string) => `podrá liderar en ${time}`,
 
     roleStarting: 'arrancando',
     roleFollower: 'seguidor',

@@ -5,6 +5,7 @@ import type { ClusterStatus } from '../../actors/status.ts';
 import type { LiveView } from '../../http/live/protocol.ts';
 import { announcements, pictureOf } from '../../ui/announce.ts';
 import { leaderOf, type Member, membersOf } from '../../ui/cluster.ts';
+import { fitnessNotes, fitnessWords } from '../../ui/fitness/words.ts';
 import { formats } from '../../ui/format.ts';
 import { type Evidence, healthOf } from '../../ui/health.ts';
 import { LiveState } from '../../ui/state.ts';
@@ -59,7 +60,13 @@ class Page {
       listenedMs: this.#nowMs - this.#state.heardSinceMs.value,
       ...evidence,
     });
-    return `${kind}: ${reasons.map((reason) => reason(words.en, formats('en'))).join(' ')}`;
+    const notes = fitnessNotes(
+      this.members,
+      this.members[0]?.view?.status.clocksApartMs,
+      fitnessWords.en,
+      formats('en'),
+    );
+    return `${kind}: ${`${reasons.map((reason) => reason(words.en, formats('en'))).join(' ')}${notes}`.trim()}`;
   }
 }
 

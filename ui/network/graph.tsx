@@ -1,6 +1,6 @@
 /** Draws the nodes on a circle. Each link is a line that shows its round-trip time and the follower's lag, or that it is down. */
 import { isHeard } from '../cluster.ts';
-import { fitnessLabel } from '../fitness.ts';
+import { labelOf } from '../fitness/parts.tsx';
 import { members } from '../live.ts';
 import { format } from '../preferences.ts';
 import { markOf, roleWord, toneOf } from '../standing.tsx';
@@ -10,6 +10,8 @@ import { words } from './texts.ts';
 const width = 480;
 const height = 330;
 const radius = 34;
+/** The lowest node needs this much more room for a label of its fitness. */
+const labelsHeight = 36;
 
 interface Place {
   readonly x: number;
@@ -33,14 +35,18 @@ export function Graph() {
   const cuts = pairsOf(all)
     .filter(({ cell }) => cell.kind === 'cut')
     .map(({ from, to }) => w.doesNotHear(from, to));
+  const hasLabels = all.some(({ fitness }) => fitness.state !== 'fit');
   const label = w.pictureOf(
-    all
-      .map(({ node, standing, fitness }) => `${node} ${roleWord(standing, w)} ${fitnessLabel(fitness, w, f)}`.trim())
-      .join(', '),
+    all.map(({ node, standing, fitness }) => `${node} ${roleWord(standing, w)} ${labelOf(fitness)}`.trim()).join(', '),
     edges.every(({ kind }) => kind === 'up') ? w.allLinksUp : cuts.join(' '),
   );
   return (
-    <svg class="graph" viewBox={`0 0 ${width} ${height}`} role="img" aria-label={label}>
+    <svg
+      class="graph"
+      viewBox={`0 0 ${width} ${height + (hasLabels ? labelsHeight : 0)}`}
+      role="img"
+      aria-label={label}
+    >
       {edges.map(({ a, b, kind, rttMs, lag }) => {
         const [from, to] = [placeOf(a), placeOf(b)];
         const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
@@ -61,7 +67,10 @@ export function Graph() {
       {all.map((member) => {
         const { x, y } = placeOf(member.node);
         return (
-          <g key={member.node} class={`vertex ${toneOf(member.standing)} ${isHeard(member) ? '' : 'away'}`}>
+          <g
+            key={member.node}
+            class={`vertex ${isHeard(member) && member.fitness.state === 'sick' ? 'warn' : toneOf(member.standing)} ${isHeard(member) ? '' : 'away'}`}
+          >
             <circle cx={x} cy={y} r={radius} />
             <text x={x} y={y - 2} class="id">
               {member.node}
@@ -74,7 +83,7 @@ export function Graph() {
             </text>
             {member.fitness.state !== 'fit' && (
               <text x={x} y={y + radius + 32} class={`role ${member.fitness.state}`}>
-                {fitnessLabel(member.fitness, w, f)}
+                {labelOf(member.fitness)}
               </text>
             )}
           </g>

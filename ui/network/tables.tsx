@@ -1,10 +1,11 @@
 /** The table of each node's progress, and the heat map of round-trip times as each node measures them. */
 import { isHeard } from '../cluster.ts';
+import { FitnessMark } from '../fitness/parts.tsx';
 import { members } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
 import { Behind } from '../overview/nodes.tsx';
 import { format } from '../preferences.ts';
-import { FitnessMark, StandingMark } from '../standing.tsx';
+import { StandingMark } from '../standing.tsx';
 import { Table } from '../table.tsx';
 import { type Cell, cellOf, pairsOf, warmthOf } from './links.ts';
 import { words } from './texts.ts';

@@ -1,9 +1,9 @@
 /** A summary of the nodes: each one's role and fitness, and how far it lags behind the leader. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { members } from '../live.ts';
+import { members, useFitness } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
 import { format, words } from '../preferences.ts';
-import { FitnessMark, StandingMark } from '../standing.tsx';
+import { StandingMark } from '../standing.tsx';
 import { lagHistory, lagOf } from './lags.ts';
 import { sparkline } from './sparkline.ts';
 
@@ -30,19 +30,22 @@ export function Behind({ node }: { readonly node: NodeId }) {
   );
 }
 
-export const Nodes = () => (
-  <ul class="nodes" aria-label={words.value.cluster}>
-    {members.value.map(({ node, standing, fitness }) => (
-      <li key={node}>
-        <b>
-          <NodeName node={node} />
-        </b>
-        <StandingMark standing={standing} />
-        <FitnessMark fitness={fitness} />
-        <span class="behind">
-          <Behind node={node} />
-        </span>
-      </li>
-    ))}
-  </ul>
-);
+export function Nodes() {
+  const parts = useFitness();
+  return (
+    <ul class="nodes" aria-label={words.value.cluster}>
+      {members.value.map(({ node, standing, fitness }) => (
+        <li key={node}>
+          <b>
+            <NodeName node={node} />
+          </b>
+          <StandingMark standing={standing} />
+          {parts && <parts.FitnessMark fitness={fitness} />}
+          <span class="behind">
+            <Behind node={node} />
+          </span>
+        </li>
+      ))}
+    </ul>
+  );
+}
