@@ -16,7 +16,7 @@ import { Feed, type FeedSocket, type SocketListener } from './feed.ts';
 import { healthOf } from './health.ts';
 import { words } from './preferences.ts';
 import { breakMs, LiveState } from './state.ts';
-import { notePartMissing, useLoaded } from './usePolled.ts';
+import { notePartMissing } from './usePolled.ts';
 // These imports keep the shell in one chunk, which compresses better.
 import './messages/address.ts';
 import './messages/rowWindow.ts';
@@ -106,12 +106,10 @@ export const troubledSinceMs = sinceWhen(() => !['healthy', 'attention', 'waitin
 /** Whether the overview has found troubles that the feed does not report (overview/findings.tsx). */
 export const hasFindings = signal(false);
 
-/** Loads what shows the nodes' fitness, once a node is unfit or the clocks disagree. */
-export const useFitness = () =>
-  useLoaded(
-    members.value.some(({ fitness }) => fitness.state !== 'fit') || !!own.value?.view?.status.clocksApartMs,
-    () => import('./fitness/parts.tsx'),
-  );
+/** Whether a node is unfit, or the clocks disagree. Only then does the first page load fitness/parts.tsx. */
+export const hasFitnessNotes = computed(
+  () => members.value.some(({ fitness }) => fitness.state !== 'fit') || !!own.value?.view?.status.clocksApartMs,
+);
 
 /** Sets the feed's subscription while the component is mounted, and restores the default afterwards. */
 export function useSubscription(wanted: Partial<Wish>): void {

@@ -3,7 +3,7 @@ import { may } from './access.ts';
 import { understoodVersion } from './feed.ts';
 import { Header } from './header.tsx';
 import { type Health, hasTroubles, settleMs } from './health.ts';
-import { hasFindings, health, spoken, state, troubledSinceMs, useFitness } from './live.ts';
+import { hasFindings, hasFitnessNotes, health, spoken, state, troubledSinceMs } from './live.ts';
 import { format, words } from './preferences.ts';
 import { CurrentPage, shown } from './routes.tsx';
 import { useLoaded } from './usePolled.ts';
@@ -37,7 +37,7 @@ const looks: Readonly<Record<Health['kind'], readonly [tone: string, mark: strin
 function HealthLine() {
   const w = words.value;
   const application = useLoaded(hasTroubles(state.application.value), () => import('./overview/application.tsx'));
-  const fitness = useFitness();
+  const fitness = useLoaded(hasFitnessNotes.value, () => import('./fitness/parts.tsx'));
   if (state.hello.value === null || !may('read') || state.connection.value.kind === 'mismatch') return null;
   const { kind: reported, reasons } = health.value;
   const kind = reported === 'healthy' && hasFindings.value ? 'attention' : reported;

@@ -184,7 +184,7 @@ const panels = [
   }),
   lines('Epoch', 'The leader epoch (term) on each node. It never decreases.', 'none', [['dlog_epoch{%}', node]]),
   lines('Sick nodes', 'This is 1 while a node is sick. It then leads only if no fitter node can.', 'short', [
-    ['max by (node, cause) (dlog_node_sick{%}) > 0', '{{node}} {{cause}}'],
+    ['max by (node, cause) (dlog_node_sick{%})', '{{node}} {{cause}}'],
   ]),
   lines('Recovering nodes', 'The time until a node that was sick may lead again.', 's', [
     ['max by (node) (dlog_node_rest_seconds{%})', '{{node}}'],

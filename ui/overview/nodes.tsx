@@ -1,9 +1,10 @@
 /** A summary of the nodes: each one's role and fitness, and how far it lags behind the leader. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { members, useFitness } from '../live.ts';
+import { hasFitnessNotes, members } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
 import { format, words } from '../preferences.ts';
 import { StandingMark } from '../standing.tsx';
+import { useLoaded } from '../usePolled.ts';
 import { lagHistory, lagOf } from './lags.ts';
 import { sparkline } from './sparkline.ts';
 
@@ -31,7 +32,7 @@ export function Behind({ node }: { readonly node: NodeId }) {
 }
 
 export function Nodes() {
-  const parts = useFitness();
+  const parts = useLoaded(hasFitnessNotes.value, () => import('../fitness/parts.tsx'));
   return (
     <ul class="nodes" aria-label={words.value.cluster}>
       {members.value.map(({ node, standing, fitness }) => (
