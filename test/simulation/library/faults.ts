@@ -52,6 +52,21 @@ const nodeFault =
     return `node ${id} ${words}${end ? ` for ${ms} ms` : ''}`;
   };
 
+/** Each write that begins within `forMs` takes `writeMs`. */
+const diskFault =
+  (writeMs: number, forMs: number) =>
+  ({ nodes: { cluster }, random, journal }: Target): string | null => {
+    const id = random.chance(0.5) ? (cluster.leader ?? 1) : random.pick(cluster.nodes);
+    const { faults } = cluster.disk(id);
+    if (faults.slowFsyncMs > 0) return null;
+    faults.slowFsyncMs = writeMs;
+    cluster.clock.setTimeout(() => {
+      faults.slowFsyncMs = 0;
+    }, forMs);
+    journal.disturb('outage', null, forMs + writeMs + aftermathMs);
+    return `the disk of node ${id} takes ${writeMs} ms for a write, for ${forMs} ms`;
+  };
+
 export const strikes: Readonly<Record<StrikeName, (target: Target) => string | null>> = {
   kill: ({ random, workers }) => {
     const worker = random.pick(workers);
@@ -93,6 +108,8 @@ export const strikes: Readonly<Record<StrikeName, (target: Target) => string | n
     cluster.pause(id);
     return () => cluster.resume(id);
   }),
+  nodeSlowDisk: diskFault(700, 10_000),
+  nodeHungDisk: diskFault(7_000, 1_000),
   nodeCut: nodeFault('is cut off from its peers', ({ nodes: { cluster } }, id) => {
     const peers = cluster.nodes.filter((peer) => peer !== id);
     for (const peer of peers) cluster.network.cut(id, peer);

@@ -5,7 +5,7 @@ import type { QueuePlan } from './queues/drafts.ts';
 import type { ShopPlan } from './shortcuts/shop.ts';
 
 /** These strike again and again. */
-export const strikeNames = [
+const commonStrikeNames = [
   'kill',
   'pause',
   'deploy',
@@ -17,6 +17,9 @@ export const strikeNames = [
   'nodePause',
   'nodeCut',
 ] as const;
+/** These need seconds to be found out, so fewer runs have them. */
+const diskStrikeNames = ['nodeSlowDisk', 'nodeHungDisk'] as const;
+export const strikeNames = [...commonStrikeNames, ...diskStrikeNames] as const;
 export type StrikeName = (typeof strikeNames)[number];
 
 /** These are properties of the links, the jobs and the operator. */
@@ -80,7 +83,11 @@ export interface Plan {
 
 export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultName[]): Plan {
   const count = random.pick([0, 1, 1, 2, 2, 3, 4, 6, 10]);
-  const drawn = random.shuffle([...strikeNames, ...conditionNames]).slice(0, count);
+  const disks = random.fork('disks');
+  const drawn = [
+    ...random.shuffle([...commonStrikeNames, ...conditionNames]).slice(0, count),
+    ...diskStrikeNames.filter(() => count > 0 && disks.chance(0.1)),
+  ];
   const plan: Plan = {
     faults: wanted ?? drawn,
     faultEveryMs: random.pick([1500, 4000]),
