@@ -75,6 +75,8 @@ export function textOf(url: string, answer: Answer, numbering: Numbering): strin
   for (const [pattern, replacement] of replacements) text = text.replace(pattern, replacement);
   // Only today's node says the log format in its answer to an append.
   if (/^\/v1\/(?:append|socket)/i.test(url)) text = text.replace(/\nlog-format: FORMAT|,"log-format":"FORMAT"/g, '');
+  // Only today's node lets pages read this header.
+  text = text.replace(/^(access-control-expose-headers: .*), Node-Sick/m, '$1');
   // A read by prefix ends where the log does, which may be after a chore.
   if (url.includes('*')) text = text.replace(/^(stream-next-offset: ).*/m, '$1END');
   return text

@@ -42,7 +42,7 @@ for (const [test, release, story, writeMs] of [
     assert.equal(wrong, []);
   });
 
-Sick('wait for a disk that hangs for a while, if they know no other node', async () => {
+heavy(Sick)('wait for a disk that hangs for a while, if they know no other node', async () => {
   assert.equal((await onlySickNode({ victim: 1 }, 6_000, 1_000)).wrong, []);
 });
 heavy(Sick)('go on using a slow disk, if they know no other node', async () => {
