@@ -164,8 +164,10 @@ class Run {
     const crowd = startCrowd(this.#options, this.#cluster.targets, this.#recorder, this.#random);
     this.#crowd = crowd;
     await this.#torment(beganAt);
+    const stoppedAt = now();
     await crowd.stop();
-    const endedAt = now();
+    // The shops wait for their last results after the other clients have stopped. That silence is no outage.
+    const endedAt = crowd.shops ? stoppedAt : now();
     for (const id of this.#cluster.ids) await this.#world.count(id);
     await this.#world.stopWatching();
     const history: History = { events: this.#recorder.events, faults: this.#windows };
