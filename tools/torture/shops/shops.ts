@@ -58,13 +58,14 @@ export class Shops {
     };
   }
 
-  /** Waits until every shop is at work, and lets them work for `ms`. The worker's kills begin only after that. */
+  /** Waits until every shop is at work, and lets them work for `ms`. Then it kills the worker for the first time. */
   async stayHealthy(ms: number): Promise<void> {
     const working = (): number => new Set(this.#runs.map(({ shop }) => shop)).size;
     await untilTrue('every shop to run a job', () => working() > this.#steady.length, waitMsMax);
     this.#times.openedAt = Date.now();
     await pause(ms);
     this.#worker.beginKills();
+    await untilTrue('a job at which to kill the worker', () => this.#worker.killed.length > 0, waitMsMax);
   }
 
   async run(): Promise<void> {
