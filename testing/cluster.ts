@@ -97,8 +97,10 @@ export class TestNode {
     };
     const links = new CuttableLinks(network.linksOf(this.id, clock));
     const disk = memoryDisk(diskBytes, this.files, (callback) => clock.setTimeout(callback, 0));
-    const fixed = { clock, wallClock: shared.wallClock, random: realRandom, failpoints: noFailpoints };
-    const ports = { ...fixed, disk, links, log: { write: () => {} }, ...options.ports, ...own.ports };
+    const sharedWall = options.ports?.wallClock ?? shared.wallClock;
+    const wallClock = { now: () => sharedWall.now(), isShared: true } as const;
+    const fixed = { clock, random: realRandom, failpoints: noFailpoints };
+    const ports = { ...fixed, disk, links, log: { write: () => {} }, ...options.ports, wallClock, ...own.ports };
     const incidentHistory = new IncidentHistory({ nodeId: this.id, release, file: null });
     const node = createNode({
       ...{ nodeId: this.id, voters, about: { release, address: '' }, segmentBytes },

@@ -24,7 +24,7 @@ export class TestClock extends VirtualClock {
 
   constructor(dateNow = () => Date.now()) {
     super();
-    this.wallClock = { now: () => dateNow() + this.now() - this.#tickedMs, isShared: true };
+    this.wallClock = { now: () => dateNow() + this.now() - this.#tickedMs };
   }
 
   /** A timer without a delay does not wait for the next tick. */

@@ -97,7 +97,10 @@ Timers('keeps writing through wall clock jumps (PROTOCOL §1, R100)', () => {
     cluster.jumpWall(id, ms);
     scenario.run(700);
   }
-  assert.equal(scenario.lines('leader_lost', at).filter(({ message }) => !/transferring|no longer the leader/.test(message)), []);
+  assert.equal(
+    scenario.lines('leader_lost', at).filter(({ message }) => !/transferring|no longer the leader/.test(message)),
+    [],
+  );
   assert.ok(scenario.longestPauseMs(at) < 110);
   for (const id of three) cluster.jumpWall(id, -cluster.wallSkewOf(id));
   assertHeals(scenario);
