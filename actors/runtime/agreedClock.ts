@@ -21,7 +21,7 @@ export class AgreedClock implements WallClock {
     return this.agreed !== null && isSettled(this.agreed);
   }
 
-  /** The time for deciding what is due. If the clocks disagree, it is the earlier one. */
+  /** The time that is stored, and that decides what is due. If the clocks disagree, it is the earlier one. */
   now(): number {
     return this.#timeBy('earliest');
   }

@@ -7,7 +7,6 @@
 
 import { decideForGroup } from '../groups/decide.ts';
 import { isGroupRequest } from '../groups/requests.ts';
-import type { Moment } from '../groups/rows.ts';
 import { isJobRequest } from '../jobs/requests.ts';
 import {
   changeOf,
@@ -115,18 +114,18 @@ const appendOf = (
 
 const timersOf = (
   { timers }: AppendRequest,
-  { now }: Moment,
+  moment: StreamMoment,
   pending: (name: string) => Timer | undefined,
 ): readonly TimerChange[] =>
-  timers?.length ? timers.map((timer) => changeFor(timer, now, timer.schedule && pending(timer.name))) : noTimers;
+  timers?.length ? timers.map((timer) => changeFor(timer, moment, timer.schedule && pending(timer.name))) : noTimers;
 
 /** Setting the same schedule again keeps its next time, even if that is overdue (R85). */
 function changeFor(
   { name, value, ms, isDelay, schedule }: TimerRequest,
-  now: number,
+  { now, latest = now }: StreamMoment,
   pending: Timer | undefined,
 ): TimerChange {
-  if (!schedule) return { name, dueAt: Math.min(isDelay ? now + ms : ms, lastDate), value };
+  if (!schedule) return { name, dueAt: Math.min(isDelay ? latest + ms : ms, lastDate), value };
   const lastAt = pending?.repeats?.lastAt ?? 0;
   const isSame = pending?.repeats && isSameSchedule(pending.repeats.schedule, schedule);
   const dueAt = isSame ? pending.dueAt : ms > lastAt ? ms : nextTimeOf(schedule, Math.max(now, lastAt), now);

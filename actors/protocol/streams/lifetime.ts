@@ -14,11 +14,13 @@ import type { StreamTable } from './table.ts';
 export interface StreamMoment extends Moment {
   /** Messages before this time have been trimmed, or are about to be. */
   readonly start: Lamport;
+  /** The wall time from which a delay counts. It is later than `now` only while the clocks disagree (R101). */
+  readonly latest?: number | undefined;
 }
 
 /** The same moment for another step of a batch. Every field is named, because spreading takes several times as long. */
-export function momentAt({ now, format, clock, start }: StreamMoment, at: Lamport): StreamMoment {
-  return { at, now, format, clock, start };
+export function momentAt({ now, format, clock, start, latest }: StreamMoment, at: Lamport): StreamMoment {
+  return { at, now, format, clock, start, latest };
 }
 
 export const usedAtOf = ({ ttlSeconds }: Settings, { clock }: StreamMoment): number =>

@@ -1,7 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { keptAppend } from '../../../actors/protocol/streams/requests.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { isSoak, seeds } from '../../support/seeds.ts';
+import { step } from '../jobs/queueWorld.ts';
 import { SickWorld } from './sickWorld.ts';
 import { leasesThroughFailovers, type Sick, slowDisk, unsteadyNode, wrongClock } from './stories.ts';
 
@@ -66,6 +68,27 @@ Fitness('fires no timer early if nothing tells which of two clocks is right (R10
     await world.runTimers(1, 8000);
     assert.equal(world.earlyTimers, []);
     assert.ok(Math.abs(cluster.node(1).facade.status().clocksApartMs! - hour) < 1000);
+  }
+});
+
+Fitness('stops no schedule and stores no future time while nothing tells which clock is right (R101)', async () => {
+  for (const offMs of [year, -year]) {
+    const world = new SickWorld(1);
+    const { cluster } = world;
+    const timers = [{ name: 't', value: '1', ms: 0, isDelay: false, schedule: { everyMs: 1000 } }];
+    await world.ask(step(keptAppend('runs', { timers })));
+    for (const id of cluster.voters) cluster.kill(id);
+    cluster.jumpWall(3, offMs);
+    cluster.start(1, 3);
+    await world.run(6000);
+    const written = await world.until(world.write(3, [step(keptAppend('during'), 1)]));
+    const head = written.kind === 'done' ? written.steps?.[0]?.head : undefined;
+    assert.ok(head?.kind === 'append' && Math.abs(head.time - cluster.trueTime) < 1000, 'the stored time is wrong');
+    cluster.start(2);
+    await world.run(3000);
+    const before = world.table.named('runs')!.count;
+    await world.run(5000);
+    assert.is(world.table.named('runs')!.count - before, 5);
   }
 });
 
