@@ -1,20 +1,44 @@
-/** Logs when a node becomes sick, begins to recover, or is fit again (R100). Each node does so for all, as the sick one may be unable to. */
+/**
+ * Logs when a node becomes sick, begins to recover, or is fit again (R100). Each node does so for all, as the sick one may be unable to.
+ * It also logs when the clocks disagree and nothing tells which is right (R101).
+ */
 import type { LogLines } from '../ports.ts';
+import type { AgreedTime } from '../protocol/election/agreedTime.ts';
 import { type Fitness, fit } from '../protocol/election/fitness.ts';
-import { sayFitness } from '../protocol/election/fitnessWords.ts';
+import { sayFitness, sayMs } from '../protocol/election/fitnessWords.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 
 /** Each further failure of an unsteady node is news too. */
 const kindOf = (fitness: Fitness): string =>
   fitness.state !== 'sick' ? fitness.state : `${fitness.cause} ${'failures' in fitness ? fitness.failures : ''}`;
 const events = { sick: 'node_sick', recovering: 'node_recovering', fit: 'node_fit' } as const;
+/** Clocks that are set together disagree for a moment, which is not worth a line. */
+const confirmMs = 1000;
 
 export class FitnessLog {
   readonly #log: LogLines;
   readonly #logged = new Map<NodeId, Fitness>();
+  #apartSince: number | null = null;
+  #loggedApartMs = 0;
 
   constructor(log: LogLines) {
     this.#log = log;
+  }
+
+  noteClocks(time: AgreedTime | null, now: number): void {
+    const ms = time ? Math.round(time.latest - time.earliest) : 0;
+    if (!time || ms <= time.toleranceMs) {
+      if (this.#loggedApartMs > 0) this.#log.write('info', 'clocks_agree', 'The clocks no longer disagree.');
+      this.#apartSince = null;
+      this.#loggedApartMs = 0;
+      return;
+    }
+    this.#apartSince ??= now;
+    // A difference that has doubled is news again.
+    if (now - this.#apartSince < confirmMs || ms < 2 * this.#loggedApartMs) return;
+    this.#loggedApartMs = ms;
+    const message = `The voters' clocks are ${sayMs(ms)} apart, and no majority of them agrees, so timers may be late by as much.`;
+    this.#log.write('warn', 'clocks_disagree', message, { ms });
   }
 
   note(about: NodeId, fitness: Fitness): void {

@@ -46,6 +46,7 @@ export function examine(context: VitalsContext, now: number): Vitals {
   const waitingMs = ballot.diskFull ? 0 : now - since;
   checkup.examine(ownTimeIn(context), waitingMs, now);
   context.agreedClock.agreed = checkup.time;
+  fitnessLog.noteClocks(checkup.time, now);
   fitnessLog.note(table.self, checkup.fitnessOf(table.self, now));
   // Nothing new is known about a silent peer, except that it may have failed.
   for (const peer of table.peers)

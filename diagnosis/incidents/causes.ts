@@ -3,15 +3,15 @@
  *
  * The evidence is weighed in a fixed order:
  *
- *   1. too few voters were running    2. the leader was not running    3. the leader's own reason for stepping down
- *   4. its peers were not running     5. a history is missing          6. its links failed
+ *   1. too few voters were running    2. too many disks hung           3. the leader was not running
+ *   4. its reason for stepping down   5. its peers were not running    6. a history is missing         7. its links failed
  *
  * Peers cannot distinguish a dead process from a dead network, so without a node's own history we only say that it was not heard.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { covers, eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsBetween, cutsOf, isAccountedFor, lengthOf, linkFailures, slackMs, sum, withoutMajority } from './reach.ts';
-import { type SickSpell, sickSpellsIn } from './sickSpells.ts';
+import { type SickSpell, sickSpellsIn, tooFewDisks } from './sickSpells.ts';
 import type { Absence, Cause, NodePast, PastEvent } from './view.ts';
 
 /** A stopping leader first transfers leadership. A stop request explains a loss of leadership for at most this long. */
@@ -32,7 +32,9 @@ export const lasting = (node: NodePast, kind: PastEvent['kind'], during: Span): 
 /** Why the leader `lost` stopped leading at `during.from`, and why there was no leader until `during.to`. */
 export function leaderlessCause(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, during: Span): Cause {
   const { cause, ms } = tooFewRunning(nodes, during);
-  return ms > slackMs && 2 * ms >= lengthOf(during) ? cause : whyLost(nodes, lost, next, during);
+  if (ms > slackMs && 2 * ms >= lengthOf(during)) return cause;
+  const hung = tooFewDisks(nodes, during);
+  return hung && 2 * hung.ms >= lengthOf(during) ? hung.cause : whyLost(nodes, lost, next, during);
 }
 
 /** For how much of the period at least half of the voters were down, and which ones. */

@@ -29,6 +29,7 @@ function stateKeyOf(event: PastEvent): string | null {
   if (kind === 'leads' || kind === 'follows') return 'leader';
   if (kind === 'link_up' || kind === 'link_down') return `link ${peer}`;
   if (kind === 'sick' || kind === 'recovering' || kind === 'fit') return `fitness ${peer}`;
+  if (kind === 'clocks_apart' || kind === 'clocks_agree') return 'clocks';
   if (kind === 'disk_full' || kind === 'disk_has_room') return 'room';
   return kind === 'lost_leader' || kind === 'steps_down' || kind === 'voters' || kind === 'started' ? kind : null;
 }

@@ -3,7 +3,11 @@
  *
  * A node that has just started does not know that time yet. Until it does, this clock is *provisional*: it runs on the monotonic
  * clock, from a start that is never before the previous run's last record. It then reports by how much it was off.
+ *
+ * The records must keep their order when the agreed time is set back. So this clock stands still during a small step, and reports
+ * a larger one, by which the records are then moved.
  */
+import { clockToleranceMs } from '../../actors/protocol/election/agreedTime.ts';
 
 export interface TimeSources {
   /** Returns milliseconds since the Unix epoch. Default: `Date.now`. */
@@ -14,6 +18,14 @@ export interface TimeSources {
   readonly monotonicNow?: () => number;
 }
 
+/** Both are called with what must be added to the times that the clock has given. */
+export interface Corrections {
+  /** The clock has stopped being provisional. */
+  readonly settled: (ms: number) => void;
+  /** The agreed time was set back, or such a step was undone. */
+  readonly stepped: (ms: number) => void;
+}
+
 /** Peers of an older release never tell their time, so the wait for them must end. */
 const maxProvisionalMs = 3_600_000;
 
@@ -21,16 +33,18 @@ export class HistoryClock {
   readonly monotonicNow: () => number;
   readonly #now: () => number;
   readonly #isAgreed: () => boolean;
-  readonly #settled: (correctionMs: number) => void;
+  readonly #corrections: Corrections;
   /** What both clocks showed at the start. It is null once the time is known. */
   #start: { readonly at: number; readonly monotonicAt: number } | null;
+  /** What both clocks showed at the last reading of the agreed time. */
+  #last = { at: Number.NEGATIVE_INFINITY, monotonicAt: 0 };
+  #setBackMs = 0;
 
-  /** `settled` is called when the clock stops being provisional, with what must be added to the times that it has given. */
-  constructor(sources: TimeSources, notBefore: number, settled: (correctionMs: number) => void) {
+  constructor(sources: TimeSources, notBefore: number, corrections: Corrections) {
     this.monotonicNow = sources.monotonicNow ?? (() => performance.now());
     this.#now = sources.now ?? Date.now;
     this.#isAgreed = sources.isTimeAgreed ?? (() => true);
-    this.#settled = settled;
+    this.#corrections = corrections;
     this.#start = this.#isAgreed() ? null : { at: Math.max(this.#now(), notBefore), monotonicAt: this.monotonicNow() };
   }
 
@@ -40,12 +54,24 @@ export class HistoryClock {
 
   now(): number {
     const now = Math.round(this.#now());
-    if (this.#start === null) return now;
+    if (this.#start === null) return this.#inOrder(now);
     const elapsedMs = this.monotonicNow() - this.#start.monotonicAt;
     const provisional = Math.round(this.#start.at + elapsedMs);
     if (!this.#isAgreed() && elapsedMs < maxProvisionalMs) return provisional;
     this.#start = null;
-    this.#settled(now - provisional);
+    this.#corrections.settled(now - provisional);
+    return now;
+  }
+
+  #inOrder(now: number): number {
+    const last = this.#last;
+    if (now < last.at && last.at - now <= clockToleranceMs) return last.at;
+    this.#last = { at: now, monotonicAt: this.monotonicNow() };
+    const stepMs = Math.round(now - last.at - (this.#last.monotonicAt - last.monotonicAt));
+    // A step forward may be a machine that slept. It moves the records only as far as they were moved back, or they might expire.
+    const ms = now < last.at ? stepMs : stepMs > clockToleranceMs ? Math.min(stepMs, this.#setBackMs) : 0;
+    this.#setBackMs -= ms;
+    if (ms !== 0) this.#corrections.stepped(ms);
     return now;
   }
 }

@@ -18,7 +18,7 @@ export type Entry = { readonly from: number; readonly until: number } & (
   | { readonly kind: 'sign' }
 );
 
-/** The same entry, `ms` later. A run begins with the node's absence, whose start is a time of the previous run and stays. */
+/** The same entry, `ms` later. */
 export function moved(entry: Entry, ms: number): Entry {
   const [from, until] = [entry.from + ms, entry.until + ms];
   switch (entry.kind) {
@@ -26,10 +26,8 @@ export function moved(entry: Entry, ms: number): Entry {
       return { kind: 'event', from, until, event: { ...entry.event, at: from, ...(entry.event.until && { until }) } };
     case 'slice':
       return { kind: 'slice', from, until, slice: { ...entry.slice, from } };
-    case 'absence': {
-      const start = entry.absence.kind === 'paused' ? from : Math.min(entry.from, until);
-      return { kind: 'absence', from: start, until, absence: { ...entry.absence, from: start, to: until } };
-    }
+    case 'absence':
+      return { kind: 'absence', from, until, absence: { ...entry.absence, from, to: until } };
     case 'delay':
       return { kind: 'delay', from, until, delay: { ...entry.delay, from, to: until } };
     case 'sign':

@@ -56,6 +56,16 @@ const ageMs = 60_000;
 /** The limit for absences, and for delays. Beyond it, the least important ones are dropped. */
 const maxSpans = 1000;
 const minCompactionBytes = 512 * 1024;
+/** If the last run's records reach further than this into the future, they come from a wrong clock, and not from one that was set back. */
+const maxSetBackMs = 3_600_000;
+
+const endOf = (entries: readonly Entry[]): number => entries.reduce((latest, { until }) => Math.max(latest, until), 0);
+
+/** If the clocks were set back while the node was down, moves the entries of its earlier runs to before this one's start. */
+function before(startedAt: number, entries: readonly Entry[]): readonly Entry[] {
+  const aheadMs = endOf(entries) - startedAt;
+  return aheadMs > 0 && aheadMs <= maxSetBackMs ? entries.map((entry) => moved(entry, -aheadMs - 1)) : entries;
+}
 
 const entryOf = (delay: Delay): Entry => ({ kind: 'delay', from: delay.from, until: delay.to, delay });
 
@@ -75,8 +85,13 @@ export class IncidentHistory {
   #absences: Absence[] = [];
   #delays: Delay[] = [];
   #since = 0;
-  /** While the clock is provisional: the entries of earlier runs, when the last of them ended, and the entries of this run. */
-  #provisional: { readonly earlier: readonly Entry[]; readonly lastAt: number; readonly own: Entry[] } | null = null;
+  /** While the clock is provisional: the entries of earlier runs, when the last of them ended, this run's start, and the entries of this run. */
+  #provisional: {
+    readonly earlier: readonly Entry[];
+    readonly lastAt: number;
+    readonly startedAt: number;
+    readonly own: Entry[];
+  } | null = null;
   /** When and how the previous run ended. Cleared once the node serves requests. */
   #away: Absence | null = null;
   #serves = false;
@@ -93,13 +108,17 @@ export class IncidentHistory {
   constructor(options: IncidentHistoryOptions) {
     this.#options = options;
     const text = options.file?.read() ?? null;
-    const entries = text === null ? [] : entriesIn(text);
-    const lastAt = entries.reduce((latest, { until }) => Math.max(latest, until), 0);
-    this.#clock = new HistoryClock(options, lastAt + 1, (ms) => this.#correct(ms));
+    const stored = text === null ? [] : entriesIn(text);
+    this.#clock = new HistoryClock(options, endOf(stored) + 1, {
+      settled: (ms) => this.#correct(ms),
+      stepped: (ms) => this.#move(ms),
+    });
     const now = this.now();
+    const entries = before(now, stored);
+    const lastAt = endOf(entries);
     this.#sliceFrom = now;
     this.#load(entries, now);
-    if (this.#clock.isProvisional) this.#provisional = { earlier: entries, lastAt, own: [] };
+    if (this.#clock.isProvisional) this.#provisional = { earlier: entries, lastAt, startedAt: now, own: [] };
     const last = this.#events.all.findLast(({ kind }) => kind === 'stopping' || kind === 'started');
     if (lastAt > 0 && lastAt < now) {
       this.#away = { from: lastAt, to: now, kind: last?.kind === 'stopping' ? 'stopped' : 'died' };
@@ -281,15 +300,40 @@ export class IncidentHistory {
     this.#since = entries.reduce((earliest, { from }) => Math.min(earliest, from), now);
   }
 
-  /** Moves this run's records to the agreed time. Earlier ones that lie in the future come from a wrong clock, and are dropped. */
+  /** Moves this run's records to the agreed time. Earlier ones that still lie in the future come from a wrong clock, and are dropped. */
   #correct(ms: number): void {
     const provisional = this.#provisional;
     this.#provisional = null;
     if (!provisional || Math.abs(ms) <= clockToleranceMs) return;
     const now = this.now();
-    const earlier = provisional.earlier.filter(({ until }) => until <= now);
-    this.#load([...earlier, ...provisional.own.map((entry) => moved(entry, ms))], now);
+    const earlier = before(provisional.startedAt + ms, provisional.earlier).filter(({ until }) => until <= now);
+    const own = provisional.own.map((unmoved): Entry => {
+      const entry = moved(unmoved, ms);
+      if (entry.kind !== 'absence' || entry.absence.kind === 'paused') return entry;
+      // A run begins with the node's absence, which starts where the earlier runs end.
+      const from = Math.min(endOf(earlier) || entry.from, entry.until);
+      return { ...entry, from, absence: { ...entry.absence, from } };
+    });
+    this.#load([...earlier, ...own], now);
+    this.#resume(ms);
+  }
+
+  /** Moves all records along with a step of the agreed time, so that they keep their order and their distances. */
+  #move(ms: number): void {
+    const since = Math.max(this.#since, this.#events.wholeSince);
+    this.#load(
+      this.#entries().map((entry) => moved(entry, ms)),
+      this.now(),
+    );
+    this.#since = since + ms;
+    if (this.#away) this.#away = { ...this.#away, from: this.#away.from + ms };
+    this.#resume(ms);
+  }
+
+  /** Goes on recording after the records were moved by `ms`. */
+  #resume(ms: number): void {
     this.#sliceFrom += ms;
+    this.#savedAt += ms;
     for (const doubt of this.#doubtful) doubt.at += ms;
     this.#rewrite();
   }
@@ -330,18 +374,20 @@ export class IncidentHistory {
     const { file, nodeId } = this.#options;
     if (!file) return;
     const livedAt = this.#away?.from ?? now; // Until the node serves, keep the previous run's last marker.
-    const entries: Entry[] = [
+    const entries: Entry[] = [...this.#entries(), { kind: 'sign', from: livedAt, until: livedAt }];
+    const text = headerOf(nodeId) + entries.map(lineOf).join('');
+    this.#savedBytes = text.length;
+    this.#grownBytes = 0;
+    file.replace(text);
+  }
+  #entries(): readonly Entry[] {
+    return [
       ...this.#events.all.map(
         (event): Entry => ({ kind: 'event', from: event.at, until: event.until ?? event.at, event }),
       ),
       ...this.#slices.map((slice): Entry => ({ kind: 'slice', from: slice.from, until: slice.from, slice })),
       ...this.#absences.map((absence): Entry => ({ kind: 'absence', from: absence.from, until: absence.to, absence })),
       ...this.#delays.map(entryOf),
-      { kind: 'sign', from: livedAt, until: livedAt },
     ];
-    const text = headerOf(nodeId) + entries.map(lineOf).join('');
-    this.#savedBytes = text.length;
-    this.#grownBytes = 0;
-    file.replace(text);
   }
 }

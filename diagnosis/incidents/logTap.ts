@@ -38,6 +38,8 @@ const kinds: Readonly<Record<string, EventKind>> = {
   disk_has_room: 'disk_has_room',
   node_recovering: 'recovering',
   node_fit: 'fit',
+  clocks_disagree: 'clocks_apart',
+  clocks_agree: 'clocks_agree',
   node_started: 'voters',
   voters_changed: 'voters',
   format_agreed: 'format',

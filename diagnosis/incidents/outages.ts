@@ -9,6 +9,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { unheard, unknown } from './causes.ts';
 import { covers, overlap, type Span } from './leaderTerms.ts';
 import { slackMs, sum } from './reach.ts';
+import { withNodes } from './sickSpells.ts';
 import { flatMapped, type Steps } from './steps.ts';
 import type { Cause, Harm, Incident, NodePast, Outage } from './view.ts';
 
@@ -53,7 +54,7 @@ function rootOf(one: Incident): Cause {
 function culpritsOf(cause: Cause): readonly NodeId[] {
   if (cause.kind === 'no_majority') return cause.away;
   if (cause.kind === 'disk_full') return cause.nodes;
-  if (cause.kind === 'not_heard') return cause.nodes ?? [cause.node];
+  if (cause.kind === 'not_heard' || cause.kind === 'sick') return cause.nodes ?? [cause.node];
   if (cause.kind === 'cut_off') return [cause.node, ...cause.peers];
   if (cause.kind === 'link_slow') return [cause.node, cause.peer];
   if (cause.kind === 'handed_over') return [cause.to];
@@ -194,6 +195,11 @@ function causeOf(details: readonly Incident[]): Cause {
     return { cause, rank, ms: lengthOf(one) / (isKnown ? 1 : 2) };
   });
   const cause = ranked.sort((a, b) => a.rank - b.rank || b.ms - a.ms)[0]?.cause ?? unknown;
+  // Disks that are sick together make one outage, which must name them all.
+  if (cause.kind === 'sick' && isDiskSickness(cause) && cause.to === undefined) {
+    const isAlike = (other: Cause): boolean => other.kind === 'sick' && other.sickness === cause.sickness;
+    return withNodes(cause, details.map(rootOf).filter(isAlike).flatMap(culpritsOf));
+  }
   if (cause.kind !== 'not_heard') return cause;
   const silent = ranked.flatMap((one) => (one.cause.kind === 'not_heard' ? culpritsOf(one.cause) : []));
   return unheard(
@@ -207,7 +213,7 @@ export const isNodeLoss = ({ cause }: Outage): boolean => cause.kind === 'died' 
 /** A failover may take only milliseconds, but the cluster is then one failure closer to stopping. So it outranks brief delays, as does a sickness. */
 function rankOf(outage: Outage): number {
   if (outage.severity === 'major') return 3;
-  return isNodeLoss(outage) || outage.cause.kind === 'sick'
+  return isNodeLoss(outage) || outage.cause.kind === 'sick' || outage.cause.kind === 'clocks_apart'
     ? 1 + Number(outage.details.some(({ kind }) => kind === 'no_leader'))
     : 0;
 }

@@ -1,9 +1,9 @@
-/** Finds problems with nodes, links and disks, and reports each once. Pure, so it runs on nodes and in browsers. */
+/** Finds problems with nodes, links, disks and clocks, and reports each once. Pure, so it runs on nodes and in browsers. */
 import { unknown } from './causes.ts';
 import { isHeard } from './leaderTerms.ts';
 import { cutsOf, linkFailures } from './reach.ts';
 import { sickSpellsIn } from './sickSpells.ts';
-import type { Incident, NodePast } from './view.ts';
+import type { Incident, NodePast, OfKind } from './view.ts';
 
 /** Slow responses within this time of each other count as one incident. */
 const mergeWindowMs = 2000;
@@ -16,6 +16,7 @@ export function problemsIn(nodes: readonly NodePast[], until: number): readonly 
     ...heard.flatMap((node) => [...slowDisks(node, until), ...fullDisks(node, until)]),
     ...slowLinks(heard, until),
     ...sickNodes(nodes, until),
+    ...clocksApart(heard, until),
   ];
 }
 
@@ -50,6 +51,32 @@ const sickNodes = (nodes: readonly NodePast[], until: number): readonly Incident
       cause,
       seen_by: seenBy,
     }));
+
+/** Records that overlap make one incident, with the largest difference. */
+function clocksApart(heard: readonly NodePast[], until: number): readonly Incident[] {
+  const records = heard.flatMap(({ id, events, absences }) =>
+    events.flatMap(({ kind, at, ms = 0 }, place) => {
+      if (kind !== 'clocks_apart' || at > until) return [];
+      const end = events.find((later, i) => i > place && (later.kind === 'clocks_agree' || later.kind === 'started'));
+      const exit = absences.find((absence) => absence.kind !== 'paused' && absence.to > at);
+      return { id, from: at, to: Math.max(at, Math.min(end?.at ?? until, exit?.from ?? until, until)), ms };
+    }),
+  );
+  const found: (Incident & { readonly cause: OfKind<Incident['cause'], 'clocks_apart'> })[] = [];
+  for (const { id, from, to, ms } of records.sort((a, b) => a.from - b.from)) {
+    const before = from - (found.at(-1)?.to ?? -Infinity) <= mergeWindowMs ? found.pop() : undefined;
+    const ends = Math.max(before?.to ?? to, to);
+    found.push({
+      kind: 'clocks_apart',
+      from: before?.from ?? from,
+      to: ends,
+      goes_on: ends >= until,
+      cause: { kind: 'clocks_apart', apart_ms: Math.max(before?.cause.apart_ms ?? 0, ms) },
+      seen_by: [...new Set([...(before?.seen_by ?? []), id])].sort((a, b) => a - b),
+    });
+  }
+  return found;
+}
 
 function lostLinks(nodes: readonly NodePast[], until: number): readonly Incident[] {
   return pairsOf(nodes).flatMap(([a, b]) =>

@@ -6,7 +6,7 @@
 import { restMsAfter } from '../../actors/protocol/election/fitness.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { sicknesses } from '../cluster/sickness.ts';
-import type { Span } from './leaderTerms.ts';
+import { overlap, type Span, votersAt } from './leaderTerms.ts';
 import type { Cause, NodePast, OfKind, PastEvent } from './view.ts';
 
 export interface SickSpell extends Span {
@@ -26,6 +26,35 @@ export function sickSpellsIn(nodes: readonly NodePast[]): readonly SickSpell[] {
   const spells = found.get(nodes) ?? joined(nodes.flatMap(recordedBy).sort((a, b) => a.from - b.from));
   found.set(nodes, spells);
   return spells;
+}
+
+/** For how much of the period the disks of at least half of the voters hung, so that nothing could be stored. Null if they did not. */
+export function tooFewDisks(
+  nodes: readonly NodePast[],
+  during: Span,
+): { readonly cause: Cause; readonly ms: number } | null {
+  const spells = sickSpellsIn(nodes).filter((one) => one.cause.sickness === 'hung_disk' && overlap(one, during) > 0);
+  if (spells.length === 0) return null;
+  const voters = votersAt(nodes, during.from);
+  const hung = spells.filter(({ cause }) => voters.includes(cause.node));
+  const hungAt = (at: number): SickSpell[] => hung.filter(({ from, to }) => from <= at && at < to);
+  const stretches = hung.flatMap(({ from }) => {
+    const together = hungAt(from).sort((a, b) => b.to - a.to);
+    const decisive = together[Math.ceil(voters.length / 2) - 1];
+    if (!decisive) return [];
+    const cause = withNodes(
+      decisive.cause,
+      together.map((one) => one.cause.node),
+    );
+    return { cause, ms: overlap({ from, to: decisive.to }, during) };
+  });
+  return stretches.sort((a, b) => b.ms - a.ms)[0] ?? null;
+}
+
+/** The same sickness, as that of all these nodes. */
+export function withNodes(cause: SickSpell['cause'], ids: readonly NodeId[]): Cause {
+  const nodes = [...new Set(ids)].sort((a, b) => a - b);
+  return nodes.length > 1 ? { ...cause, node: Math.min(...nodes), nodes } : cause;
 }
 
 function recordedBy({ id, events, absences }: NodePast): readonly SickSpell[] {

@@ -141,6 +141,8 @@ export const eventKinds = [
   'sick', // peer, sickness, and its figures: ahead_ms; ms and others_ms; ms; or failures and ms
   'recovering', // peer
   'fit', // peer
+  'clocks_apart', // ms: how far, while nothing tells which clock is right
+  'clocks_agree',
   'voters', // voters
   'format', // format: the log format that the cluster agreed on
   'trimmed', // first_id, automatic, until: consecutive automatic trims count as one
@@ -255,6 +257,8 @@ export type IncidentDetails =
   | { readonly kind: 'node_away' | 'node_paused' | 'disk_full'; readonly node: NodeId }
   /** The node was unfit to lead (R100). The cause says why. */
   | { readonly kind: 'node_sick'; readonly node: NodeId }
+  /** The nodes had no agreed time (R101). The cause says how far apart their clocks were. */
+  | { readonly kind: 'clocks_apart' }
   /** `max_ms` is the longest write, or for a link the longest round trip. */
   | { readonly kind: 'disk_slow'; readonly node: NodeId; readonly max_ms: number }
   /** Both nodes were running. `node` is the lower id. */
@@ -311,11 +315,13 @@ export type Cause =
     }
   /**
    * The node was unfit to lead. Its clock was `ahead_ms` ahead, its writes took `ms` and the other nodes' `others_ms`, its disk
-   * hung, or it had failed `failures` times. `to` is the node to which it therefore transferred leadership.
+   * hung, or it had failed `failures` times. `to` is the node to which it therefore transferred leadership. If the disks of several
+   * nodes were sick together, `nodes` lists them all.
    */
   | {
       readonly kind: 'sick';
       readonly node: NodeId;
+      readonly nodes?: readonly NodeId[];
       readonly sickness: Sickness;
       readonly ahead_ms?: number;
       readonly ms?: number;
@@ -323,6 +329,8 @@ export type Cause =
       readonly failures?: number;
       readonly to?: NodeId;
     }
+  /** The clocks were up to `apart_ms` apart, and nothing told which was right. Delays that were set meanwhile may end that much late. */
+  | { readonly kind: 'clocks_apart'; readonly apart_ms: number }
   /** The leader transferred leadership to the preferred node. */
   | { readonly kind: 'handed_over'; readonly node: NodeId; readonly to: NodeId }
   /** The leader continued in a higher epoch. */

@@ -8,7 +8,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { lasting, tooFewRunning, unknown, whyIsolated } from './causes.ts';
 import { eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsOf, linkFailures } from './reach.ts';
-import { sickSpellsIn } from './sickSpells.ts';
+import { sickSpellsIn, tooFewDisks } from './sickSpells.ts';
 import type { Steps } from './steps.ts';
 import type { Calls, Cause, Delay, Incident, LeaderTerm, NodePast, Slice, Waits } from './view.ts';
 
@@ -151,6 +151,8 @@ function underLeader(nodes: readonly NodePast[], node: NodePast, leader: NodeId,
     reasons.push({ cause: { kind: 'disk_slow', node: one.id, ms }, explainsMs: writesInTurn * ms });
   }
   // A write that never ends is not recorded as a slow one.
+  const hung = tooFewDisks(nodes, time);
+  if (hung) reasons.push({ cause: hung.cause, explainsMs: hung.ms });
   for (const spell of sickSpellsIn(nodes))
     if (spell.cause.sickness === 'hung_disk' && [node.id, leader].includes(spell.cause.node))
       reasons.push({ cause: spell.cause, explainsMs: overlap(spell, time) });

@@ -59,11 +59,19 @@ const states = { paused: 'stalled', died: 'crashed or were killed', stopped: 'we
 export const offsetOf = (ms: number, comma = '.'): string =>
   Math.abs(ms) < 2 * 86_400_000 ? duration(Math.abs(ms), comma) : `${Math.round(Math.abs(ms) / 86_400_000)} d`;
 
-function sickWords({ node, sickness, ahead_ms = 0, ms = 0, others_ms = 0, failures }: OfKind<Cause, 'sick'>): string {
+function sickWords({
+  node,
+  nodes: all = [node],
+  sickness,
+  ahead_ms = 0,
+  ms = 0,
+  others_ms = 0,
+  failures,
+}: OfKind<Cause, 'sick'>): string {
   return {
     clock: `the clock on ${node} was ${offsetOf(ahead_ms)} ${ahead_ms > 0 ? 'ahead' : 'behind'}`,
-    slow_disk: `disk writes on ${node} took ${duration(ms)}, against ${duration(Math.max(1, others_ms))} on the other nodes`,
-    hung_disk: `the disk on ${node} hung`,
+    slow_disk: `disk writes on ${nodes(all)} took ${duration(ms)}, against ${duration(Math.max(1, others_ms))} on the other nodes`,
+    hung_disk: `the ${all.length > 1 ? 'disks' : 'disk'} on ${nodes(all)} hung`,
     unsteady: `${node} had failed ${failures === 2 ? 'twice' : `${failures} times`}`,
   }[sickness];
 }
@@ -78,6 +86,7 @@ export const english: Words = {
       `${one.node} ${one.cause.kind === 'not_heard' ? 'did not respond' : 'was unavailable'} for ${lasted(one)}`,
     node_paused: (one) => `${one.node} stalled for ${lasted(one)}`,
     node_sick: (one) => `${one.node} was unfit to lead for ${lasted(one)}`,
+    clocks_apart: (one) => `the nodes had no agreed time for ${lasted(one)}`,
     disk_full: (one) => `the disk on ${one.node} was full for ${lasted(one)}`,
     disk_slow: (one) => `disk writes on ${one.node} took up to ${duration(one.max_ms)}`,
     link_slow: (one) => `round trips between ${one.node} and ${one.peer} took up to ${duration(one.max_ms)}`,
@@ -112,6 +121,8 @@ export const english: Words = {
       return `${nodes(away)} ${away.length > 1 ? what : what.replace('were', 'was')}, which left no majority`;
     },
     sick: (one) => `${sickWords(one)}${one.to ? `, so ${one.node} transferred leadership to ${one.to}` : ''}`,
+    clocks_apart: ({ apart_ms }) =>
+      `the clocks were ${offsetOf(apart_ms)} apart, so delays that were set meanwhile may end that much late`,
     handed_over: ({ node, to }) => `${node} transferred leadership to ${to}, the preferred leader`,
     renewed: ({ node }) => `${node} renewed its leadership in a higher epoch`,
     voters_changed: ({ voters }) => `the voters changed to ${nodes(voters)}`,

@@ -158,6 +158,58 @@ for (const [writeMs, words] of [
     }
   });
 
+Incidents('two disks that hang are one outage that names both, and explain the time without a leader', () => {
+  const town = new RecordedCluster();
+  town.run(6000);
+  for (const slowFsyncMs of [20_000, 0]) {
+    for (const id of [1, 2]) town.scenario.cluster.disk(id).faults.slowFsyncMs = slowFsyncMs;
+    town.run(14_000);
+    const judgement = town.judge(1, 2, 3);
+    const major = judgement.outages.filter(({ severity }) => severity === 'major');
+    assert.equal(
+      [vacancyIn(judgement), ...major].map(({ cause }) => causeWords(cause)),
+      ['the disks on 1 and 2 hung', 'the disks on 1 and 2 hung'],
+    );
+  }
+});
+
+Incidents('clocks that disagree without a verdict are an incident with its span and their difference', () => {
+  const town = new RecordedCluster();
+  const { cluster } = town.scenario;
+  const said = (): readonly string[] =>
+    town.judge(1, 2, 3).incidents.flatMap((one) => (one.kind === 'clocks_apart' ? sentence(one) : []));
+  town.kill(1);
+  town.run(5000);
+  cluster.jumpWall(2, 20_000);
+  cluster.jumpWall(3, 50_000);
+  town.run(13_400);
+  const cause = 'the clocks were 30 s apart, so delays that were set meanwhile may end that much late';
+  assert.equal(said(), [`the nodes had no agreed time for 12 s so far: ${cause}`]);
+  town.run(2600);
+  cluster.jumpWall(2, 30_000);
+  town.run(5000);
+  assert.equal(said(), [`the nodes had no agreed time for 15 s: ${cause}`]);
+});
+
+Incidents('the terms keep their order when all clocks are set back between two changes of leader', () => {
+  const town = new RecordedCluster();
+  town.run(15_000);
+  town.stop(3);
+  town.run(2000);
+  town.stepTime(-10_000);
+  town.start(3);
+  town.run(15_000);
+  const { leaders, outages } = town.judge(1, 2, 3);
+  assert.equal(
+    leaders.flatMap(({ leader }) => leader ?? []),
+    [3, 2, 3],
+  );
+  assert.equal(
+    outages.filter(({ goes_on, severity }) => goes_on || severity === 'major'),
+    [],
+  );
+});
+
 Incidents('a node that keeps crashing is sick from its second failure on, and not for ever if it stays down', () => {
   const town = new RecordedCluster();
   const at = town.now;

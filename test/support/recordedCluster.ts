@@ -32,7 +32,7 @@ class MemoryHistoryFile implements HistoryFile {
 
 export class RecordedCluster {
   readonly scenario: Scenario;
-  readonly begunAt: number;
+  begunAt: number;
   readonly #histories = new Map<NodeId, IncidentHistory>();
   readonly #files = new Map<NodeId, MemoryHistoryFile>();
   readonly #lines = new Map<NodeId, LogLines>();
@@ -40,6 +40,7 @@ export class RecordedCluster {
   /** The intermediate reports, made while the scenario was running. */
   readonly #said: Judgement[] = [];
   #agedMs = 0;
+  #steppedMs = 0;
   /** What each node's writer sends next, or null for nothing. */
   content: string | null = null;
 
@@ -56,7 +57,15 @@ export class RecordedCluster {
     this.run(500, 1, 2, 3);
   }
   get now(): number {
+    return this.#monotonicNow + this.#steppedMs;
+  }
+  get #monotonicNow(): number {
     return Math.round(this.scenario.now) + this.#agedMs;
+  }
+  /** Steps the agreed time, as the histories see it. */
+  stepTime(ms: number): void {
+    this.#steppedMs += ms;
+    this.begunAt += ms;
   }
 
   /** Starts each node with its history, and with a client that writes one message at a time. */
@@ -65,7 +74,13 @@ export class RecordedCluster {
     for (const id of ids) {
       const file = this.#files.get(id) ?? new MemoryHistoryFile();
       const now = (): number => this.now;
-      const history = new IncidentHistory({ nodeId: id, release: '0.6.0', file, now, monotonicNow: now });
+      const history = new IncidentHistory({
+        nodeId: id,
+        release: '0.6.0',
+        file,
+        now,
+        monotonicNow: () => this.#monotonicNow,
+      });
       this.#files.set(id, file);
       this.#histories.set(id, history);
       this.#lines.set(id, history.listening({ write: () => {} }));
@@ -79,10 +94,10 @@ export class RecordedCluster {
       };
       const write = (): unknown => {
         if (this.content === null || !cluster.serves(id)) return later(write, thinkMs);
-        const askedAt = this.now;
+        const askedAt = this.#monotonicNow;
         history.waits.writes.begin(askedAt);
         return cluster.append(id, this.content, ({ kind }) => {
-          history.waits.writes.end(askedAt, this.now, kind === 'done');
+          history.waits.writes.end(askedAt, this.#monotonicNow, kind === 'done');
           later(write, thinkMs);
         });
       };

@@ -23,11 +23,21 @@ const waited = ({ max_ms, failed, goes_on }: Extract<Incident, { failed: number 
 const states = { paused: 'un bloqueo', died: 'una caída', stopped: 'una parada ordenada' } as const;
 const allStates = { paused: 'se bloquearon', died: 'se cayeron', stopped: 'se detuvieron de forma ordenada' } as const;
 
-function sickWords({ node, sickness, ahead_ms = 0, ms = 0, others_ms = 0, failures }: OfKind<Cause, 'sick'>): string {
+function sickWords({
+  node,
+  nodes = [node],
+  sickness,
+  ahead_ms = 0,
+  ms = 0,
+  others_ms = 0,
+  failures,
+}: OfKind<Cause, 'sick'>): string {
+  const areSeveral = nodes.length > 1;
+  const disks = `${areSeveral ? 'los discos' : 'el disco'} de ${list(nodes)}`;
   return {
     clock: `el reloj de ${node} iba ${offsetOf(ahead_ms, ',')} ${ahead_ms > 0 ? 'adelantado' : 'atrasado'}`,
-    slow_disk: `el disco de ${node} tardaba ${time(ms)} por escritura, frente a ${time(Math.max(1, others_ms))} en los demás nodos`,
-    hung_disk: `el disco de ${node} dejó de responder`,
+    slow_disk: `${disks} ${areSeveral ? 'tardaban' : 'tardaba'} ${time(ms)} por escritura, frente a ${time(Math.max(1, others_ms))} en los demás nodos`,
+    hung_disk: `${disks} ${areSeveral ? 'dejaron' : 'dejó'} de responder`,
     unsteady: `${node} había fallado ${failures} veces`,
   }[sickness];
 }
@@ -42,6 +52,7 @@ const spanish: Words = {
       `${one.node} ${one.cause.kind === 'not_heard' ? 'no respondió' : 'no estuvo disponible'} durante ${lasted(one)}`,
     node_paused: (one) => `${one.node} se quedó bloqueado durante ${lasted(one)}`,
     node_sick: (one) => `${one.node} no fue apto para liderar durante ${lasted(one)}`,
+    clocks_apart: (one) => `los nodos no tuvieron una hora común durante ${lasted(one)}`,
     disk_full: (one) => `el disco de ${one.node} estuvo lleno durante ${lasted(one)}`,
     disk_slow: (one) => `el disco de ${one.node} tardó hasta ${time(one.max_ms)} en una escritura`,
     link_slow: (one) => `las respuestas entre ${one.node} y ${one.peer} tardaron hasta ${time(one.max_ms)}`,
@@ -76,6 +87,8 @@ const spanish: Words = {
         ? `todos los nodos ${state ? allStates[state] : 'quedaron fuera de servicio'}`
         : `no había mayoría sin ${list(away)}${state ? `, debido a ${states[state]}` : ''}`,
     sick: (one) => `${sickWords(one)}${one.to ? `, así que ${one.node} transfirió el liderazgo a ${one.to}` : ''}`,
+    clocks_apart: ({ apart_ms }) =>
+      `los relojes diferían en ${offsetOf(apart_ms, ',')}, así que los plazos fijados entretanto pueden vencer con ese retraso`,
     handed_over: ({ node, to }) => `${node} transfirió el liderazgo a ${to}, el líder preferido`,
     renewed: ({ node }) => `${node} renovó su liderazgo en una época posterior`,
     voters_changed: ({ voters }) => `los votantes pasaron a ser ${list(voters)}`,

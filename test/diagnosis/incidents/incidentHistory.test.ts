@@ -294,4 +294,24 @@ for (const [name, offMs] of [
     }),
   );
 
+Kept('moves its records when the time is set back, and again when that is undone', () => {
+  const clock = { at: 1_800_000_000_000, offMs: 0 };
+  const now = (): number => clock.at + clock.offMs;
+  const history = new IncidentHistory({
+    nodeId: 8001,
+    release: '0.6.0',
+    file: null,
+    now,
+    monotonicNow: () => clock.at,
+  });
+  const lines = history.listening(nothing);
+  const ages = [0, -365 * 24 * hourMs, 0].map((offMs, epoch) => {
+    clock.offMs = offMs;
+    clock.at += 1000;
+    lines.write('info', 'election_started', '', { epoch });
+    return all(history, now()).events.map(({ at }) => now() - at);
+  });
+  assert.equal(ages, [[0], [1000, 0], [2000, 1000, 0]]);
+});
+
 Kept.run();
