@@ -11,17 +11,20 @@ import { endAllOnSignals } from '../../../scripts/test/run.ts';
 import { cores, saveResult, say, seconds } from '../../../scripts/test/testRun.ts';
 import { tierOf } from '../../../scripts/test/tiers.ts';
 import { endsOf, isSoak } from '../../support/seeds.ts';
-import { exceptions } from './exceptions.ts';
+import { type Exception, exceptions } from './exceptions.ts';
 import { pathOf, runManualProgram } from './manual.ts';
 import { type Plan, plans, releases } from './plan.ts';
 import { compile, installPackages, writeProject } from './project.ts';
 import { runTestFile } from './runTests.ts';
 import { type Failure, type Outcome, problemsOf } from './verdict.ts';
 
-const hanging = exceptions.filter(({ failure }) => failure === 'hangs').map(({ name }) => name);
+const exceptionsIn = ({ release }: Plan): readonly Exception[] =>
+  exceptions.filter((exception) => exception.release === release);
+/** A later release may have a correct test of the same name, which must not get the short deadline. */
+const hangingIn = (plan: Plan): readonly string[] =>
+  exceptionsIn(plan).flatMap(({ name, failure }) => (failure === 'hangs' ? [name] : []));
 /** The tests that are expected to fail take longest, so only the soak confirms that they still do. */
-const omittedIn = ({ release }: Plan): readonly string[] =>
-  isSoak ? [] : exceptions.filter((exception) => exception.release === release).map(({ name }) => name);
+const omittedIn = (plan: Plan): readonly string[] => (isSoak ? [] : exceptionsIn(plan).map(({ name }) => name));
 const results: Record<string, unknown> = {};
 
 /** Compiles the release's project and runs it. As in today's suite, files that start real nodes or a browser run alone. */
@@ -29,7 +32,9 @@ async function check(plan: Plan, project: string): Promise<Failure[]> {
   const failures = await compile(project);
   const ran: Record<string, unknown> = {};
   const runs = new Map<string, () => Promise<Outcome>>([
-    ...plan.testFiles.map((path) => [path, () => runTestFile(project, path, hanging, omittedIn(plan))] as const),
+    ...plan.testFiles.map(
+      (path) => [path, () => runTestFile(project, path, hangingIn(plan), omittedIn(plan))] as const,
+    ),
     ...plan.programs.map((program) => [pathOf(program), () => runManualProgram(project, program)] as const),
   ]);
   const runInLanes = async (lanes: number, tiers: readonly string[]): Promise<void> => {
@@ -68,7 +73,7 @@ for (const plan of endsOf(plans())) {
   Programs(`of ${plan.release} compile and run, except as listed in exceptions.ts`, async () => {
     const project = join(folder, plan.release);
     writeProject(project, modules, plan.files);
-    const expected = exceptions.filter(({ release }) => release === plan.release);
+    const expected = exceptionsIn(plan);
     const failures = await check(plan, project);
     const problems = problemsOf(
       failures,
