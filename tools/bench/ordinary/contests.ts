@@ -59,12 +59,11 @@ interface Cost extends Timing {
   readonly cpuMs: number;
 }
 
-/** Returns what a job costs each side after a fresh start. */
+/** Returns what a job costs each side in a new application. */
 async function costsOn(executable: string, { wanted }: Bench, clusters: readonly Cluster[]): Promise<Cost[]> {
   const { jobs = wanted.isQuick ? 100 : 250 } = wanted;
   const sides: { readonly application: Application<Request, Timing[]>; readonly pids: number[] }[] = [];
   try {
-    await Promise.all(clusters.map((cluster) => restart(cluster, executable)));
     for (const cluster of clusters) {
       const application = await startApplication(cluster, executable);
       sides.push({ application, pids: [application, ...cluster.running.processes()].map(({ pid }) => pid) });
@@ -90,7 +89,10 @@ async function costsOn(executable: string, { wanted }: Bench, clusters: readonly
   }
 }
 
-/** Measures only the time to the result, on the clusters of another scenario. Returns each side's median in each run. */
+/**
+ * Measures only the time to the result, on the clusters of another scenario. Returns each side's median in each run.
+ * Their nodes keep running, because what a node does after its start on a large log would hide the cost of a job.
+ */
 export async function resultTimes(bench: Bench, clusters: readonly Cluster[]): Promise<number[][]> {
   await fill(bench, clusters);
   const runs: Cost[][] = [];
@@ -107,7 +109,10 @@ function majorOf(executable: string): string {
 async function atOrdinaryRate(bench: Bench, clusters: readonly Cluster[]): Promise<void> {
   const executables = [process.execPath, process.env.IMAGE_NODE].flatMap((path) => path || []);
   const nodes = [...new Map(executables.map((path) => [majorOf(path), path]))];
-  const found = await inTurns(nodes, bench.wanted.runs, ([, path]) => costsOn(path, bench, clusters));
+  const found = await inTurns(nodes, bench.wanted.runs, async ([, path]) => {
+    await Promise.all(clusters.map((cluster) => restart(cluster, path)));
+    return costsOn(path, bench, clusters);
+  });
   for (const [i, [major]] of nodes.entries()) {
     const prefix = i === 0 ? `${scenario} ` : `${scenario} node ${major} `;
     const save = (id: string, text: string, part: keyof Cost) => {

@@ -32,6 +32,8 @@ import { metric } from './metric.ts';
 const scenario = 'workflows';
 const maxAtOnce = 64;
 const slowTaskMs = 50;
+/** V8 optimises a function after a number of calls, so a warm-up of a fixed time would be too short on a slow machine. */
+const warmUpWorkflows = 4_000;
 const row = rowMaker(scenario, `${scenario} `);
 const script = new URL('./application.js', import.meta.url);
 
@@ -57,6 +59,7 @@ interface Runner {
   perMs: number;
 }
 interface Turn {
+  readonly count: number;
   /** Workflows per second. */
   readonly rate: number;
   /** The CPU time for a workflow in the application with its worker, and in all servers, in milliseconds. */
@@ -74,21 +77,20 @@ async function takeTurn(runner: Runner, atOnce: number, ms: number): Promise<Tur
   runner.perMs = count / (await application.ask({ count, atOnce }));
   const [own, servers] = cpu().map((after, i) => (after - before[i]!) / count);
   settleDisk();
-  return { rate: 1000 * runner.perMs, own: own!, servers: servers! };
+  return { count, rate: 1000 * runner.perMs, own: own!, servers: servers! };
 }
 
-/** Warms each side up, and returns its results in each of `runs` turns. */
+/** Warms each side up with `warmUpCount` workflows, and returns its results in each of `runs` turns. */
 async function turnsOf(
   { wanted }: Bench,
   runners: readonly Runner[],
   atOnce: number,
-  warmMs: number,
+  warmUpCount: number,
 ): Promise<Turn[][]> {
   for (const runner of runners) {
     runner.perMs = 0; // The first turn is as short as possible, and only finds the side's pace.
-    const endsAt = performance.now() + warmMs;
-    do await takeTurn(runner, atOnce, warmMs / 3);
-    while (performance.now() < endsAt);
+    let left = wanted.isQuick ? 1 : warmUpCount;
+    while (left > 0) left -= (await takeTurn(runner, atOnce, wanted.warmMs)).count;
   }
   return inTurns(runners, wanted.runs, async (runner) => {
     await runner.application.ask({ count: atOnce, atOnce }); // This reopens the connections that were closed while the other sides ran.
@@ -111,7 +113,7 @@ async function threeTasks(bench: Bench, started: readonly Cluster[]): Promise<vo
       const role = roles[name] ?? 'ours';
       runners.push({ running, application: startApplication(role, (await running.endpoints()).leader), perMs: 0 });
     }
-    const busy = await turnsOf(bench, runners, maxAtOnce, 6 * bench.wanted.warmMs);
+    const busy = await turnsOf(bench, runners, maxAtOnce, warmUpWorkflows);
     const rates = samplesOf(busy, ({ rate }) => rate);
     const rateRow = row('rate', `three tasks, ${maxAtOnce} at a time`, 'workflows/s', 'high');
     recordWithRatios(bench, rateRow, clusters, rates);
@@ -125,7 +127,7 @@ async function threeTasks(bench: Bench, started: readonly Cluster[]): Promise<vo
         clusters,
         samplesOf(busy, (turn) => turn[id]),
       );
-    const durations = samplesOf(await turnsOf(bench, runners, 1, bench.wanted.warmMs), ({ rate }) => 1000 / rate);
+    const durations = samplesOf(await turnsOf(bench, runners, 1, 50), ({ rate }) => 1000 / rate);
     recordWithRatios(bench, row('alone', 'three tasks, one at a time, mean', 'ms'), clusters, durations);
   } finally {
     for (const { application } of runners) await application.end();
@@ -147,7 +149,7 @@ async function slowTasks(bench: Bench, started: readonly Cluster[]): Promise<voi
       runners.push({ running, application: start(true), worker: start(false), perMs: 0 });
     }
     await Promise.all(runners.map(({ worker }) => worker.ask({ count: 0, atOnce: 0 }))); // This fails if a worker cannot start.
-    const turns = await turnsOf(bench, runners, maxAtOnce, 6 * bench.wanted.warmMs);
+    const turns = await turnsOf(bench, runners, maxAtOnce, warmUpWorkflows / 2);
     const text = `tasks of ${slowTaskMs} ms in another process, ${maxAtOnce} at a time`;
     const cpu = samplesOf(turns, ({ own, servers }) => own + servers);
     const rates = samplesOf(turns, ({ rate }) => rate);
