@@ -3,5 +3,6 @@
  * raw.ts so that a page need not load the code for connections. It is not part of the public API.
  */
 export { jsonText } from './jsonText.ts';
+export { replaceLongNumbers } from './longNumbers.ts';
 export { isJob, isOutcome, type Outcome } from './queues/layout.ts';
 export { envelopeOf } from './streams/envelope.ts';

@@ -4,6 +4,7 @@
  * An outage can fail thousands of jobs a second. So stderr gets only the first few reports of each kind, and then a count of the rest.
  */
 import type { LogError } from '../errors.ts';
+import { roundedIntegerIn } from '../longNumbers.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { WorkPlan } from './plan.ts';
 import { originOf, reasonOf, stackOf } from './reasons.ts';
@@ -26,6 +27,7 @@ export class Reporter {
   #cancelSummary: (() => void) | undefined;
   #isInOutage = false;
   #hasEnded = false;
+  #hasWarnedOfRounding = false;
 
   constructor(source: Pick<StreamSource, 'runtime' | 'nodes'>, plan: WorkPlan) {
     this.#source = source;
@@ -50,6 +52,17 @@ export class Reporter {
     nodes.notice(
       `${this.#plan.title}: ${whole}${cause === undefined ? '' : `: ${reasonOf(cause)}`}`,
       new Error(whole, { cause }),
+    );
+  }
+
+  /** Says once that the handler gets another number than its producer has sent. `json` is the answer to a claim. */
+  warnOfRounding(json: string): void {
+    const digits = this.#hasWarnedOfRounding ? undefined : roundedIntegerIn(json);
+    if (digits === undefined) return;
+    this.#hasWarnedOfRounding = true;
+    this.warn(
+      `a value has the number ${digits.slice(0, 100)}, but the handler gets ${+digits}, because JavaScript rounds integers beyond ` +
+        `${Number.MAX_SAFE_INTEGER}. Make the producer send such numbers as strings. This is reported only once`,
     );
   }
 

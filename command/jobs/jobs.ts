@@ -64,6 +64,7 @@ To list, retry or cancel jobs:
   flags: ['wait', 'replace', ...filtering, 'pause', 'resume', 'clean'],
   values: [...adding, ...jobOptionNames, 'state', 'limit'],
   files: [0, Number.POSITIVE_INFINITY],
+  keepsDigits: true,
   plan: (given) => {
     const action = actionIn(given);
     if (given.files.length === 0 && !action && !given.has('wait')) return (context) => showCounts(undefined, context);

@@ -12,6 +12,7 @@ import { writeVisibly } from '../../server/program/visible.ts';
 import { textIn } from '../../server/textFile.ts';
 import { called } from './called.ts';
 import type { Command, Io } from './command.ts';
+import { fetchKeepingDigits, withDigits } from './digits.ts';
 import { ExitError, exitCodes } from './exitError.ts';
 import { InputFault } from './lines.ts';
 import { askNodes, hasLeader, withoutLeader } from './nodes.ts';
@@ -45,6 +46,8 @@ export interface ClientCommand extends Accepted {
   readonly help: string;
   /** With `--dir`, the command may start a new log. For any other command, a folder without a log is a mistake. */
   readonly mayCreateLog?: true;
+  /** The command reads values through the library, and prints them with `report`. Long numbers must keep their digits. */
+  readonly keepsDigits?: true;
   /** Reads the command's own options, and returns the function that does the work. */
   plan(given: Arguments): Work;
 }
@@ -65,7 +68,7 @@ export function clientCommand(one: ClientCommand): Command {
       const work = plan(given);
       const target = given.has('dir') ? folderOf(given) : targetOf(given, io.env, textIn);
       if (target === undefined) return reportFaults(name, given.faults, io.stderr);
-      const runOn = (target: Target): Promise<number> => run(work, { target, io, isJson: given.has('json') });
+      const runOn = (target: Target): Promise<number> => run(work, { target, io, isJson: given.has('json') }, one);
       if ('urls' in target) return runOn(target);
       const { runInFolder } = await import('./folderTarget.ts');
       return runInFolder({ ...target, mayCreate: one.mayCreateLog === true }, io, runOn);
@@ -76,13 +79,14 @@ export function clientCommand(one: ClientCommand): Command {
 async function run(
   work: Work,
   { target, io, isJson }: Pick<CommandContext, 'target' | 'io' | 'isJson'>,
+  { keepsDigits }: ClientCommand,
 ): Promise<number> {
   const stop = new AbortController();
   const { signal } = stop;
   io.catchInterrupt().addEventListener('abort', () => stop.abort(new ExitError('interrupted')));
   io.stderr.on('error', () => {}); // There is nowhere left to report this.
   const out = new Output(io.stdout, isJson, (error) => stop.abort(error));
-  const report = (json: object, words: string) => out.say(`${isJson ? jsonText(json) : words}\n`);
+  const report = (json: object, words: string) => out.say(`${withDigits(isJson ? jsonText(json) : words)}\n`);
   const progress = new Progress(io.stderr);
   const warn = (text: string): void => {
     progress.clear();
@@ -90,7 +94,12 @@ async function run(
   };
   const { urls, timeoutMs, auth, isOwnNode } = target;
   if (isOwnNode) acceptOwnCertificate();
-  const log = connect(urls, { timeoutMs, notice: (text) => progress.tell(() => text), ...(auth && { auth }) });
+  const log = connect(urls, {
+    timeoutMs,
+    notice: (text) => progress.tell(() => text),
+    ...(auth && { auth }),
+    ...(keepsDigits && { fetch: fetchKeepingDigits }),
+  });
   let exit: ExitError | undefined;
   try {
     await work({ log, target, io, isJson, out, progress, report, warn, signal });

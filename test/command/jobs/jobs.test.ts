@@ -2,6 +2,7 @@
 import * as assert from 'uvu/assert';
 import { connect, type Log, PermanentFailure } from '../../../client/node.ts';
 import { useFormat } from '../../formats/format5.ts';
+import { QueueCalls } from '../../http/queues/queueCalls.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
 import { Call, run } from '../running.ts';
@@ -100,6 +101,40 @@ test('shows why a job waits, its progress and its error, without control charact
   await shows(
     'bad\x07',
     /^The job bad\\u0007 is dead, after 1 failure\.\nError: .*no\\u001b\[2J\\u000away\nAttempts:\n.*no\\u001b\[2J\\u000away\n$/,
+  );
+});
+
+test('prints long numbers with all their digits, and a worker says once that it rounds them', async (user) => {
+  const queue = new QueueCalls({ port: Number(new URL(user.node.url).port) }, 'q');
+  const exact =
+    '{"id":1790000000000000123,"more":[-9007199254740993,0.12345678901234567890123,1e400,"\\" 1790000000000000123"]}';
+  const spaced = exact.replace(':', ': ');
+  const prints = async (line: string, text = exact) => assert.match(await printed(user, `jobs q ${line}`), text);
+  await queue.post('/jobs', `{"id":"a","value":${exact}}`);
+  await prints('--list', exact.slice(0, 50));
+  await prints('--list --json');
+  const { receipt } = await queue.claim();
+  await queue.post('/progress', `{"receipt":"${receipt}","progress":${spaced}}`);
+  for (const line of ['a', 'a --json']) await prints(line);
+  await queue.post('/complete', `{"receipt":"${receipt}","result":${spaced}}`);
+  for (const line of ['a', 'a --json', 'a --wait', 'a --wait --json']) await prints(line);
+
+  const notices: string[] = [];
+  const log = connect(user.urls, { notice: (text) => notices.push(text) });
+  try {
+    log.queue('q').work(() => {});
+    const harmless = '[1790000000000000000, 0.30000000000000004, 1e+300, "is 1790000000000000999"]';
+    for (const value of [harmless, spaced, spaced]) {
+      const { id } = await queue.post('/jobs', `{"value":${value}}`);
+      await log.queue('q').job(`${id}`).result();
+    }
+  } finally {
+    await log.close();
+  }
+  assert.is(notices.length, 1, `${notices}`);
+  assert.match(
+    `${notices}`,
+    'queue q: a value has the number 1790000000000000123, but the handler gets 1790000000000000000',
   );
 });
 

@@ -1,0 +1,19 @@
+/**
+ * Lets long numbers pass through the library with all their digits. In the nodes' answers, each becomes a marked string, and in the
+ * command's output that becomes the number again.
+ */
+import { randomUUID } from 'node:crypto';
+import { replaceLongNumbers } from '../../client/stored.ts';
+
+/** No stored string begins with this. */
+const mark = randomUUID();
+const marked = new RegExp(`"${mark}([^"]+)"`, 'g');
+
+export const fetchKeepingDigits: typeof fetch = async (url, init) => {
+  const response = await fetch(url, init);
+  const json = async () => JSON.parse(replaceLongNumbers(await response.text(), (digits) => `"${mark}${digits}"`));
+  return Object.assign(response, { json });
+};
+
+/** Restores the numbers in a text that contains JSON. */
+export const withDigits = (text: string): string => text.replace(marked, '$1');
