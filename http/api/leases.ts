@@ -138,13 +138,8 @@ export const failure = field.object(
   needs('hold', 'retry_after_ms'),
 );
 
-export const renewed = shape.named(
-  'Renewed',
-  shape.object('A lease that starts again.', {
-    offsets: shape.list('Always empty.', shownOffset('')),
-    lease_ms: grantedTime,
-  }),
-);
+export const renewalOutcome = { offsets: shape.list('Always empty.', shownOffset('')), lease_ms: grantedTime };
+const renewed = shape.named('Renewed', shape.object('A lease that starts again.', renewalOutcome));
 export type Renewed = shape.TypeOf<typeof renewed>;
 
 export const resultOffsets = shape.named(

@@ -1,17 +1,18 @@
-/** The four calls of a worker that knows nothing of streams. Pure. */
+/** The calls of a worker that knows nothing of streams. Pure. */
+import { holdScopes } from '../../actors/protocol/groups/limits.ts';
 import { type Call, call } from './call.ts';
 import { grantedTime } from './claims.ts';
 import { waitTimeout } from './common.ts';
 import { emptyAnswer, jsonAnswer, jsonBody, maxBodyBytes } from './content.ts';
-import { example, exampleTime } from './examples.ts';
+import { example, exampleTime, sentJson } from './examples.ts';
 import * as field from './fields.ts';
 import { anyText, cutText } from './groupSettings.ts';
 import { addedAt, due, failures, jobHeaders, jobId, jobTenant, jobValue } from './jobStatus.ts';
 import { ann, bob } from './jobs.ts';
-import { jobResult, option, receipt, renewed, resultErrors, resultOffsets, retryDelay } from './leases.ts';
+import { jobResult, option, receipt, renewalOutcome, resultErrors, resultOffsets, retryDelay } from './leases.ts';
 import { changingQueue, jobErrors, mails, needsToWork, queueErrors } from './queues.ts';
 import { receiptText } from './receipts.ts';
-import { atLeastOne, excludes } from './rules.ts';
+import { atLeastOne, excludes, needs } from './rules.ts';
 import * as shape from './shapes.ts';
 
 const working = { ...changingQueue, effect: 'append', needs: needsToWork, isRepeatable: true } as const;
@@ -29,7 +30,7 @@ const jobClaim = field.object('A request for a job.', {
 });
 
 const claimedJob = shape.object('A job that no other worker gets until its lease ends.', {
-  receipt: shape.text('Names this try in `renew`, `complete` and `fail`.'),
+  receipt: shape.text('Names this try in `renew`, `progress`, `complete`, `fail` and `release`.'),
   lease_ms: grantedTime,
   id: jobId,
   value: jobValue,
@@ -62,15 +63,55 @@ export const claimJob = call({
   ],
 });
 
+const renewed = shape.named(
+  'JobRenewed',
+  shape.object('A lease that starts again.', {
+    ...renewalOutcome,
+    cancelled: shape.optional(
+      shape.constant(
+        'The job has been cancelled, but its lease still keeps the next job of its sequence or schedule waiting. End the handler, and then call `release`.',
+        true,
+      ),
+    ),
+  }),
+);
+export type JobRenewed = shape.TypeOf<typeof renewed>;
+
 export const renewJob = call({
   ...withReceipt,
   id: 'renewJob',
   path: '/v1/queues/:name/renew',
   summary: { en: 'Renew the lease on a job', es: 'Renovar la concesión de un trabajo' },
-  description: 'Starts `lease_ms` again. A lease that runs out counts as a failed try.',
+  description:
+    'Starts `lease_ms` again. A lease that runs out counts as a failed try. For a cancelled job, the answer is `LEASE_LOST` or has `cancelled`.',
   body: jsonBody(shape.named('JobRenewal', field.object('A request for more time.', { receipt: jobReceipt }))),
   answers: [jsonAnswer(200, 'The lease was renewed.', renewed, 'Lamport-Time')],
   examples: [example(`${mails}/renew`, first, 200, { offsets: [], lease_ms: 30_000 })],
+});
+
+const jobProgress = field.object('How far a job has got.', {
+  receipt: jobReceipt,
+  progress: field.json("Any JSON value, which the job's status shows.", { maxBytes: maxBodyBytes }),
+});
+
+export const reportProgress = call({
+  ...withReceipt,
+  id: 'reportProgress',
+  path: '/v1/queues/:name/progress',
+  summary: { en: 'Report the progress of a job', es: 'Informar del progreso de un trabajo' },
+  description: 'Stores the progress, and answers like `renew`. A try whose lease has ended cannot store any.',
+  body: jsonBody(shape.named('JobProgress', jobProgress)),
+  answers: [
+    jsonAnswer(
+      200,
+      'The lease was renewed, and the progress is committed unless the job is cancelled.',
+      renewed,
+      'Lamport-Time',
+    ),
+  ],
+  examples: [
+    example(`${mails}/progress`, { ...first, progress: { percent: 50 } }, 200, { offsets: [], lease_ms: 30_000 }),
+  ],
 });
 
 const jobCompletion = field.object('The success of a job.', { receipt: jobReceipt, result: jobResult });
@@ -107,8 +148,15 @@ const jobFailure = field.object(
     error: field.verbatim(field.either('What went wrong.', anyText(''), detailedError)),
     retry_after_ms: retryDelay,
     permanent: option('Makes the job dead at once.'),
+    hold: field.nullish(
+      field.oneOf(
+        "Starts no job of the whole queue (`group`), or of this job's tenant, for `retry_after_ms`. The failure then costs no try.",
+        holdScopes,
+      ),
+    ),
   },
   excludes('permanent', 'retry_after_ms'),
+  needs('hold', 'retry_after_ms'),
 );
 
 export const failJob = call({
@@ -122,4 +170,25 @@ export const failJob = call({
   examples: [example(`${mails}/fail`, { ...second, error: 'no such mailbox', permanent: true }, 200, { offsets: [] })],
 });
 
-export const workerCalls: readonly Call[] = [claimJob, renewJob, completeJob, failJob];
+const jobRelease = field.object('A job that its worker will not finish.', {
+  receipt: jobReceipt,
+  still_running: option(
+    "Says that the job's handler has not ended. If the job has a sequence, a schedule or a limit on concurrency, it then keeps its place there for one more `lease_ms`.",
+  ),
+});
+
+export const releaseJob = call({
+  ...working,
+  id: 'releaseJob',
+  path: '/v1/queues/:name/release',
+  summary: { en: 'Give a job back', es: 'Devolver un trabajo' },
+  description:
+    'Ends the lease without using a try, for example because the worker stops. The job keeps its place, and goes to the next free worker. ' +
+    'Also call it for a job that was cancelled while it ran, so that the next one of its sequence can start. If the lease has ended already, nothing changes.',
+  body: jsonBody(shape.named('JobRelease', jobRelease)),
+  answers: [emptyAnswer('The worker no longer has the job.', 'Lamport-Time')],
+  errors: [...queueErrors, 'GROUP_NOT_FOUND'],
+  examples: [{ path: `${mails}/release`, body: sentJson(JSON.stringify(second)), status: 204 }],
+});
+
+export const workerCalls: readonly Call[] = [claimJob, renewJob, reportProgress, completeJob, failJob, releaseJob];

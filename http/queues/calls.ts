@@ -53,8 +53,12 @@ async function lookUpQueue(
   return currentQueue(edge, name);
 }
 
-export const findQueue = async (edge: Edge, name: string, options: WriteOptions): Promise<Queue> =>
-  orThrow(await lookUpQueue(edge, name, options, false));
+export const findQueue = async (
+  edge: Edge,
+  name: string,
+  options: WriteOptions,
+  linearizable = false,
+): Promise<Queue> => orThrow(await lookUpQueue(edge, name, options, linearizable));
 
 /** Finds a queue, and declares it if it is missing. */
 export async function declareQueue(

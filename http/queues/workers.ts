@@ -1,15 +1,24 @@
-/** The four calls of a worker that knows nothing of streams. Each becomes the matching request to the queue's group. */
-import { isActive } from '../../actors/protocol/jobs/state.ts';
-import { orThrow } from '../answer/errors.ts';
+/** The calls of a worker that knows nothing of streams. Each becomes the matching request to the queue's group. */
+import { oneLine } from '../../actors/protocol/formats/json.ts';
+import { limitsConcurrency, type Position, type Receipt } from '../../actors/protocol/groups/rows.ts';
+import { folderOf, isLine, siblingOf } from '../../actors/protocol/jobs/names.ts';
+import { isActive, jobAt } from '../../actors/protocol/jobs/state.ts';
+import { nameError } from '../../actors/protocol/streams/limits.ts';
+import { keptAppend } from '../../actors/protocol/streams/requests.ts';
+import { HttpError, orThrow } from '../answer/errors.ts';
 import { defaultLeaseMessages } from '../api/claims.ts';
 import * as api from '../api/workers.ts';
+import type { Edge } from '../edge.ts';
 import { runClaim } from '../groups/claimRoute.ts';
 import { endLeases, failLeases, renewLeases, type Settle } from '../groups/receiptRoutes.ts';
 import { acknowledgementOf, failureOf, renewalOf, type Settlement } from '../groups/settlements.ts';
+import type { Appends } from '../request/appends.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
+import type { WriteOptions } from '../request/writes.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
-import { activeQueue } from './access.ts';
-import { declareQueue, findQueue } from './calls.ts';
+import { setHeaders } from '../streams/answers.ts';
+import { activeQueue, notReady } from './access.ts';
+import { declareQueue, findQueue, type Queue } from './calls.ts';
 
 export const claimJob = route(api.claimJob, async ({ edge, ctx, turn, params: { name }, body, write }) => {
   // The call's own timeout is about the wait for a job, and may be 0.
@@ -28,7 +37,47 @@ async function settleJob(
   return new JsonText(orThrow(answer) as string);
 }
 
-export const renewJob = route(api.renewJob, (input) => settleJob(input, renewLeases, renewalOf(input.body)));
+/** The position that has this receipt's lease, as far as this node knows. */
+function positionOf({ group }: Queue, { stream, lease }: Receipt): Position | undefined {
+  const position = group.held.get(stream);
+  return position?.lease?.number === lease ? position : undefined;
+}
+
+/** Finds the queue in a state that has the receipt's lease, unless that has ended. Only a linearizable read can tell that it has. */
+async function queueWithLease(edge: Edge, name: string, receipt: Receipt, options: WriteOptions): Promise<Queue> {
+  const known = await findQueue(edge, name, options);
+  return positionOf(known, receipt) ? known : findQueue(edge, name, options, true);
+}
+
+/** The lease of a cancelled job goes on if it is on a line, so that the next job does not start while the handler still runs (R88). */
+function isCancelled(queue: Queue, receipt: Receipt): boolean {
+  const position = positionOf(queue, receipt);
+  return !!position && isActive(queue.group) && !jobAt(queue.view.table, position);
+}
+
+async function renew(input: Input<typeof api.renewJob>, appends: Appends = []): Promise<api.JobRenewed> {
+  const { edge, params, body, write } = input;
+  const { text } = await settleJob(input, renewLeases, { ...renewalOf(body), appends });
+  const queue = await findQueue(edge, params.name, write);
+  return { ...JSON.parse(text), ...(isCancelled(queue, body.receipt) && { cancelled: true }) };
+}
+
+export const renewJob = route(api.renewJob, (input) => renew(input));
+
+/** The progress is in one write with a renewal, so a try that has lost its lease cannot overwrite that of a later one. */
+export const reportProgress = route(api.reportProgress, async (input) => {
+  const { edge, params, body, write } = input;
+  const queue = await queueWithLease(edge, params.name, body.receipt, write);
+  if (!isActive(queue.group)) throw notReady(queue.view, params.name);
+  const position = positionOf(queue, body.receipt);
+  const record = position && jobAt(queue.view.table, position);
+  if (!record) return renew(input); // The job is cancelled or the lease is lost, and the renewal says which.
+  const stream = siblingOf(record.name, 'progress');
+  if (nameError(stream)) throw new HttpError('STREAM_NAME_INVALID', "the job's id is too long to store its progress");
+  const finish = queue.group.row.queue?.keep;
+  const head = keptAppend(stream, { ifMissing: { keep: false }, ...(finish && { finish }) });
+  return renew(input, [{ head, messages: [Buffer.from(oneLine(body.progress))] }]);
+});
 
 export const completeJob = route(api.completeJob, (input) => {
   const { receipt, result } = input.body;
@@ -45,4 +94,24 @@ export const failJob = route(api.failJob, (input) => {
 function summaryOf(json: string): string {
   const error: string | { readonly name: string; readonly message?: string | null } = JSON.parse(json);
   return typeof error === 'string' ? error : error.message || error.name;
+}
+
+export const releaseJob = route(api.releaseJob, async ({ edge, ctx, params: { name }, body, write }) => {
+  const queue = await queueWithLease(edge, name, body.receipt, write);
+  const position = positionOf(queue, body.receipt);
+  setHeaders(ctx, { 'Lamport-Time': Math.max(queue.view.commit, write.lamportTime ?? 0) });
+  if (!position) return undefined;
+  // The job's receipt stands behind its message, and would acknowledge it.
+  const receipt = { ...body.receipt, offset: position.offset, count: position.count };
+  const linger = body.still_running && isExclusive(queue, position);
+  const settlement = acknowledgementOf({ receipt, linger, keep_place: !linger });
+  const [answer] = await endLeases(edge, ctx, name, [{ settlement, key: undefined }], write);
+  if (answer instanceof HttpError && answer.code !== 'LEASE_LOST') throw answer;
+  return undefined;
+});
+
+/** Whether an order or a limit would be broken if the job's place went to another worker while its handler still runs (R88). */
+function isExclusive({ view, group }: Queue, position: Position): boolean {
+  const stream = view.table.get(position.stream);
+  return !!stream && (isLine(folderOf(stream.name)) || limitsConcurrency(group.row, stream.settings.tenant));
 }

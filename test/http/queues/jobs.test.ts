@@ -164,8 +164,72 @@ test('the worker of a cancelled job has lost its lease', async ([one]) => {
   const { receipt } = await queue.claim();
   assert.is((await queue.post('/renew', { receipt })).lease_ms, 30_000);
   assert.equal(await queue.post('/job/cancel', { id: 'a' }), { state: 'cancelled' });
-  for (const [path, more] of [['/renew'], ['/complete'], ['/fail', { error: 'x' }]] as const)
-    assert.is(errorOf(await queue.call('POST', path, { receipt, ...more })), '409 LEASE_LOST');
+  const reports = { '/renew': {}, '/progress': { progress: 1 }, '/complete': {}, '/fail': { error: 'x' } };
+  for (const [path, more] of Object.entries(reports))
+    assert.is(errorOf(await queue.call('POST', path, { receipt, ...more })), '409 LEASE_LOST', path);
+});
+
+test('a renewal says that a job of a sequence is cancelled, and the next one waits for its release', async ([one]) => {
+  const queue = new QueueCalls(one, 'cancelled-in-line');
+  for (const id of ['a', 'b']) await queue.add(id, { sequence: 's' });
+  const { receipt } = await queue.claim();
+  const renewed = { offsets: [], lease_ms: 30_000 };
+  assert.equal(await queue.post('/renew', { receipt }), renewed);
+  await queue.post('/job/cancel', { id: 'a' });
+  assert.equal(await queue.post('/renew', { receipt }), { ...renewed, cancelled: true });
+  assert.equal(await queue.post('/progress', { receipt, progress: 1 }), { ...renewed, cancelled: true });
+  for (const id of ['a', 'b']) assert.is((await queue.status(id)).progress, undefined);
+  assert.is((await queue.call('POST', '/claim?timeout=0', {})).status, 204);
+  await queue.post('/release', { receipt });
+  assert.is(await queue.run('/complete'), 'b');
+});
+
+test('only the current try can report progress, at any node and for any kind of job', async ([one, two]) => {
+  const queue = new QueueCalls(one, 'progress');
+  const elsewhere = new QueueCalls(two, 'progress');
+  for (const [id, options] of Object.entries({ 'a/b': {}, inLine: { sequence: 's' }, delayed: { after_ms: 0 } })) {
+    await queue.add(id, options);
+    const old = await queue.claim();
+    await queue.post('/fail', { receipt: old.receipt, error: 'no', permanent: true });
+    await queue.act('/retry', { ids: [id] });
+    const { receipt } = await queue.claim();
+    const report = `{"receipt":"${receipt}","progress":[\n1790000000000000123]}`;
+    assert.equal(await elsewhere.post('/progress', report), { offsets: [], lease_ms: 30_000 });
+    assert.is(errorOf(await queue.call('POST', '/progress', { receipt: old.receipt, progress: 0 })), '409 LEASE_LOST');
+    assert.match(`${(await queue.call('GET', `/job?id=${id}`)).body}`, '"progress":[1790000000000000123]');
+    await queue.post('/complete', { receipt });
+  }
+});
+
+test('a hold stops the tenant or the whole queue, and uses no try', async ([one]) => {
+  const queue = new QueueCalls(one, 'held');
+  await queue.put({ tries: 1 });
+  const hold = { error: 'too many requests', retry_after_ms: 3_600_000 };
+  await queue.add('a1', { tenant: 'a' });
+  await queue.run('/fail', { ...hold, hold: 'tenant' });
+  await queue.add('a2', { tenant: 'a' });
+  for (const id of ['b1', 'b2']) await queue.add(id, { tenant: 'b' });
+  assert.is(await queue.run('/fail', { ...hold, hold: 'group' }), 'b1');
+  assert.is((await queue.call('POST', '/claim?timeout=0', {})).status, 204);
+  assert.equal(await queue.counts(), { waiting: 4 });
+});
+
+test('a job that is given back keeps its place, and its sequence waits while it still runs', async ([one]) => {
+  const queue = new QueueCalls(one, 'released');
+  const release = async (fields: object = {}): Promise<unknown> => {
+    const { id, receipt, failures } = await queue.claim();
+    assert.is(failures, 0);
+    for (let i = 0; i < 2; i++) await queue.post('/release', { receipt, ...fields });
+    return id;
+  };
+  for (const id of ['a', 'b']) await queue.add(id);
+  assert.equal([await release(), await release({ still_running: true })], ['a', 'a']);
+  assert.equal([await queue.run('/complete'), await queue.run('/complete')], ['a', 'b']);
+
+  for (const id of ['c', 'd']) await queue.add(id, { sequence: 's' });
+  assert.is(await release(), 'c');
+  assert.is(await release({ still_running: true }), 'c');
+  assert.is((await queue.call('POST', '/claim?timeout=0', {})).status, 204);
 });
 
 test("the group's routes name the job, and take its outcome", async ([one]) => {
@@ -219,7 +283,9 @@ test('a bad report leaves the job running', async ([one]) => {
     ['/complete', {}],
     ['/complete', { receipt, value: 1 }],
     ['/renew', { receipt, alone: true }],
+    ['/progress', { receipt }],
     ['/fail', { receipt }],
+    ['/fail', { receipt, error: 'x', hold: 'group' }],
     ['/fail', { receipt, error: 5 }],
     ['/fail', { receipt, error: { message: 5 } }],
     ['/fail', { receipt, error: 'x', permanent: true, retry_after_ms: 1 }],

@@ -121,7 +121,13 @@ const calls: readonly (readonly [method: string, path: string, body: object | un
   ['POST', '/resume', {}, ''],
   ['POST', '/claim?timeout=0', {}, ''],
 ];
-const reports = ['/renew', '/complete', '/fail'];
+const reports = {
+  '/renew': {},
+  '/progress': { progress: 1 },
+  '/complete': {},
+  '/fail': { error: 'no' },
+  '/release': {},
+};
 
 test(
   'each call needs its rights',
@@ -135,7 +141,8 @@ test(
         if (role === 'producer' && path === '/jobs')
           await post(node, 'queues/q/job/cancel', { id: 'a' }, bearer(ownerToken));
       }
-      for (const path of reports) assert.is((await queue.call('POST', path, {})).status, role === 'worker' ? 400 : 403);
+      for (const path of Object.keys(reports))
+        assert.is((await queue.call('POST', path, {})).status, role === 'worker' ? 400 : 403);
       const restored = await post(node, 'restore', { queues: [{ queue: 'q', restoring: false }] }, tokenOf(role));
       assert.is(restored.status, role === 'worker' ? 204 : 403);
       const { body } = await callAt(node, '/v1/queues', { headers: tokenOf(role) });
@@ -180,8 +187,8 @@ test(
     await queue.fill(2);
     const answers = [await callAt(node, '/v1/queues'), await post(node, 'restore', { queues: [] })];
     for (const [method, path, body] of calls) answers.push(await queue.call(method, path, body));
-    for (const path of reports)
-      answers.push(await queue.call('POST', path, { receipt: anyReceipt, ...(path === '/fail' && { error: 'no' }) }));
+    for (const [path, fields] of Object.entries(reports))
+      answers.push(await queue.call('POST', path, { receipt: anyReceipt, ...fields }));
     assert.equal(
       answers.map(errorOf),
       answers.map(() => '409 FORMAT_TOO_OLD'),

@@ -35,8 +35,11 @@ function writeSamples({ receipts: { job: receipt } }: Scene): readonly Sample[] 
     manage('complete-many', { jobs: [{ receipt, result: 1 }] }),
     manage('claim?timeout=0', { worker: 'w' }),
     manage('renew', { receipt }),
+    manage('progress', { receipt, progress: 1 }),
+    manage('release', { receipt, still_running: true }),
     manage('complete', { receipt, result: 1 }),
     manage('fail', { receipt, error: 'no', retry_after_ms: hourMs }),
+    ...['group', 'tenant'].map((hold) => manage('fail', { receipt, error: 'no', retry_after_ms: hourMs, hold })),
     manage('fail', { receipt, error: thrown, permanent: true }),
     ...['retry', 'cancel'].flatMap((call) => [
       manage(call, { ids: ['job-delayed'], cursor: null }),
