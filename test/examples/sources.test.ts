@@ -1,4 +1,4 @@
-/** The examples stay short and can be copied. */
+/** The TypeScript examples stay short and can be copied. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -6,7 +6,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 
 const folder = fileURLToPath(new URL('../../../examples/', import.meta.url));
-const names = readdirSync(folder).filter((name) => name !== 'README.md');
+const names = readdirSync(folder).filter((name) => name !== 'README.md' && name !== 'python');
 const sourceOf = (name: string): string =>
   readdirSync(join(folder, name))
     .map((file) => readFileSync(join(folder, name, file), 'utf8'))

@@ -1,0 +1,576 @@
+"""Add and run the jobs of a distributed-log queue from Python.
+
+Copy this file into your project. It needs Python 3.9 or later, and only the standard library.
+
+    queue = Queue("words", ["http://127.0.0.1:8001", "http://127.0.0.1:8002"])
+
+    job = queue.add("the quick brown fox")            # In a producer.
+    print(queue.result(job.id))
+
+    queue.work(lambda job: len(job.value.split()))    # In a worker.
+
+A handler can run more than once for a job, for example if its worker crashes just before it
+reports. So give other systems the job's id as an idempotency key.
+
+Problems are reported to the logger "distributed_log". The manual's page
+docs/guides/other-languages.md is the guide to this file.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import http.client
+import inspect
+import json
+import logging
+import math
+import os
+import signal
+import socket
+import threading
+import time
+import traceback
+import uuid
+from datetime import datetime
+from typing import Any, Callable, Iterable, Iterator, NamedTuple
+from urllib.parse import quote, urlencode, urlsplit
+
+logger = logging.getLogger("distributed_log")
+
+MAX_REQUEST_BYTES = 4 * 1024 * 1024
+MAX_BATCH_BYTES = 1024 * 1024
+MAX_BATCH_JOBS = 1000
+MAX_WAIT_MS = 30 * 24 * 3600 * 1000
+
+# A node that has not answered after this time is left for the next one.
+ATTEMPT_SECONDS = 5
+# A claim is never aborted, because its answer may hold a job. So a worker can take this long to stop.
+CLAIM_SECONDS = 2
+# How often a waiting thread looks at its deadlines.
+TICK_SECONDS = 0.1
+
+
+# ------------------------------------------------------------------------------------------ errors
+
+
+class QueueError(Exception):
+    """A call has failed. `code` is one of the API's error codes, such as "RIGHT_MISSING"."""
+
+    def __init__(self, code: str, message: str):
+        super().__init__(code, message)
+        self.code = code
+        self.message = message
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}"
+
+
+class Unavailable(QueueError):
+    """No node could serve the call in time. If it was a write, it may still have been made."""
+
+
+class PermanentFailure(Exception):
+    """A handler raises this to make its job dead at once."""
+
+
+class RetryLater(Exception):
+    """A handler raises this to get its job again after exactly this wait, of up to 30 days.
+
+    That uses up a try, unless there is a `hold`. With hold="group", no job of the queue starts
+    during the wait, and with hold="tenant", no job of the same tenant does.
+    """
+
+    def __init__(self, after_ms: float, hold: str | None = None):
+        if hold not in (None, "group", "tenant"):
+            raise ValueError(f'hold must be "group" or "tenant", not {hold!r}')
+        super().__init__("the handler asked to retry later")
+        self.after_ms = math.ceil(min(max(after_ms, 0), MAX_WAIT_MS))
+        self.hold = hold
+
+
+# --------------------------------------------------------------------------------------- the queue
+
+
+class Added(NamedTuple):
+    """A job that was added, or the one that already had its id or its unique key."""
+
+    id: str
+    is_new: bool
+
+
+class Queue:
+    """A job queue. Threads can share it.
+
+    `urls` are the addresses of the nodes, and `token` is needed if the cluster uses tokens. Their
+    defaults are the variables DISTRIBUTED_LOG_URLS, with commas between the addresses, and
+    API_TOKEN. A call tries the nodes in turn for `timeout_ms`, and then raises Unavailable.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        urls: str | Iterable[str] | None = None,
+        *,
+        token: str | None = None,
+        timeout_ms: float = 30_000,
+    ):
+        if urls is None:
+            urls = os.environ.get("DISTRIBUTED_LOG_URLS") or "http://127.0.0.1:8001"
+        if isinstance(urls, str):
+            urls = urls.replace(",", " ").split()
+        token = token or os.environ.get("API_TOKEN")
+        self._nodes = _Nodes(urls, f"/v1/queues/{quote(name, safe='')}", token, timeout_ms / 1000)
+
+    def add(self, value: Any, **options: Any) -> Added:
+        """Adds a job, and returns once a majority of the nodes has it on disk.
+
+        The options are id, unique, replace, after_ms, at, sequence, tenant, priority and headers.
+        """
+        return self._add_alone(_new_job(value, options))
+
+    def add_all(
+        self, values: Iterable[Any], options: Callable[[Any], dict] | None = None
+    ) -> list[Added]:
+        """Adds any number of jobs, in order. `options` returns the options for a value.
+
+        If it fails, some jobs may have been added. If they have ids, simply call it again.
+        """
+        if isinstance(values, (str, dict)):
+            raise TypeError("add_all takes a list of values")
+        jobs = [_new_job(value, options(value) if options else {}) for value in values]
+        # The first job goes alone, because only that call declares the queue.
+        batches = [jobs[:1], *_batches_of(jobs[1:])]
+        return [added for batch in batches for added in self._add_batch(batch)]
+
+    def status(self, id: str) -> dict:
+        """Returns the job's `state`, with details such as its `progress`, `result` or `error`."""
+        return self._nodes.call("GET", "/job", query={"id": id})
+
+    def result(self, id: str, timeout_ms: float = math.inf) -> Any:
+        """Waits for what the job's handler returns. Raises JOB_DEAD, JOB_CANCELLED or TIMEOUT."""
+        deadline = time.monotonic() + timeout_ms / 1000
+        while True:
+            wait = min(max(deadline - time.monotonic(), 0), 10)
+            job = self._nodes.call("GET", "/job", query={"id": id, "wait": "true"}, wait=wait)
+            if job["state"] == "done":
+                return job.get("result")
+            if job["state"] == "dead":
+                raise QueueError("JOB_DEAD", f"the job {id} has failed: {job.get('error')}")
+            if job["state"] == "cancelled":
+                raise QueueError("JOB_CANCELLED", f"the job {id} has been cancelled")
+            if time.monotonic() >= deadline:
+                raise QueueError("TIMEOUT", f"the job {id} is still {job['state']}")
+
+    def cancel(self, id: str) -> bool:
+        """Cancels a job. Returns False if it is already done or dead."""
+        return self._nodes.write("/job/cancel", {"id": id})["state"] == "cancelled"
+
+    def work(
+        self,
+        handler: Callable[[Job], Any],
+        *,
+        concurrency: int = 1,
+        handler_ms: float = 300_000,
+        grace_ms: float = 20_000,
+        worker: str | None = None,
+        stop: threading.Event | None = None,
+        **settings: Any,
+    ) -> None:
+        """Calls `handler(job)` for each job, until SIGTERM or SIGINT arrives or `stop` is set.
+
+        Up to `concurrency` handlers run at once, each in a thread. A try fails after `handler_ms`.
+        When the worker stops, its handlers get `grace_ms` to finish, and their jobs are then given
+        back. `worker` is its name in the status of a job. The `settings` are those of the whole
+        queue, such as tries, backoff_ms and lease_ms.
+
+        An outage does not end a worker. If it cannot go on, for example because its token lacks a
+        right, it raises a QueueError.
+        """
+        if not callable(handler) or inspect.iscoroutinefunction(handler):
+            raise TypeError("the handler must be a plain function; it can call asyncio.run")
+        if concurrency < 1:
+            raise ValueError(f"concurrency must be at least 1, not {concurrency}")
+        name = worker or f"{socket.gethostname()}:{os.getpid()}"
+        stop = stop or threading.Event()
+        _Worker(self._nodes, name, handler, handler_ms / 1000, stop).run(
+            settings, concurrency, grace_ms / 1000
+        )
+
+    def _add_alone(self, job: dict) -> Added:
+        answer = self._nodes.write("/jobs", job)
+        return Added(answer["id"], answer["is_new"])
+
+    def _add_batch(self, jobs: list[dict]) -> list[Added]:
+        if len(jobs) < 2:
+            return [self._add_alone(job) for job in jobs]
+        try:
+            answer = self._nodes.write("/add-many", {"jobs": jobs})
+        except QueueError as error:
+            if error.code != "FORMAT_TOO_OLD":  # The cluster has yet to be upgraded.
+                raise
+            return [self._add_alone(job) for job in jobs]
+        known = set(answer["known"])
+        added = [Added(job["id"], place not in known) for place, job in enumerate(jobs)]
+        for place in answer["left_out"]:
+            added[place] = self._add_alone(jobs[place])  # This succeeds, or says what is wrong.
+        return added
+
+
+def _new_job(value: Any, options: dict) -> dict:
+    job = {name: option for name, option in options.items() if option is not None}
+    if "unique" not in job:
+        job.setdefault("id", f"{time.time_ns():x}-{os.urandom(8).hex()}")
+    if isinstance(job.get("at"), datetime):
+        job["at"] = job["at"].astimezone().isoformat(timespec="milliseconds")
+    job["value"] = _copy_of(value)
+    return job
+
+
+def _batches_of(jobs: list[dict]) -> Iterator[list[dict]]:
+    """Joins neighbouring jobs. One with a delay, a sequence or a unique key must be added alone."""
+    batch: list[dict] = []
+    batch_bytes = 0
+    for job in jobs:
+        is_plain = job.keys() <= {"id", "value", "headers", "tenant", "priority"}
+        job_bytes = len(_encode(job)) if is_plain else math.inf
+        if batch_bytes + job_bytes > MAX_BATCH_BYTES or len(batch) == MAX_BATCH_JOBS:
+            yield batch
+            batch, batch_bytes = [], 0
+        batch.append(job)
+        batch_bytes += job_bytes
+    yield batch
+
+
+def _encode(value: Any) -> bytes:
+    """Raises an error for what JSON cannot store, such as a date, a set or NaN."""
+    text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
+    return text.encode(errors="backslashreplace")  # JSON escapes a lone surrogate in the same way.
+
+
+def _copy_of(value: Any) -> Any:
+    """Checks that a value can be stored, and protects it from changes while it waits to be sent."""
+    return json.loads(_encode(value))
+
+
+# -------------------------------------------------------------------------------------- the worker
+
+
+class Job:
+    """What a handler gets."""
+
+    def __init__(self, claimed: dict, report: Callable[[Any], None]):
+        self.id: str = claimed["id"]
+        self.value: Any = claimed["value"]
+        self.headers: dict[str, str] = claimed["headers"]
+        self.tenant: str | None = claimed.get("tenant")
+        # How many earlier tries have failed.
+        self.failures: int = claimed["failures"]
+        # When the job was added, and for the run of a schedule, when it was due. Both are RFC 3339.
+        self.added_at: str | None = claimed.get("added_at")
+        self.due: str | None = claimed.get("due")
+        # Set if the job is cancelled, has timed out or has gone to another worker, or if the worker
+        # stops waiting for it. The handler should then end soon. What it returns is dropped.
+        self.aborted = threading.Event()
+        self._report = report
+
+    def progress(self, value: Any) -> None:
+        """Publishes any JSON value as the job's progress. It neither waits nor raises."""
+        self._report(value)
+
+
+class _Worker:
+    """Has one thread for each handler that may run. That claims a job, and sees its try through."""
+
+    def __init__(
+        self, nodes: _Nodes, name: str, handler: Callable, timeout: float, stop: threading.Event
+    ):
+        self.nodes = nodes
+        self.name = name
+        self.handler = handler
+        self.timeout = timeout
+        self.stop = stop
+        self.grace_is_over = threading.Event()
+        self.error: Exception | None = None
+
+    def run(self, settings: dict, concurrency: int, grace: float) -> None:
+        with _stopping_on_signals(self.stop):
+            self._ask("PUT", "", settings)
+            threads = [_start(self._run_jobs) for _ in range(concurrency)]
+            # `stop.wait()` takes a lock, which the signal handler in this same thread needs too.
+            while not self.stop.is_set():
+                time.sleep(TICK_SECONDS)
+        _join(threads, grace)
+        self.grace_is_over.set()
+        _join(threads, ATTEMPT_SECONDS)
+        if self.error:
+            raise self.error
+
+    def _run_jobs(self) -> None:
+        try:
+            while not self.stop.is_set():
+                claimed = self._ask("POST", "/claim", {"worker": self.name}, wait=CLAIM_SECONDS)
+                if claimed:
+                    _Try(self, claimed).run()
+        except Exception as error:
+            self.error = error
+            self.stop.set()
+
+    def _ask(self, method: str, route: str, body: dict, wait: float | None = None) -> Any:
+        """Repeats a call through any outage. Returns None if the worker stops first."""
+        while not self.stop.is_set():
+            try:
+                return self.nodes.call(method, route, body, wait=wait, retry_for=0)
+            except Unavailable:
+                time.sleep(2 * TICK_SECONDS)
+        return None
+
+
+class _Try:
+    """One try of a job. The handler runs in a thread of its own, so that the lease can be renewed."""
+
+    def __init__(self, worker: _Worker, claimed: dict):
+        self.worker = worker
+        self.job = Job(claimed, self._note_progress)
+        self.receipt: str = claimed["receipt"]
+        self.lease: float = claimed["lease_ms"] / 1000
+        self.renewed_at = time.monotonic()
+        self.result: Any = None
+        self.error: BaseException | None = None
+        self.has_ended = threading.Event()
+        # It holds the newest progress, until that is sent.
+        self.unsent: collections.deque = collections.deque(maxlen=1)
+
+    def run(self) -> None:
+        try:
+            if self.worker.stop.is_set():
+                return self._send("/release", {})
+            _start(self._call_handler)
+            try:
+                self._see_through()
+            except QueueError as error:  # Most likely, the job is cancelled or its lease has run out.
+                self._give_back(f"is aborted: {error}", patience=self.lease / 3)
+        except QueueError as error:
+            logger.warning("the job %s was not given back: %s", self.job.id, error)
+
+    def _call_handler(self) -> None:
+        try:
+            self.result = self.worker.handler(self.job)
+        except BaseException as error:  # Even sys.exit() only fails the job.
+            self.error = error
+        self.has_ended.set()
+
+    def _see_through(self) -> None:
+        """Keeps the lease while the handler runs, and then reports how the try has ended."""
+        deadline = time.monotonic() + self.worker.timeout
+        while not self.has_ended.wait(TICK_SECONDS):
+            now = time.monotonic()
+            if self.worker.grace_is_over.is_set():
+                return self._give_back("is given back, because the worker stops", patience=0.6)
+            if now >= deadline:
+                self._abort(patience=self.lease / 3)
+                return self._fail(TimeoutError(f"the handler took over {self.worker.timeout:g} s"))
+            self._send_progress()
+            if now >= self.renewed_at + self.lease / 3:
+                with contextlib.suppress(Unavailable):  # The next round tries another node.
+                    self._renew("/renew", {}, retry_for=0)
+        self._send_progress()
+        if self.job.aborted.is_set():
+            self._give_back("has been cancelled", patience=0)
+        elif self.error is None:
+            self._complete()
+        else:
+            self._fail(self.error)
+
+    def _renew(self, route: str, fields: dict, retry_for: float) -> None:
+        sent_at = time.monotonic()
+        answer = self._send(route, fields, retry_for)
+        self.renewed_at = sent_at
+        self.lease = answer["lease_ms"] / 1000
+        # The renewals go on, so that the next job of its sequence waits until the handler has ended.
+        if answer.get("cancelled"):
+            self.job.aborted.set()
+
+    def _note_progress(self, value: Any) -> None:
+        try:
+            self.unsent.append(_copy_of(value))
+        except Exception as error:
+            logger.warning("the progress of the job %s was not stored: %s", self.job.id, error)
+
+    def _send_progress(self) -> None:
+        if not self.unsent:
+            return
+        try:
+            self._renew("/progress", {"progress": self.unsent.pop()}, retry_for=self.lease / 3)
+        except QueueError as error:
+            if error.code == "LEASE_LOST":
+                raise
+            logger.warning("the progress of the job %s was not stored: %s", self.job.id, error)
+
+    def _complete(self) -> None:
+        """If the result can never be stored, another try would only repeat the job's effects."""
+        try:
+            result = _copy_of(self.result)
+        except Exception as error:
+            return self._give_up(error)
+        try:
+            self._send("/complete", {"result": result})
+        except QueueError as error:
+            if error.code not in ("BODY_TOO_LARGE", "MESSAGE_TOO_LARGE", "STREAM_FULL"):
+                raise
+            self._give_up(error)
+
+    def _give_up(self, cause: Exception) -> None:
+        reason = f"the handler has run, but its result cannot be stored: {cause}"
+        self._fail(PermanentFailure(f"{reason}. Make it return plain data of under 4 MiB, or None"))
+
+    def _fail(self, error: BaseException) -> None:
+        described = traceback.TracebackException.from_exception(error)
+        stack = "".join(described.format())
+        details = {"name": type(error).__name__, "message": str(described)[:1000]}
+        failure: dict = {"error": {**details, "stack": stack[-3000:]}}
+        if isinstance(error, RetryLater):
+            failure.update(retry_after_ms=error.after_ms, hold=error.hold)
+        else:
+            failure.update(permanent=isinstance(error, PermanentFailure))
+            logger.error("the job %s has failed:\n%s", self.job.id, stack.rstrip())
+        self._send("/fail", failure)
+
+    def _abort(self, patience: float) -> None:
+        """Asks the handler to end, and waits for that. Python cannot end a thread by force."""
+        self.job.aborted.set()
+        self.has_ended.wait(patience)
+
+    def _give_back(self, why: str, patience: float) -> None:
+        logger.warning("the job %s %s", self.job.id, why)
+        self._abort(patience)
+        self._send("/release", {"still_running": not self.has_ended.is_set()})
+
+    def _send(self, route: str, fields: dict, retry_for: float = 600) -> Any:
+        """By default, it outlasts a long outage, because a new leader continues the leases."""
+        body = {"receipt": self.receipt, **fields}
+        # An attempt that hangs must leave time for another before the lease runs out.
+        attempt = min(self.lease / 4, ATTEMPT_SECONDS)
+        # A repeated renewal or release does no harm, so it needs no key.
+        key = None if route in ("/renew", "/release") else str(uuid.uuid4())
+        return self.worker.nodes.call(
+            "POST", route, body, key=key, attempt=attempt, retry_for=retry_for
+        )
+
+
+@contextlib.contextmanager
+def _stopping_on_signals(stop: threading.Event) -> Iterator[None]:
+    """Afterwards the signals have their earlier effect, so a second Ctrl-C ends the program."""
+    is_main = threading.current_thread() is threading.main_thread()
+    signals = (signal.SIGTERM, signal.SIGINT) if is_main else ()
+    earlier = {each: signal.signal(each, lambda *_: stop.set()) for each in signals}
+    try:
+        yield
+    finally:
+        for each, handler in earlier.items():
+            signal.signal(each, handler or signal.SIG_DFL)
+
+
+def _start(target: Callable[[], None]) -> threading.Thread:
+    thread = threading.Thread(target=target, daemon=True)  # It cannot keep the program alive.
+    thread.start()
+    return thread
+
+
+def _join(threads: list[threading.Thread], seconds: float) -> None:
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline and any(thread.is_alive() for thread in threads):
+        time.sleep(TICK_SECONDS)
+
+
+# --------------------------------------------------------------------------------------- the nodes
+
+
+class _Nodes:
+    """Sends each call to one node, and moves to another if that one fails or says that it is sick."""
+
+    def __init__(self, urls: Iterable[str], path: str, token: str | None, timeout: float):
+        # When each node was last left. Calls go to the one for which that is longest ago.
+        self.left_at = {url.rstrip("/"): -math.inf for url in urls}
+        if not self.left_at or not all(map(_is_address, self.left_at)):
+            raise ValueError(f"urls must be addresses such as http://127.0.0.1:8001, not {urls!r}")
+        self.path = path
+        self.timeout = timeout
+        self.headers = {"Content-Type": "application/json"}
+        if token:
+            self.headers["Authorization"] = f"Bearer {token.strip()}"
+
+    def write(self, route: str, body: dict) -> Any:
+        """All attempts have the same key, so the write is made only once, whichever nodes get it."""
+        return self.call("POST", route, body, key=str(uuid.uuid4()))
+
+    def call(
+        self,
+        method: str,
+        route: str,
+        body: dict | None = None,
+        *,
+        query: dict | None = None,
+        key: str | None = None,
+        wait: float | None = None,
+        attempt: float = ATTEMPT_SECONDS,
+        retry_for: float | None = None,
+    ) -> Any:
+        """Returns the parsed answer. `wait` is how long the node may wait for a job or its end."""
+        data = None if body is None else _encode(body)
+        if data and len(data) > MAX_REQUEST_BYTES:
+            raise QueueError("BODY_TOO_LARGE", f"{len(data)} bytes are more than the 4 MiB of a call")
+        headers = {**self.headers, "Idempotency-Key": key} if key else self.headers
+        deadline = time.monotonic() + (self.timeout if retry_for is None else retry_for)
+        while True:
+            url = min(self.left_at, key=self.left_at.__getitem__)
+            timeout_ms = math.ceil(1000 * (attempt if wait is None else wait))
+            target = f"{self.path}{route}?{urlencode({**(query or {}), 'timeout': timeout_ms})}"
+            try:
+                return self._send(url, method, target, data, headers, attempt + (wait or 0.5))
+            except Unavailable as error:
+                self._leave(url, str(error), time.monotonic())
+                if time.monotonic() >= deadline:
+                    raise
+                if isinstance(error.__cause__, socket.timeout):  # The network may simply be slow.
+                    attempt = min(1.5 * attempt, 30)
+                time.sleep(TICK_SECONDS)
+
+    def _send(
+        self, url: str, method: str, target: str, data: bytes | None, headers: dict, timeout: float
+    ) -> Any:
+        scheme, host, prefix, *_ = urlsplit(url)
+        connect = http.client.HTTPSConnection if scheme == "https" else http.client.HTTPConnection
+        try:
+            with contextlib.closing(connect(host, timeout=timeout)) as connection:
+                connection.request(method, prefix + target, data, headers)
+                response = connection.getresponse()
+                text = response.read()
+            if sickness := response.getheader("Node-Sick"):
+                # A sick node still works, so it goes before those that have failed in the last minute.
+                self._leave(url, sickness, time.monotonic() - 60)
+            if response.status < 300:
+                return None if response.status == 204 else json.loads(text)
+        except (OSError, http.client.HTTPException, ValueError, RecursionError) as error:
+            raise Unavailable("NO_ANSWER", f"{type(error).__name__}: {error}") from error
+        raise _error_of(response.status, text)
+
+    def _leave(self, url: str, reason: str, at: float) -> None:
+        if at > self.left_at[url] + 10:  # An outage is reported only once.
+            logger.warning("%s: %s; trying the other nodes first", url, reason)
+        self.left_at[url] = max(self.left_at[url], at)
+
+
+def _is_address(url: str) -> bool:
+    parts = urlsplit(url)
+    return parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
+
+
+def _error_of(status: int, text: bytes) -> QueueError:
+    kind = Unavailable if status >= 500 or status in (408, 429) else QueueError
+    try:
+        answer = json.loads(text)
+        return kind(answer["code"], f"{answer.get('detail', answer['error'])}. {answer['hint']}")
+    except (ValueError, LookupError, TypeError):  # A proxy has answered.
+        code = "BODY_TOO_LARGE" if status == 413 else f"HTTP_{status}"
+        return kind(code, text[:200].decode(errors="replace"))
