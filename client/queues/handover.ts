@@ -7,9 +7,9 @@ import type { Signal } from '../runtime/waiting.ts';
 import { lacksRight } from '../streams/calls.ts';
 import { GroupCalls } from '../workers/groupCalls.ts';
 import type { Crew, GroupWork } from '../workers/plan.ts';
+import { declareWithLimits } from './cleanup.ts';
 import type { WorkerContext } from './context.ts';
 import { reportCrashes } from './crashes.ts';
-import { declareQueue } from './declaring.ts';
 import { askQueue } from './requests.ts';
 
 export class Handover {
@@ -39,8 +39,7 @@ export class Handover {
     const context = this.#context;
     const { signal, warn, fail } = crew;
     try {
-      const settings = { keep_finished: context.keepFinished };
-      const { ready } = await declareQueue(context, { signal, timeoutMs: Infinity }, settings);
+      const { ready } = await declareWithLimits(context, crew);
       await this.#putDeathsGroup(signal);
       // This read waits a moment for the nodes to classify the existing jobs. A try that begins before that stores no stack.
       if (!ready) await askQueue(context, { route: '' }, { signal }).catch(() => {});

@@ -2,10 +2,12 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
+import { limitsOf, queueOfRecord } from '../../actors/protocol/jobs/cleanup.ts';
 import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
+import { type FinishLimits, finishOf } from '../../actors/protocol/streams/finish.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import type { TableSnapshot } from '../../actors/protocol/streams/table.ts';
+import type { StreamTable, TableSnapshot } from '../../actors/protocol/streams/table.ts';
 import { timerCountOf, timersOf } from '../../actors/protocol/streams/timers.ts';
 import { begin, send } from '../answer/answer.ts';
 import type { AnswerTurn } from '../answer/answerTurn.ts';
@@ -49,10 +51,14 @@ export const listStreams = route(api.listStreams, async ({ edge, ctx, turn, quer
     messagesAfter === undefined
       ? undefined
       : messageLinesOf(turn.counting(edge.node.streams), view, snapshot, prefix, messagesAfter);
-  const lines = linesOf(snapshot, groups, entries, query.timers, sourceOf);
+  const lines = linesOf(snapshot, groups, entries, query.timers, sourceOf, (row) => listedLimitsOf(view.table, row));
   await sendLines(edge, ctx, turn, lines, messages).finally(snapshot.release);
   return answered;
 });
+
+/** A backup saves these. A restore suspends its queues, and must read back the limits that it has written, even if a worker raises them. */
+const listedLimitsOf = (table: Pick<StreamTable, 'groups'>, row: StreamRow): FinishLimits | null =>
+  queueOfRecord(table, row.name)?.phase === 'suspended' ? finishOf(row) : limitsOf(table, row);
 
 /** An empty text stands for work that has found nothing. */
 function* linesOf(
@@ -61,6 +67,7 @@ function* linesOf(
   entries: Iterable<StreamRow | Folder | null>,
   withTimers: boolean,
   sourceOf: (fork: StreamRow) => StreamRow | undefined,
+  finishLimitsOf: (row: StreamRow) => FinishLimits | null,
 ): Iterable<string> {
   if (groups) yield groupsLineOf(groups);
   for (const entry of entries) {
@@ -69,7 +76,7 @@ function* linesOf(
       continue;
     }
     const positions = groups && positionsIn(groups, streams.named(entry.name) as Stream);
-    yield lineOf(entry, sourceOf(entry), timerCountOf(timers, entry.id), positions);
+    yield lineOf(entry, sourceOf(entry), finishLimitsOf(entry), timerCountOf(timers, entry.id), positions);
     for (const timer of withTimers ? timersOf(timers, entry.id) : []) yield timerLineOf(entry.name, timer);
   }
 }
@@ -121,6 +128,7 @@ const folderLineOf = ({ name, streams, count, truncated, bytes }: Folder): strin
 const lineOf = (
   { name, id, settings, tail, count, cut, bytes, isClosed, time, finish }: StreamRow,
   source: StreamRow | undefined,
+  limits: FinishLimits | null,
   timers: number,
   positions: readonly ListedPosition[] | undefined,
 ): string =>
@@ -141,7 +149,7 @@ const lineOf = (
     timers: timers || undefined,
     truncated_to: cut.count > 0 ? offsetText(cut.offset) : undefined,
     finished_to: finish ? offsetText(finish.offset) : undefined,
-    finish: finish?.count === count ? finishJsonOf(finish) : undefined,
+    finish: limits ? finishJsonOf(limits) : undefined,
     written_at: time > 0 ? timeText(time) : undefined,
     positions,
   } satisfies api.ListedStream)}\n`;

@@ -80,10 +80,13 @@ const mark = sometimes(
       oldAttempts: record(point),
       hasAttempts: fc.constant(true),
       hasProgress: fc.constant(true),
+      isRun: fc.constant(true),
     }),
   ),
 );
-const queue = record({ phase: fc.constantFrom('active', 'suspended'), since: number, keep: record(finishLimits) });
+const queueSettings = { phase: fc.constantFrom('active', 'suspended'), since: number, keep: record(finishLimits) };
+const raises = fc.array(record({ at: number, keep: record(finishLimits) }), { minLength: 1, maxLength: 8 });
+const queue = fc.oneof(record(queueSettings), record({ ...queueSettings, raises }));
 const row = record({
   id: number,
   name: text,

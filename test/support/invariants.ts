@@ -57,7 +57,7 @@ export const invariants = {
   I35: 'a restore equals the log up to its point, knows its keys, and reuses no id or Lamport time (R69)',
   I36: 'a timer fires once, in order and not before its time, unless it was cancelled first; and then never (R71)',
   I37: 'a dead letter is replayed or discarded once, and a replayed one gets one result or is dead again (R74)',
-  I38: 'a time to live ends and a finished stream is cleaned up, but never early; only an idle stream is deleted as idle; no group handles a message that was truncated before its lease (R47, R77, R86)',
+  I38: 'a time to live ends and a finished stream is cleaned up, but never early; only an idle stream is deleted as idle; no group handles a message that was truncated before its lease (R47, R77, R86, R103)',
   I39: 'slots and shorthand read exactly like their expansion: in counts, statuses, listings, lags, reads, checkpoints and backups (R96, R97)',
 } as const;
 export type InvariantNumber = keyof typeof invariants;

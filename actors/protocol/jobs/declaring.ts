@@ -9,6 +9,7 @@ import type { Journal } from '../streams/journal.ts';
 import { atTailOf } from '../streams/packing.ts';
 import { rangeBelow } from '../streams/streamMap.ts';
 import type { StreamTable } from '../streams/table.ts';
+import { withLimits } from './cleanup.ts';
 import type { QueuePhase } from './marks.ts';
 import { companionOf, defaultKeep, prefixOf, queueNamePattern } from './names.ts';
 import type { PutQueueRequest } from './requests.ts';
@@ -31,10 +32,10 @@ function firstPhaseOf(table: StreamTable, queue: string): QueuePhase {
 
 const withPhase = (row: GroupRow, phase: QueuePhase, since: Lamport): GroupRow => ({
   ...row,
-  queue: { phase, since, keep: row.queue?.keep ?? defaultKeep },
+  queue: { keep: defaultKeep, ...row.queue, phase, since },
 });
-const withKeep = (row: GroupRow, keep: FinishLimits | null): GroupRow =>
-  keep && row.queue ? { ...row, queue: { ...row.queue, keep } } : row;
+const withKeep = (row: GroupRow, keep: FinishLimits | null, moment: Moment): GroupRow =>
+  keep && row.queue ? { ...row, queue: withLimits(row.queue, keep, moment) } : row;
 
 export function declarationOf(
   table: StreamTable,
@@ -52,7 +53,7 @@ export function declarationOf(
   const known = put.row.queue?.phase;
   const isReleased = isRestoring === false && (known ?? 'suspended') === 'suspended';
   const phase = isRestoring ? 'suspended' : isReleased ? 'restored' : (known ?? firstPhaseOf(table, name));
-  return { ...put, row: withKeep(phase === known ? put.row : withPhase(put.row, phase, moment.at), keep) };
+  return { ...put, row: withKeep(phase === known ? put.row : withPhase(put.row, phase, moment.at), keep, moment) };
 }
 
 /** Beginning a sweep ends one that is under way. */
@@ -105,5 +106,5 @@ const isDefault = ({ keepSeconds, keepStreams }: FinishLimits): boolean =>
 /** A worker of 0.10.0 tells its cleanup limits only with its results. They must hold for the outcomes that the leader writes too. */
 export function adoptLimits(journal: Journal, { row }: Group, keep: FinishLimits): void {
   if (isDefault(keep) || !row.queue || !isDefault(row.queue.keep) || !companionIn(journal.table, row.name)) return;
-  journal.log({ kind: 'group', row: withKeep(row, keep), isFromNow: false });
+  journal.log({ kind: 'group', row: withKeep(row, keep, journal.moment), isFromNow: false });
 }

@@ -3,6 +3,7 @@ import { objectIn } from '../formats/json.ts';
 import { timeText } from '../streams/envelopes.ts';
 import type { StreamMessage } from '../streams/reading.ts';
 import { hasRouting, type Routing, type StreamRow } from '../streams/rows.ts';
+import { runFlagIn } from './cleanup.ts';
 import { recordNameOf } from './letters.ts';
 import { type JobLifecycle, noCleanup } from './lifecycle.ts';
 import { withState } from './marks.ts';
@@ -65,7 +66,8 @@ export function startRun(lifecycle: JobLifecycle, { row, offset, count, time, du
     due: `"${timeText(due ?? time)}"`,
     added_at: `"${timeText(time)}"`,
   });
-  const mark = { state: 'waiting', line: row.id, copy: { offset, count }, digest } as const;
+  const runFlag = runFlagIn(lifecycle.journal.moment.format);
+  const mark = { state: 'waiting', line: row.id, copy: { offset, count }, digest, ...runFlag } as const;
   lifecycle.append(freeNameOf(lifecycle, [usual]), { finish: noCleanup, ...routingOf(row.settings) }, [message], mark);
   if (unfinished) lifecycle.cancel(unfinished);
 }

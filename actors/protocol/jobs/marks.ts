@@ -37,6 +37,8 @@ export interface JobMark {
   readonly oldAttempts?: MessagePlace | undefined;
   readonly hasProgress?: true | undefined;
   readonly hasAttempts?: true | undefined;
+  /** From log format 9, the run of a schedule has this, also once it has ended (R103). */
+  readonly isRun?: true | undefined;
 }
 export const unknownLine = 0;
 
@@ -58,9 +60,10 @@ export function withState(mark: JobMark, state: StoredState, at: Lamport): JobMa
 
 /** The mark of a job that has ended. */
 export function withOutcome(mark: JobMark | null | undefined, state: OutcomeState, letter?: MessagePlace): JobMark {
-  if (!letter && !mark?.hasProgress && !mark?.hasAttempts) return plainMark(state);
+  if (!letter && !mark?.hasProgress && !mark?.hasAttempts && !mark?.isRun) return plainMark(state);
   const oldAttempts = state === 'dead' ? mark?.oldAttempts : undefined;
-  return { state, letter, oldAttempts, hasProgress: mark?.hasProgress, hasAttempts: mark?.hasAttempts };
+  const { hasProgress, hasAttempts, isRun } = mark ?? {};
+  return { state, letter, oldAttempts, hasProgress, hasAttempts, isRun };
 }
 
 /**
@@ -78,7 +81,17 @@ export interface QueueSettings {
   readonly since: Lamport;
   /** The limits for finished jobs. */
   readonly keep: FinishLimits;
+  /** The times at which they were raised, oldest first, from log format 9 (R103). It is never empty. */
+  readonly raises?: readonly Raise[];
 }
+
+/** The jobs that have finished before `at` are kept by at least these limits. */
+export interface Raise {
+  readonly at: Lamport;
+  readonly keep: FinishLimits;
+}
+/** A raise replaces all that are no higher, so a queue rarely has more than one. */
+export const maxRaises = 8;
 
 // ------------------------------------------------------------------------------------------------------- encoding
 
@@ -92,6 +105,7 @@ const field = {
   unique: 64,
   digest: 128,
   oldAttempts: 256,
+  isRun: 512,
 };
 
 const fieldsOf = (mark: JobMark): number =>
@@ -103,7 +117,8 @@ const fieldsOf = (mark: JobMark): number =>
   (mark.hasProgress ? field.hasProgress : 0) |
   (mark.unique === undefined ? 0 : field.unique) |
   (mark.digest === undefined ? 0 : field.digest) |
-  (mark.oldAttempts ? field.oldAttempts : 0);
+  (mark.oldAttempts ? field.oldAttempts : 0) |
+  (mark.isRun ? field.isRun : 0);
 
 /** The lowest four bits of a mark's code are its state, counted from 1. The others name the fields that follow. */
 const stateCodes = 16;
@@ -125,7 +140,7 @@ export function writeMarkFields(out: ByteWriter, mark: JobMark): void {
 export function readMarkFields(from: ByteReader, code: number): JobMark {
   const state = stateOfCode(code);
   const fields = Math.floor(code / stateCodes);
-  if (!state || fields >= 2 * field.oldAttempts) from.fail();
+  if (!state || fields >= 2 * field.isRun) from.fail();
   if (!state || fields === 0) return plainMark(state ?? 'waiting');
   const mark: { -readonly [Name in keyof JobMark]: JobMark[Name] } = { state };
   if (fields & field.since) mark.since = from.varint();
@@ -137,17 +152,26 @@ export function readMarkFields(from: ByteReader, code: number): JobMark {
   if (fields & field.oldAttempts) mark.oldAttempts = readPlace(from);
   if (fields & field.hasAttempts) mark.hasAttempts = true;
   if (fields & field.hasProgress) mark.hasProgress = true;
+  if (fields & field.isRun) mark.isRun = true;
   return mark;
 }
 
 export const writeMark = (out: ByteWriter, mark: JobMark): void => writeMarkFields(out.varint(codeOf(mark)), mark);
 export const readMark = (from: ByteReader): JobMark => readMarkFields(from, from.varint());
 
-export function writeQueueSettings(out: ByteWriter, { phase, since, keep }: QueueSettings): void {
-  writeFinishLimits(out.u8(queuePhases.indexOf(phase)).varint(since), keep);
+/** The lowest four bits of the first byte are the phase. The others are the number of raises. */
+const phaseCodes = 16;
+
+export function writeQueueSettings(out: ByteWriter, { phase, since, keep, raises = [] }: QueueSettings): void {
+  writeFinishLimits(out.u8(queuePhases.indexOf(phase) + phaseCodes * raises.length).varint(since), keep);
+  for (const raise of raises) writeFinishLimits(out.varint(raise.at), raise.keep);
 }
 export function readQueueSettings(from: ByteReader): QueueSettings {
-  const phase = queuePhases[from.u8()];
+  const code = from.u8();
+  const phase = queuePhases[code % phaseCodes];
   if (!phase) from.fail();
-  return { phase: phase ?? 'active', since: from.varint(), keep: readFinishLimits(from) };
+  const settings = { phase: phase ?? 'active', since: from.varint(), keep: readFinishLimits(from) };
+  const length = Math.floor(code / phaseCodes);
+  const raises = Array.from({ length }, () => ({ at: from.varint(), keep: readFinishLimits(from) }));
+  return length > 0 ? { ...settings, raises } : settings;
 }

@@ -4,10 +4,11 @@ import type { ChorePorts } from '../streams/journal.ts';
 import { maxTextBytes } from '../streams/limits.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
 import type { Task } from '../task.ts';
+import { runFlagIn } from './cleanup.ts';
 import type { JobLifecycle } from './lifecycle.ts';
 import { type JobMark, plainMark, unknownLine } from './marks.ts';
 import { digestOf, isWake, outcomeStateOf, textOf } from './messages.ts';
-import { type OutcomeState, siblingOf, streamOf } from './names.ts';
+import { lastPartOf, type OutcomeState, siblingOf, streamOf } from './names.ts';
 import { type JobRow, stateOf, timerOf } from './state.ts';
 import { stateAt } from './table.ts';
 
@@ -18,7 +19,11 @@ interface Findings {
   readonly line?: string | undefined;
   readonly digest?: number | undefined;
   readonly unique?: string | undefined;
+  readonly isRun?: boolean;
 }
+
+/** The id of a run is `NAME@TIME`, or `~NUMBER` if that is too long or taken. */
+const possibleRunId = /@\d|^~/;
 
 /** Returns undefined if the record has a mark, or if none of its messages is left. */
 export function* findingsOf(
@@ -35,14 +40,16 @@ export function* findingsOf(
   if (count === 1 && !finish && !isRestored) return {};
   const [last] = yield* read(id, tail - 1, 1);
   const outcome = last && outcomeStateOf(last.value);
-  if (outcome) return { outcome };
+  if (outcome && !possibleRunId.test(lastPartOf(row.name))) return { outcome };
   const [first] = count === 1 ? [last] : yield* read(id, cut.offset, 1);
-  if (!first) return finish?.count === count ? undefined : {};
-  const fields = objectIn(first.value);
-  // A record that a replay has created gets its line from its letter.
-  if (textOf(fields.replay_of)) return {};
+  const fields = first ? objectIn(first.value) : {};
   const schedule = finish && textOf(fields.schedule);
-  if (schedule) return { line: streamOf(queue, schedule, 'schedules'), digest: digestOf(first.value) };
+  const isRun = Boolean(schedule);
+  if (outcome) return { outcome, isRun };
+  if (!first) return finish?.count === count ? undefined : {};
+  // A record that a replay has created gets its line from its letter.
+  if (textOf(fields.replay_of)) return { isRun };
+  if (schedule) return { line: streamOf(queue, schedule, 'schedules'), digest: digestOf(first.value), isRun };
   const unique = textOf(fields.unique);
   const sequence = textOf(fields.sequence);
   const hasOwnCopy = finish?.count !== count && !(last && isWake(last.value));
@@ -50,8 +57,9 @@ export function* findingsOf(
   return { line: streamOf(queue, sequence ?? '', 'sequences'), unique };
 }
 
-export function markFor({ table, group }: JobLifecycle, row: StreamRow, found: Findings): JobMark {
-  if (found.outcome) return plainMark(found.outcome);
+export function markFor({ table, group, journal }: JobLifecycle, row: StreamRow, found: Findings): JobMark {
+  const runFlag = found.isRun && runFlagIn(journal.moment.format);
+  if (found.outcome) return runFlag ? { state: found.outcome, ...runFlag } : plainMark(found.outcome);
   const { digest, unique } = found;
   const lineRow = found.line === undefined ? undefined : table.named(found.line);
   const line = found.line === undefined ? undefined : (lineRow?.id ?? unknownLine);
@@ -61,7 +69,7 @@ export function markFor({ table, group }: JobLifecycle, row: StreamRow, found: F
     position && position.count < (lineRow?.count ?? 0)
       ? { offset: position.offset + 1, count: position.count + 1 }
       : undefined;
-  const mark: JobMark = { state: 'waiting', line, copy, digest };
+  const mark: JobMark = { state: 'waiting', line, copy, digest, ...runFlag };
   const record: JobRow = { ...row, job: mark };
   const state =
     line === undefined && !timerOf(table, record) ? stateAt(group.positionIn(row.id)) : stateOf(table, group, record);

@@ -3,6 +3,7 @@ import type { TakenLetter } from '../groups/letters.ts';
 import type { Point } from '../groups/rows.ts';
 import type { StreamMessage } from '../streams/reading.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
+import { runFlagIn } from './cleanup.ts';
 import { type DeadJob, recreatedMessageOf } from './letters.ts';
 import { type JobLifecycle, noCleanup } from './lifecycle.ts';
 import { freeNameOf, routingOf } from './lines.ts';
@@ -66,7 +67,7 @@ export function reopen(
   { offset, count }: Point,
 ): TakenLetter {
   const line = lineName === null ? undefined : lineFor(lifecycle, lineName, record);
-  const since = lifecycle.journal.moment.at;
+  const { at: since, format } = lifecycle.journal.moment;
   const { oldAttempts, hasProgress, hasAttempts } = record.job;
   lifecycle.mark(record, {
     state: 'waiting',
@@ -76,6 +77,7 @@ export function reopen(
     oldAttempts,
     hasProgress,
     hasAttempts,
+    ...(folderOf(lineName ?? '') === 'schedules' && runFlagIn(format)),
   });
   return { waitsIn: line ?? record.id, offset, count };
 }

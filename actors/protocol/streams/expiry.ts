@@ -1,5 +1,5 @@
 /**
- * Finds the streams that have expired (R47), or are finished and beyond their limits (R86). The leader sweeps the table slowly,
+ * Finds the streams that have expired (R47), or are finished and beyond their limits (R86, R103). The leader sweeps the table slowly,
  * and watches only those that may expire soon.
  *
  * A time to live counts on the *stream clock*, in milliseconds. Each use of such a stream logs its reading, and a new leader goes
@@ -7,13 +7,14 @@
  */
 
 import { Heap } from '../heap.ts';
+import { canCountJobs, limitsOf, queueOfRecord, raisedLimits } from '../jobs/cleanup.ts';
 import { isOpen } from '../jobs/marks.ts';
-import { type FinishLimits, finishGraceMs, finishOf } from './finish.ts';
+import { type FinishLimits, finishGraceMs } from './finish.ts';
 import { formatOfSharedLeases } from './limits.ts';
 import type { Stream } from './packing.ts';
 import type { StreamId, StreamRow } from './rows.ts';
 import { type NameRange, type PlainJob, rangeBelow } from './streamMap.ts';
-import { type Clocks, Surplus } from './surplus.ts';
+import { type Clocks, type Counted, Surplus } from './surplus.ts';
 import type { StreamTable } from './table.ts';
 
 /** A node reports reads at most this often. The leader adds the same time to each deadline, so that no read is overlooked. */
@@ -90,7 +91,7 @@ export class Expiry {
   /** This is `used` for a plain job that has got its outcome. */
   ended({ id, prefix, time, tail, keep }: PlainJob, clocks: Clocks): void {
     this.#checkIn(id, keptMsOf(keep) + time - clocks.wallNow, clocks.clock);
-    this.#surplus.note({ id, name: prefix, time }, tail, keep?.keepStreams, clocks.clock);
+    this.#surplus.note({ id, name: prefix, time, job: null }, tail, keep?.keepStreams, clocks.clock);
   }
   /** The stream got an append that does not finish it. If that had no message, the next sweep counts the stream again. */
   appended(id: StreamId): void {
@@ -140,21 +141,25 @@ export class Expiry {
     if (canExpire(row)) this.#checkIn(row.id, Math.max(minRecheckMs, (row.settings.ttlSeconds ?? 0) * 1000), clock);
   }
 
-  /** A stream that is busy stays, and the next sweep counts it again. */
+  /** If a stream stays, the next sweep counts it again. */
   #takeSurplus(expired: StreamId[], clocks: Clocks, max: number, format: number): void {
     for (let seen = expired.length; seen < max; seen++) {
-      const id = this.#surplus.firstAt(clocks);
-      if (id === undefined) return;
-      this.#surplus.forget(id);
-      if (this.#isFinishedAndIdle(id, format)) expired.push(id);
+      const first = this.#surplus.firstAt(clocks);
+      if (!first) return;
+      this.#surplus.forget(first.id);
+      if (this.#mayDelete(first, format)) expired.push(first.id);
     }
   }
-  #isFinishedAndIdle(id: StreamId, format: number): boolean {
-    const { streams, groups } = this.#table;
-    const job = streams.plainJob(id);
-    if (job?.keep && groups.soleReaderOf(job.prefix)?.letters.countWaitingIn(id) === 0) return true;
-    const stream = streams.get(id);
-    return !!stream && !!finishOf(stream.row) && !isBusy(this.#table, stream, format);
+  /** It must be idle, and its queue must not have raised the limit since it was counted. */
+  #mayDelete({ id, list }: Counted, format: number): boolean {
+    const table = this.#table;
+    const queue = queueOfRecord(table, list.folder);
+    if (!canCountJobs(queue, format)) return false;
+    const job = table.streams.plainJob(id);
+    if (job?.keep && table.groups.soleReaderOf(job.prefix)?.letters.countWaitingIn(id) === 0)
+      return raisedLimits(queue, job.keep, job.tail).keepStreams === list.max;
+    const stream = table.streams.get(id);
+    return !!stream && limitsOf(table, stream.row)?.keepStreams === list.max && !isBusy(table, stream, format);
   }
 
   #sweep(clocks: Clocks): void {
@@ -166,7 +171,7 @@ export class Expiry {
   }
 
   #leftMsOf(row: StreamRow, clocks: Clocks): number {
-    const keptMs = keptMsOf(row.isDeleted ? null : finishOf(row));
+    const keptMs = keptMsOf(limitsOf(this.#table, row));
     return Math.min(row.time + keptMs - clocks.wallNow, this.#lifeLeftMsOf(row, clocks));
   }
   #lifeLeftMsOf(row: StreamRow, { clock, wallNow }: Clocks): number {
@@ -178,7 +183,8 @@ export class Expiry {
   #watch(row: StreamRow, clocks: Clocks): void {
     const { clock } = clocks;
     this.#checkIn(row.id, this.#leftMsOf(row, clocks), clock);
-    if (row.finish && !row.isDeleted) this.#surplus.note(row, row.finish.at, finishOf(row)?.keepStreams, clock);
+    if (row.finish && !row.isDeleted)
+      this.#surplus.note(row, row.finish.at, limitsOf(this.#table, row)?.keepStreams, clock);
   }
   /** A check that comes too early does no harm, so an earlier one stays. */
   #checkIn(id: StreamId, ms: number, clock: number): void {

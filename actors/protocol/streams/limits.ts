@@ -24,6 +24,8 @@ export const formatOfShorthand = 9;
 export const formatOfShortcuts = 9;
 /** The first log format whose nodes all take a cursor that says when its listing of jobs began. */
 export const formatOfListingEnds = 9;
+/** The first log format in which raised limits reach the jobs that have finished, and the runs of schedules are counted apart (R103). */
+export const formatOfQueueCleanup = 9;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;

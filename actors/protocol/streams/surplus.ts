@@ -1,5 +1,6 @@
 /**
- * The leader's count of the finished streams in each folder, which tells when one has too many after it (R86).
+ * The leader's count of the finished streams in each folder, which tells when one has too many after it (R86). The runs of a
+ * queue's schedules are counted apart from its other jobs (R103).
  *
  * A new leader finds the older ones only bit by bit. Until then it counts too few, so it never deletes a stream early.
  */
@@ -14,8 +15,13 @@ export interface Clocks {
   readonly wallNow: number;
 }
 
-interface Entry {
+/** A stream that has too many after it, with the folder and the limit under which it was counted. */
+export interface Counted {
   readonly id: StreamId;
+  readonly list: { readonly folder: string; readonly max: number };
+}
+
+interface Entry extends Counted {
   readonly finishedAt: Lamport;
   /** The wall time of its last write, and the stream clock when this leader learned of that. */
   readonly writtenAt: number;
@@ -23,11 +29,12 @@ interface Entry {
   readonly list: List;
 }
 
-/** The finished streams of one folder that have the same limit. */
+/** The finished streams of one folder that have the same limit, and either all are runs of schedules or none is. */
 interface List {
   readonly key: string;
   readonly folder: string;
   readonly max: number;
+  readonly hasRuns: boolean;
   readonly oldest: Heap<Entry>;
   size: number;
 }
@@ -42,16 +49,17 @@ export class Surplus {
 
   /** Call this when a stream may have become finished, or may have ceased to be. Only one that is finished has a `max`. */
   note(
-    row: Pick<StreamRow, 'id' | 'name' | 'time'>,
+    row: Pick<StreamRow, 'id' | 'name' | 'time' | 'job'>,
     finishedAt: Lamport,
     max: number | null | undefined,
     clock: number,
   ): void {
     if (max == null) return this.forget(row.id);
     const known = this.#entries.get(row.id);
-    if (known?.finishedAt === finishedAt) return;
+    const isRun = row.job?.isRun === true;
+    if (known?.finishedAt === finishedAt && known.list.max === max && known.list.hasRuns === isRun) return;
     if (known) this.forget(row.id);
-    const list = this.#listFor(row.name, max);
+    const list = this.#listFor(row.name, max, isRun);
     const entry = { id: row.id, finishedAt, writtenAt: row.time, notedAt: clock, list };
     this.#entries.set(row.id, entry);
     list.oldest.add(entry);
@@ -70,28 +78,28 @@ export class Surplus {
    * A stream that may be deleted now. It stays first until it is forgotten. Its grace also ends by the stream clock, so that a write
    * under a wall clock that ran far ahead does not hold up its whole folder.
    */
-  firstAt({ clock, wallNow }: Clocks): StreamId | undefined {
+  firstAt({ clock, wallNow }: Clocks): Counted | undefined {
     for (const { oldest } of this.#overfull) {
-      const { id, writtenAt, notedAt } = oldest.first as Entry;
-      if (Math.max(wallNow - writtenAt, clock - notedAt) >= finishGraceMs) return id;
+      const entry = oldest.first as Entry;
+      if (Math.max(wallNow - entry.writtenAt, clock - entry.notedAt) >= finishGraceMs) return entry;
     }
     return undefined;
   }
 
-  #listFor(name: string, max: number): List {
+  #listFor(name: string, max: number, hasRuns: boolean): List {
     const last = this.#lastList;
-    if (last?.size && last.max === max && name === last.folder) return last;
+    if (last?.size && last.max === max && last.hasRuns === hasRuns && name === last.folder) return last;
     const folder = name.slice(0, name.lastIndexOf('/') + 1);
-    const key = `${max} ${folder}`;
-    this.#lastList = this.#lists.get(key) ?? this.#newList(key, folder, max);
+    const key = `${max} ${hasRuns} ${folder}`;
+    this.#lastList = this.#lists.get(key) ?? this.#newList(key, folder, max, hasRuns);
     return this.#lastList;
   }
-  #newList(key: string, folder: string, max: number): List {
+  #newList(key: string, folder: string, max: number, hasRuns: boolean): List {
     const oldest = new Heap<Entry>(
       (a, b) => a.finishedAt < b.finishedAt,
       (entry) => this.#entries.get(entry.id) === entry,
     );
-    const list = { key, folder, max, oldest, size: 0 };
+    const list = { key, folder, max, hasRuns, oldest, size: 0 };
     this.#lists.set(key, list);
     return list;
   }

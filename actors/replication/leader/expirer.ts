@@ -63,7 +63,9 @@ export class Expirer {
     // A plain append to an existing stream cannot bring its end closer, so only a leader that remembers uses must hear of it.
     const isUse = head.kind === 'append' || head.kind === 'touch';
     const setsEnd = head.kind === 'change' || (head.kind === 'append' && (head.settings || head.finish));
-    const row = setsEnd || (isUse && !this.isLogged) ? this.#table.get(head.id) : undefined;
+    // A restored run of a schedule was counted with the other jobs until it got its mark.
+    const marksRun = head.kind === 'mark' && head.job.isRun;
+    const row = setsEnd || marksRun || (isUse && !this.isLogged) ? this.#table.get(head.id) : undefined;
     if (row) this.#expiry.used(row, this.#clocks);
   }
 }

@@ -26,6 +26,25 @@ test(
 );
 
 test(
+  'raised limits show at a job that has finished, and a worker that lowers them names --clean',
+  async ({ log, client }) => {
+    const deploy = async (seconds: number): Promise<string[]> => {
+      const { log, notices } = client();
+      const queue = log.queue('q', { keepFinished: { seconds } });
+      const worker = queue.work(() => {});
+      await (await queue.add(1, { id: `${seconds}` })).result();
+      await worker.stop();
+      return notices.filter((notice) => notice.includes('lowered'));
+    };
+    assert.equal([await deploy(600), await deploy(900)], [[], []]);
+    assert.match((await deploy(700)).join(), /lowered from 900 seconds .* the 2 that have finished .* jobs q --clean/);
+    const listed = (await log.listStreams({ prefix: 'jobs/q/' })).map((job) => Object(job).finish.keep_seconds);
+    assert.equal(listed, [900, 700, 900]);
+  },
+  { nodes: 1 },
+);
+
+test(
   'a schedule that is set again loses its priority, and says that it keeps its tenant',
   async ({ log, notices }) => {
     const queue = log.queue('q');

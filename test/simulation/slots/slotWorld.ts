@@ -184,10 +184,13 @@ export class SlotWorld extends QueueWorld {
   /** Returns the violations. */
   async play(moves: number): Promise<readonly string[]> {
     const random = this.#random;
-    const keep = { keepSeconds: random.pick([10, 3_600]), keepStreams: random.pick([5, 40]) };
-    await this.ask(step({ kind: 'putQueue', name: 'q', keep, isRestoring: null }));
+    const setLimits = (): Promise<string> => {
+      const keep = { keepSeconds: random.pick([10, 3_600]), keepStreams: random.pick([5, 40]) };
+      return this.ask(step({ kind: 'putQueue', name: 'q', keep, isRestoring: null }));
+    };
+    await setLimits();
     const rare = [
-      () => this.run(6_000),
+      () => setLimits().then(() => this.run(6_000)),
       () => this.#leases[0] && this.fail(this.#leases.shift() as Position, random.chance(0.5)),
       () => this.#readJobs(random.pick(nodes)),
       () => this.#backUp(random.pick(nodes)),

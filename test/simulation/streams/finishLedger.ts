@@ -1,6 +1,6 @@
 /** Follows finished streams through the committed log, with a model of its own (I28, I38). It sees each operation before the table does. */
 import type { Lamport } from '../../../actors/protocol/epoch.ts';
-import type { Position } from '../../../actors/protocol/groups/rows.ts';
+import type { GroupRow, Position } from '../../../actors/protocol/groups/rows.ts';
 import type { FinishLimits } from '../../../actors/protocol/streams/finish.ts';
 import type { AppendOperation, Operation } from '../../../actors/protocol/streams/operations.ts';
 import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
@@ -23,9 +23,18 @@ interface Finished {
   writtenAt: number;
   /** Null once a message has followed. */
   limits: FinishLimits | null;
+  /** The limits to which its queue has been raised since it finished (R103). */
+  raisedTo: FinishLimits[];
 }
 
 const folderOf = ({ name }: Finished): string => name.replace(/[^/]*$/, '');
+
+/** The queue in which the stream would be a job's record. */
+const queueOf = ({ name }: Finished): string | undefined =>
+  /^jobs\/([^/]+)\/(?!(?:sequences|schedules|progress|attempts)\/)/.exec(name)?.[1];
+
+const limitOf = ({ limits, raisedTo }: Finished, name: keyof FinishLimits): number =>
+  Math.max(...[limits, ...raisedTo].map((each) => each?.[name] ?? Number.POSITIVE_INFINITY));
 
 export class FinishLedger {
   readonly counts = { finishes: 0, leasesFinished: 0, cleanedByAge: 0, cleanedByCount: 0 };
@@ -48,6 +57,9 @@ export class FinishLedger {
   observe({ head, messages }: Step<Operation>, logging: Logging): void {
     if (head.kind === 'append') this.#appended(head, messages.length, logging);
     if (head.kind === 'position') this.#checkLease(head.position, logging.at);
+    if (head.kind === 'group') this.#noteRaise(head.row, logging.at);
+    if (head.kind === 'ungroup')
+      for (const job of this.#jobsOf(this.#table.groups.get(head.id)?.row.name)) job.raisedTo = [];
     if (head.kind !== 'delete') return;
     const stream = this.#finished.get(head.id);
     if (stream && logging.isOwn) this.#checkCleanup(stream, head.time, logging);
@@ -67,8 +79,20 @@ export class FinishLedger {
   /** The streams that a leader with this wall time must clean up. */
   overdueAt(wallNow: number): string[] {
     return [...this.#finished.values()]
-      .filter((stream) => (this.#isTooOld(stream, wallNow) || this.#isSurplus(stream)) && !this.#isBusy(stream))
+      .filter((stream) => this.#isTooOld(stream, wallNow) || (this.#isSurplus(stream) && !this.#isRestoring(stream)))
+      .filter((stream) => !this.#isBusy(stream))
       .map(({ name }) => name);
+  }
+
+  #jobsOf(queue: string | undefined): Finished[] {
+    return queue === undefined ? [] : [...this.#finished.values()].filter((stream) => queueOf(stream) === queue);
+  }
+  #noteRaise({ name, queue }: GroupRow, at: Lamport): void {
+    if (queue?.raises?.at(-1)?.at === at) for (const job of this.#jobsOf(name)) job.raisedTo.push(queue.keep);
+  }
+  #isRestoring(stream: Finished): boolean {
+    const phase = this.#table.groups.named(queueOf(stream) ?? '')?.row.queue?.phase;
+    return phase === 'suspended' || phase === 'restored';
   }
 
   #appended(append: AppendOperation, messages: number, { at, appendedAt, steps }: Logging): void {
@@ -77,7 +101,16 @@ export class FinishLedger {
     if (known) known.writtenAt = time;
     if (known && messages > 0) known.limits = null;
     if (!finish) return;
-    this.#finished.set(id, { id, name, at, appendedAt, finishedAt: time, writtenAt: time, limits: finish });
+    this.#finished.set(id, {
+      id,
+      name,
+      at,
+      appendedAt,
+      finishedAt: time,
+      writtenAt: time,
+      limits: finish,
+      raisedTo: [],
+    });
     const tail = messages > 0 ? at + messages : append.previous;
     this.#history.set(name, [...(this.#history.get(name) ?? []), { at, tail }]);
     this.counts.finishes++;
@@ -109,13 +142,17 @@ export class FinishLedger {
     this.counts[isTooOld ? 'cleanedByAge' : 'cleanedByCount']++;
   }
 
-  #isTooOld({ limits, writtenAt }: Finished, wallNow: number): boolean {
-    return wallNow - writtenAt >= Math.max(graceMs, (limits?.keepSeconds ?? Number.POSITIVE_INFINITY) * 1000);
+  #isTooOld(stream: Finished, wallNow: number): boolean {
+    return wallNow - stream.writtenAt >= Math.max(graceMs, limitOf(stream, 'keepSeconds') * 1000);
   }
   #isSurplus(stream: Finished): boolean {
-    const max = stream.limits?.keepStreams ?? Number.POSITIVE_INFINITY;
+    const max = limitOf(stream, 'keepStreams');
+    const isRun = ({ id }: Finished): boolean => this.#table.get(id)?.job?.isRun === true;
     const isLater = (other: Finished): boolean =>
-      other.at > stream.at && other.limits?.keepStreams === max && folderOf(other) === folderOf(stream);
+      other.at > stream.at &&
+      limitOf(other, 'keepStreams') === max &&
+      folderOf(other) === folderOf(stream) &&
+      isRun(other) === isRun(stream);
     return [...this.#finished.values()].filter(isLater).length >= max;
   }
   #isBusy({ id }: Finished): boolean {

@@ -17,12 +17,15 @@ export function leftOver({ plan, ledger, model }: QueueWorld): string | false {
   if (kept < Infinity && ledger.hasDefaultKeep) return "the queue has not stored its workers' keepFinished";
   const names = [...ledger.streams.values()];
   const records = names.filter((name) => !name.includes('/'));
-  if (records.length < Math.min(kept, new Set([...ledger.entries.values()].map(({ id }) => id)).size))
-    return `only ${records.length} finished jobs were kept`;
+  const jobs = records.filter((name) => !ledger.runs.has(name));
+  if (jobs.length < Math.min(kept, new Set([...ledger.entries.values()].map(({ id }) => id)).size))
+    return `only ${jobs.length} finished jobs were kept`;
   const inFolder = (folder: string): string[] => names.filter((name) => name.startsWith(`${folder}/`));
   const lacksRecord = (name: string): boolean => !records.includes(name.slice(name.indexOf('/') + 1));
+  const limited = records.filter((name) => !ledger.lingering.has(name));
   const left = [
-    ...records.filter((name) => !ledger.lingering.has(name)).slice(kept),
+    ...limited.filter((name) => !ledger.runs.has(name)).slice(kept),
+    ...limited.filter((name) => ledger.runs.has(name)).slice(kept),
     ...inFolder('sequences'),
     ...inFolder('attempts').filter(lacksRecord),
     // Before log format 8, progress is cleaned up by the same limits as jobs, but apart from them.

@@ -45,6 +45,8 @@ export class Ledger {
    * the `cancel()` of 0.10.0 could not rule out a dead letter, and keeps them for 30 days.
    */
   readonly lingering = new Set<string>();
+  /** The records of the runs that are counted apart from the other jobs, as all are from log format 9. */
+  readonly runs = new Set<string>();
   /** Whether the queue is declared, and has the default limits for its cleanup. */
   hasDefaultKeep = false;
   /** The jobs that each sequence has got. */
@@ -100,7 +102,11 @@ export class Ledger {
       else if (head.name === `dead/${queueName}`) for (const letter of values()) this.#died(letter);
       else if (head.name.startsWith(prefix)) results.push(...this.#appended(head, values()));
     }
-    for (const { head } of steps) if (head.kind === 'delete') this.#deleted(head.id);
+    for (const { head } of steps) {
+      if ((head.kind === 'append' || head.kind === 'mark') && head.job?.isRun)
+        this.runs.add(this.streams.get(head.id) ?? '');
+      if (head.kind === 'delete') this.#deleted(head.id);
+    }
     effects.push(...results.filter(({ run }) => this.bareRuns.has(run)));
     // The leader repeats the result of a schedule's run, so that both its record and the schedule's stream have it.
     for (const { n, run } of results)
