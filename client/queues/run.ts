@@ -5,6 +5,7 @@ import { appendAll } from '../streams/calls.ts';
 import type { Append, Delivery } from '../types.ts';
 import type { LeaseControl } from '../workers/plan.ts';
 import { jobCancelled } from './answers.ts';
+import { streamsAfterAttaching } from './attachments.ts';
 import { checkJson } from './checks.ts';
 import type { QueueContext } from './context.ts';
 import { type JobMessage, lastAppend } from './layout.ts';
@@ -34,6 +35,7 @@ export class Run {
   readonly #delivery: Delivery<unknown>;
   readonly #lease: LeaseControl;
   readonly #facts: JobFacts;
+  #attachedStreams: readonly string[] = [];
   #abort: AbortController | undefined;
   #stopWatching: (() => void) | undefined;
   #isOver = false;
@@ -88,6 +90,7 @@ export class Run {
       this.#lease.warn(
         'has attached a job with its own id. That id is taken, so nothing is added; give each round a new id',
       );
+    this.#attachedStreams = streamsAfterAttaching(this.#attachedStreams, others);
     this.attached.push(...others);
   }
 

@@ -8,10 +8,15 @@ import type { Append } from '../types.ts';
 
 /** A write has at most 4 MiB. This leaves room for the receipt and for an error text, whose characters can take six bytes each. */
 const maxBytes = 4 * 1024 * 1024 - 2_048;
-const maxStreams = 100;
+export const maxStreams = 100;
 /** A write has at most 10,000 messages and operations. Each stream is an operation, and so is the acknowledgement. */
 const maxCount = 9_999;
 const maxTimers = 1_000;
+
+export const changesNothing = ({ values, expected, timers, finish }: Append): boolean =>
+  (values ?? (timers && []))?.length === 0 &&
+  (expected ?? finish) === undefined &&
+  Object.keys(timers ?? {}).length === 0;
 
 /** What the results for one stream have in common. */
 interface Joined {
@@ -55,12 +60,8 @@ export class Results {
   add(returned: readonly Append[]): boolean {
     if (returned.some(isConditional)) this.#taken ??= new Set(this.#known);
     const appends = this.#taken ? flatten(returned, this.#taken) : returned;
-    const isEmpty = ({ values, expected, timers, finish }: Append): boolean =>
-      (values ?? (timers && []))?.length === 0 &&
-      (expected ?? finish) === undefined &&
-      Object.keys(timers ?? {}).length === 0;
     const added = appends
-      .filter((append) => !isEmpty(append))
+      .filter((append) => !changesNothing(append))
       .map((append) => ({ message: this.messages, stream: append.stream, append, encoded: encodeAppend(append) }));
     for (const { stream, append, encoded } of added) {
       const { values, tenant, priority } = append;
