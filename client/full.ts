@@ -5,6 +5,7 @@ import type { Reach } from './connection/nodes.ts';
 import { serverTransport } from './connection/request.ts';
 import { type WorkerListener, workerListenerKey } from './copies.ts';
 import { addBatches } from './queues/addBatches.ts';
+import { listSchedules } from './queues/schedules.ts';
 import { queueWarnings } from './queues/warnings.ts';
 import { workOnQueue } from './queues/worker.ts';
 import type { Runtime } from './runtime/runtime.ts';
@@ -46,6 +47,7 @@ export const connectIn = (
       group: groupOf,
       workOnQueue,
       warnOfSchedules,
+      listSchedules,
       queueWarnings,
       addBatches,
       drain: drainWorkers,

@@ -10,7 +10,8 @@ import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
 import type { addBatches } from './queues/addBatches.ts';
-import { queueOf, type Work } from './queues/queue.ts';
+import { queueOf } from './queues/queue.ts';
+import type { listSchedules } from './queues/schedules.ts';
 import type { queueWarnings } from './queues/warnings.ts';
 import type { workOnQueue } from './queues/worker.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
@@ -70,6 +71,7 @@ export interface Platform extends Reach {
       readonly drain: typeof drainWorkers;
       readonly group: typeof groupOf;
       readonly workOnQueue: typeof workOnQueue;
+      readonly listSchedules: typeof listSchedules;
       readonly warnOfSchedules: typeof warnOfSchedules;
       readonly queueWarnings: typeof queueWarnings;
       readonly addBatches: typeof addBatches;
@@ -142,9 +144,8 @@ class ClientSession<T> implements Session<T> {
     name: string,
     options: QueueOptions<Value, Delivered> = {},
   ): Queue<Value, Result, Delivered> {
-    const work: Work = (...work) => this.#full().workOnQueue(...work);
     const { full } = this.#shared;
-    const parts = { work, warnings: full?.queueWarnings, batches: full?.addBatches };
+    const parts = { full: () => this.#full(), warnings: full?.queueWarnings, batches: full?.addBatches };
     return queueOf(() => this.#source(), parts, name, options);
   }
   consume<V>(group: string, options: WorkerOptions, handle: Handler<V>): Consumer {

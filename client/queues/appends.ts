@@ -8,7 +8,7 @@ import type { JobOptions, JobSettings, PreparedJob } from './types.ts';
 
 const maxTimerBytes = 4_096;
 const maxUniqueBytes = 255;
-const defaultPriority = 3;
+export const defaultPriority = 3;
 
 /** A job without an id of the caller's cannot be known, so its append needs no condition. */
 export function jobAppend(layout: Layout, value: unknown, options: JobOptions, newId: () => string): PreparedJob {

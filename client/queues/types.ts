@@ -33,7 +33,8 @@ export interface QueueOptions<Value, Delivered> {
   readonly schema?: StandardSchema<Value, Delivered> | undefined;
   /**
    * A finished job is deleted after `seconds`, or once `count` jobs have finished after it, but never within five seconds. The queue
-   * stores these limits, and only `work()` changes them, so set them in the workers. Default: one day, and 100,000.
+   * stores these limits, and only `work()` changes them, so set them in the workers. Raised limits hold for all jobs, and lowered ones
+   * for those that finish later. Default: one day, and 100,000.
    */
   readonly keepFinished?: { readonly seconds?: number | undefined; readonly count?: number | undefined } | undefined;
 }
@@ -77,6 +78,8 @@ export interface Queue<Value, Result, Delivered = Stored<Value>> {
   schedule(name: string, value: Value, options: Schedule & JobSettings & CallOptions): Promise<void>;
   /** Ends a schedule, and resolves with whether it existed. A run that is due already still happens. */
   unschedule(name: string, options?: CallOptions): Promise<boolean>;
+  /** Iterates over the queue's schedules. You may end them meanwhile. The timeout applies to each page. */
+  schedules(options?: CallOptions): AsyncIterable<ListedSchedule<Value>>;
   /** Returns a handle for the job with this id, without contacting a node. */
   job(id: string): Job<Result>;
   /** Counts the jobs in each state. Like the next five calls, it needs log format 8. */
@@ -124,6 +127,20 @@ export interface ListedJob<Value, Result = unknown> {
   /** For a run of a schedule, the schedule's name. */
   readonly schedule: string | undefined;
   readonly unique: string | undefined;
+}
+
+/** A schedule in a listing. It has either `cron` and `timeZone`, or `everyMs`. Its value is the stored one, which no schema has seen. */
+export interface ListedSchedule<Value> {
+  readonly name: string;
+  readonly value: Stored<Value>;
+  readonly cron: string | undefined;
+  readonly timeZone: string | undefined;
+  readonly everyMs: number | undefined;
+  /** The time of its next run. */
+  readonly nextAt: Date;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly tenant: string | undefined;
+  readonly priority: number;
 }
 
 export interface PreparedJob extends Append {
@@ -214,6 +231,9 @@ export interface RunningJob<Delivered> {
    * cannot be stored, the worker reports that, and the job goes on.
    */
   readonly progress: (progress: unknown) => Promise<void>;
-  /** Adds appends, such as prepared jobs, to the write that stores the result. So they happen exactly once, and only if the job is done. */
+  /**
+   * Adds appends, such as prepared jobs, to the write that stores the result. So they happen exactly once, and only if the job is done.
+   * That write holds up to 100 jobs, and each sequence counts as one more. Beyond that, this throws a `PermanentFailure`.
+   */
   readonly attach: (...appends: Append[]) => void;
 }
