@@ -16,7 +16,10 @@ export const retryType = 'xstate.retry';
 export const cancelType = 'xstate.cancel';
 /** An operator's `choice` for an instance that waits. */
 export const matchType = 'xstate.match';
-export const isReserved = (type: string): boolean => type.startsWith('xstate.') || type === '*';
+/** From XState 5.28 on, applications send this event to go to a state that has a `route`. */
+const routeType = 'xstate.route';
+/** Whether only XState and this library may send events of this type. */
+export const isReserved = (type: string): boolean => (type.startsWith('xstate.') && type !== routeType) || type === '*';
 
 export interface Event {
   readonly type: string;

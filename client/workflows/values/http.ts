@@ -5,15 +5,13 @@
  * into these *opaque* objects, and store an empty stand-in whose members throw. Because the stand-in exists, a test such as axios's
  * `if (error.request)` keeps its meaning. Objects are recognised by their public members, so no library has to be imported.
  */
+import { mayHoldCredential, withoutQueries } from './credentials.ts';
 import { define, lossOf, withLoss } from './losses.ts';
 import { classOf, hasMethod, isField, isObject, isPrivate, membersOf, peek } from './shapes.ts';
 
 /** The fields in which errors and responses keep their request. */
 const requestFields = ['config', 'options', 'request', 'req'];
 const responseFields = /^(status(Text|Message)|data|body|text)$/;
-const secretHeaders = /auth|cookie|token|key|secret|session|signature|credential|passw|jwt|[cx]srf/i;
-/** As in the header `location`, which may hold a signed URL. */
-const secretUrls = /\?\S*=|\/\/[^\s/]*@/;
 
 export function isOpaque(value: unknown): value is object {
   if (!isObject(value) || lossOf(value)) return false;
@@ -84,7 +82,7 @@ function harmlessHeadersOf(headers: object): object {
   const kept = {};
   const lost = new Set(isIterable ? ['get', 'has', 'entries', 'keys', 'values', 'forEach', 'getSetCookie'] : []);
   for (const [name, text] of isIterable ? (headers as Map<string, unknown>) : Object.entries(headers))
-    if (secretHeaders.test(name) || secretUrls.test(`${text}`)) lost.add(name);
+    if (mayHoldCredential(name, `${text}`)) lost.add(name);
     else if (!lost.has(name)) define(kept, name, text);
   return withLoss(kept, { class: 'Headers', lost: [...lost], withheld: true, ...(isIterable && { lookup: true }) });
 }
@@ -128,6 +126,3 @@ function harmlessMessageOf(error: object, message: string): string {
   const text = message.replace(/".*"(?= is an invalid header value)/s, '"…"');
   return comesFromHttp(error) ? withoutQueries(text) : text.replace(/\/\/[^\s/?"]*@[^\s"]*/g, withoutQueries);
 }
-
-export const withoutQueries = (text: string): string =>
-  text.replace(/\/\/[^\s/?":]*(:[^\s?"]*)?@/g, '//…@').replace(/\?[^\s"]+/g, '?…');

@@ -176,6 +176,40 @@ test("Node's requests, sockets and agents are never walked into", async ({ url, 
   assert.throws(() => safely(agent).sockets, withheld);
 });
 
+/** What arrives of the headers of a response of `fetch`. */
+const headersOf = (all: Record<string, string>): Headers => arrived(new Response(null, { headers: all })).headers;
+
+Http('figures and links to other pages arrive, whatever their headers are called', () => {
+  const harmless = {
+    'x-ratelimit-remaining-tokens': '149984',
+    'x-ratelimit-reset-tokens': '6m0.5s',
+    'anthropic-ratelimit-tokens-reset': '2030-01-31T14:05:00Z',
+    'x-token-expires-in': '3600',
+    'x-key-version': '2',
+    link: '<https://a.test/items?page=2&per_page=100>; rel="next",<https://a.test/items?page%5Bafter%5D=Y3Vy%3D>;rel="last"',
+    location: '/items?cursor=abc',
+  };
+  const copy = headersOf(harmless);
+  for (const [name, text] of Object.entries(harmless)) assert.is(copy.get(name), text);
+});
+
+Http('a credential is withheld even if it is a number, or stands beside the number of a page', () => {
+  for (const [name, text] of [
+    ['x-auth-token', '482913'],
+    ['x-session-id', '8273648236'],
+    ['x-account-key', '4829'],
+    ['x-tokens', '48291348291348291348'],
+    ['x-ratelimit-token', secret],
+    ['link', `</items?page=2>; rel="next", </items?page=9&access_token=${secret}>; rel="last"`],
+    ['link', `<https://ada:${secret}@a.test/items?page=2>`],
+    ['location', `/items?page=2#access_token=${secret}`],
+    ['location', `/items?page=2;key=${secret}`],
+    ['location', `/items?page=2&${secret}`],
+    ['location', `/items?after=%2Fnext%3Fkey%3D${secret}`],
+  ] as const)
+    assert.throws(() => headersOf({ [name]: text }).get(name), withheld, `${name}: ${text}`);
+});
+
 Http('data of the application that only looks like HTTP arrives unchanged', () => {
   const data = { status: 200, headers: { 'set-cookie': 'a' }, config: { url: '/?a=1' }, request: { id: 1 } };
   assert.equal(arrived(data), data);
