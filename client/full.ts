@@ -5,6 +5,7 @@ import type { Reach } from './connection/nodes.ts';
 import { serverTransport } from './connection/request.ts';
 import { type WorkerListener, workerListenerKey } from './copies.ts';
 import { addBatches } from './queues/addBatches.ts';
+import { rethrowFor } from './queues/failures.ts';
 import { listSchedules } from './queues/schedules.ts';
 import { queueWarnings } from './queues/warnings.ts';
 import { workOnQueue } from './queues/worker.ts';
@@ -49,6 +50,7 @@ export const connectIn = (
       warnOfSchedules,
       listSchedules,
       queueWarnings,
+      rethrowFor,
       addBatches,
       drain: drainWorkers,
       consume,

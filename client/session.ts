@@ -10,6 +10,7 @@ import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
 import type { addBatches } from './queues/addBatches.ts';
+import type { rethrowFor } from './queues/failures.ts';
 import { queueOf } from './queues/queue.ts';
 import type { listSchedules } from './queues/schedules.ts';
 import type { queueWarnings } from './queues/warnings.ts';
@@ -74,6 +75,7 @@ export interface Platform extends Reach {
       readonly listSchedules: typeof listSchedules;
       readonly warnOfSchedules: typeof warnOfSchedules;
       readonly queueWarnings: typeof queueWarnings;
+      readonly rethrowFor: typeof rethrowFor;
       readonly addBatches: typeof addBatches;
     };
 }
@@ -144,9 +146,13 @@ class ClientSession<T> implements Session<T> {
     name: string,
     options: QueueOptions<Value, Delivered> = {},
   ): Queue<Value, Result, Delivered> {
-    const { full } = this.#shared;
-    const parts = { full: () => this.#full(), warnings: full?.queueWarnings, batches: full?.addBatches };
-    return queueOf(() => this.#source(), parts, name, options);
+    return queueOf(
+      () => this.#source(),
+      () => this.#full(),
+      this.#shared.full,
+      name,
+      options,
+    );
   }
   consume<V>(group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
     return this.#full().consume(this.#source(), group, options, handle);

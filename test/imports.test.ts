@@ -42,6 +42,7 @@ const library = [
 ];
 /** The one module that the nodes, the library and the dashboard share. */
 const jobNames = 'actors/protocol/jobs/names.ts';
+const jobWording = 'actors/protocol/jobs/wording.ts';
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', 'actors/protocol/'];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
@@ -73,6 +74,7 @@ const fromOutside = ['scripts/', 'server/', 'command/', 'client/'];
 /** The first rule that matches a file applies. */
 const rules: readonly Rule[] = [
   { of: jobNames, may: [] },
+  { of: jobWording, may: [jobNames] },
   { of: 'actors/protocol/dedup/keys.ts', may: ['actors/protocol/', 'node:crypto'] }, // For hashing, never for randomness.
   { of: 'actors/protocol/streams/schedules.ts', may: ['actors/protocol/', 'croner'] }, // It is given the time, and sets no timer.
   { of: 'actors/protocol/', may: ['actors/protocol/', 'node:buffer', 'node:zlib'] },
@@ -106,7 +108,7 @@ const rules: readonly Rule[] = [
   { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
   { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
   { of: 'client/wire.ts', may: ['client/', 'http/api/'] },
-  { of: 'client/queues/', may: ['client/', jobNames] },
+  { of: 'client/queues/', may: ['client/', jobNames, jobWording] },
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.
   { of: 'ui/build.mjs', may: ['ui/', ...building] },

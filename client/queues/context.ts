@@ -8,6 +8,8 @@ export interface QueueContext {
   readonly layout: Layout;
   /** Throws once the client is closed. */
   source(): WorkerSource;
+  /** For the `catch` of a call. It words the error in terms of jobs. The entry point for browsers leaves it out. */
+  rethrow?: ((error: unknown) => never) | undefined;
   /** It is set once the handle has had a worker. */
   ownJobs?: OwnJobs;
 }

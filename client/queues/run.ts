@@ -8,6 +8,7 @@ import { jobCancelled } from './answers.ts';
 import { streamsAfterAttaching } from './attachments.ts';
 import { checkJson } from './checks.ts';
 import type { QueueContext } from './context.ts';
+import { asJobError } from './failures.ts';
 import { type JobMessage, lastAppend } from './layout.ts';
 import type { RunningJob } from './types.ts';
 
@@ -99,7 +100,8 @@ export class Run {
     const { layout, source } = this.#context;
     // Another try may be running by now, and its progress is the one that counts.
     if (this.hasFailed || this.#delivery.signal.aborted) return;
-    const warn = (error: unknown): void => this.#lease.warn('goes on, but its progress was not stored', error);
+    const warn = (error: unknown): void =>
+      this.#lease.warn('goes on, but its progress was not stored', asJobError(layout.name, error));
     try {
       checkJson(progress, 'progress');
     } catch (error) {

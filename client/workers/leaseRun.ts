@@ -23,7 +23,7 @@ import { readable } from './reasons.ts';
 import { needsShare } from './shares.ts';
 import { Starts } from './starts.ts';
 import { moved, type Transitions } from './states.ts';
-import { reportCrashes, reportFailure } from './tryReports.ts';
+import { reportCrashes, reportFailure, subjectOf } from './tryReports.ts';
 
 /** A supervised lease has this number of `crashes` once its message has crashed a worker while it ran alone (R87). */
 const crashedAlone = 5;
@@ -240,7 +240,7 @@ export class LeaseRun implements LeaseControl {
   }
   giveBack(): void {
     this.#held.settlement.returnsTo = 'back';
-    this.interrupt(new Error('the message was given back'), 0);
+    this.interrupt(new Error('the work was given back'), 0);
   }
   leaveHandler(): void {
     const state = this.#state;
@@ -256,6 +256,6 @@ export class LeaseRun implements LeaseControl {
     this.#held.settlement.earlierWrite = write;
   }
   warn(text: string, cause?: unknown): void {
-    this.#held.context.reporter.warn(text, this.#held.stream, cause);
+    this.#held.context.reporter.warn(text, subjectOf(this.#held), cause);
   }
 }

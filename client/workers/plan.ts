@@ -13,6 +13,8 @@ export interface WorkPlan {
   readonly title: string;
   /** Whether the application has named the group itself, instead of a queue or a workflow. */
   readonly isPlainGroup?: boolean;
+  /** Puts an error of the nodes into a queue's words. Only a queue has this. */
+  reword?(error: LogError): LogError;
   readonly groups: readonly GroupWork[];
   /** Mistakes in the options that do not keep the workers from starting. */
   readonly warnings?: readonly string[];

@@ -3,7 +3,7 @@
  *
  * An outage can fail thousands of jobs a second. So stderr gets only the first few reports of each kind, and then a count of the rest.
  */
-import type { LogError } from '../errors.ts';
+import { LogError } from '../errors.ts';
 import { roundedIntegerIn } from '../longNumbers.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { WorkPlan } from './plan.ts';
@@ -19,6 +19,8 @@ interface Kind {
   counted: number;
   newest: string;
 }
+
+const hintOf = (error: unknown): string => (error instanceof LogError && error.hint ? `\n${error.hint}` : '');
 
 export class Reporter {
   readonly #source: Pick<StreamSource, 'runtime' | 'nodes'>;
@@ -36,7 +38,13 @@ export class Reporter {
 
   /** This is for what is not worth printing, or is printed in other words. */
   notice(group: string, error: Error): void {
-    this.#source.nodes.notice(`group ${group}: ${error.message}`, error);
+    const plan = this.#plan;
+    this.#source.nodes.notice(`${plan.reword ? plan.title : `group ${group}`}: ${error.message}`, error);
+  }
+
+  /** The error of one of the worker's own calls, in the words that the application knows. */
+  reworded(error: LogError): LogError {
+    return this.#plan.reword?.(error) ?? error;
   }
 
   /** Building an error takes long, so none is built unless the application listens. */
@@ -77,7 +85,7 @@ export class Reporter {
     const kind = this.#kindOf(`${text.replace(/\d+/g, '')} ${cause === undefined ? '' : originOf(cause)}`);
     if (kind.printed < maxPrintedOfKind || this.#hasEnded) {
       kind.printed++;
-      this.#write(cause === undefined ? whole : `${whole}:\n${stackOf(cause)}`);
+      this.#write(cause === undefined ? whole : `${whole}:\n${stackOf(cause)}${hintOf(cause)}`);
     } else {
       kind.counted++;
       kind.newest = cause === undefined ? whole : `${whole}: ${reasonOf(cause)}`;
@@ -100,7 +108,7 @@ export class Reporter {
     this.#hasEnded = true;
     this.#cancelSummary?.();
     this.#summarise();
-    if (error) this.print(`the worker has stopped: ${error.message}${error.hint ? `\n${error.hint}` : ''}`);
+    if (error) this.print(`the worker has stopped: ${error.message}${hintOf(error)}`);
   }
 
   /** Beyond the limit, all further kinds count as one. */

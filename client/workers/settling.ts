@@ -7,7 +7,7 @@ import { storedErrorOf } from './reasons.ts';
 import { refusalOf } from './refusals.ts';
 import type { Failure } from './settlement.ts';
 import type { Starts } from './starts.ts';
-import { isLastTry } from './tryReports.ts';
+import { isLastTry, subjectOf } from './tryReports.ts';
 
 /** With `lingers`, the lease is revoked instead of ended, because its handler is still running (R88). */
 export async function writeSettlement(held: Held, starts: Starts | undefined, lingers = false): Promise<void> {
@@ -23,7 +23,7 @@ export async function writeSettlement(held: Held, starts: Starts | undefined, li
       if (!settlement.failure) settlement.hooks?.written?.(Object(answer).offsets);
       return;
     } catch (thrown) {
-      const error = thrown as LogError;
+      const error = held.context.reporter.reworded(thrown as LogError);
       const refusal = refusalOf(error);
       if (refusal === 'over') throw error;
       if (refusal === 'noRoom' && !stopping.aborted) {
@@ -63,7 +63,9 @@ function fieldsOf(held: Held, failure: Failure): FailureFields {
     : fields;
 }
 
-function reportNoRoom({ stream, context: { reporter, work } }: Held, cause: LogError): void {
+function reportNoRoom(held: Held, cause: LogError): void {
+  const { reporter, work } = held.context;
+  const stream = subjectOf(held);
   reporter.notice(work.group, new Error(`the results of ${stream} wait for room: ${cause.message}`, { cause }));
   reporter.print('has results that wait for room', stream, cause);
 }

@@ -3,6 +3,12 @@ import { cutWaitWarning, isRetryLater } from '../handlerErrors.ts';
 import type { Held } from './context.ts';
 import type { Failure } from './settlement.ts';
 
+/** What reports call the work. A job goes by its id, even if it is delivered in the stream of a sequence or a schedule. */
+export function subjectOf({ lease, stream }: Held): string {
+  const job = lease.messages[0]?.job;
+  return job ? `${stream.split('/', 2).join('/')}/${job.id}` : stream;
+}
+
 /** The try that has failed, counted from 1. */
 const tryOf = ({ settlement, lease }: Held): number => 1 + (settlement.handled === 0 ? lease.failures : 0);
 
@@ -11,18 +17,18 @@ export function isLastTry(held: Held, { fields }: Failure): boolean {
   return fields.permanent === true || fields.isUnwritable || (!fields.hold && tries > 0 && tryOf(held) >= tries);
 }
 
-export function reportCrashes({ lease, stream, context }: Held): void {
-  const text = lease.alone
+export function reportCrashes(held: Held): void {
+  const text = held.lease.alone
     ? 'runs alone, because it may be what crashes its workers. If this one crashes too, it gets the blame'
     : 'runs again, because its last lease ran out: that worker crashed, was blocked or cut off, or never received the lease';
-  context.reporter.warn(text, stream);
+  held.context.reporter.warn(text, subjectOf(held));
 }
 
-export function reportRunOut({ claim, stream, context }: Held): void {
-  const text = `may run again, because this worker could not renew its lease within ${claim.leaseMs} ms`;
+export function reportRunOut(held: Held): void {
+  const text = `may run again, because this worker could not renew its lease within ${held.claim.leaseMs} ms`;
   const advice =
     'If handlers block the event loop that long, alone or in a row, move their work to threads, or raise leaseMs';
-  context.reporter.print(`${text}. ${advice}`, stream);
+  held.context.reporter.print(`${text}. ${advice}`, subjectOf(held));
 }
 
 /** Reports the lease's failure, if it has one that has not been reported. */
@@ -30,10 +36,11 @@ export function reportFailure(held: Held): void {
   const { failure, observer } = held.settlement;
   if (!failure || failure.isReported) return;
   failure.isReported = true;
-  const { stream } = held;
+  const stream = subjectOf(held);
   const { reporter, work } = held.context;
   const { fields, cause, hasRun } = failure;
-  reporter.noticeFailure(work.group, `a message of ${stream} failed: ${fields.error}`, cause);
+  const subject = held.lease.messages[0]?.job ? `the job ${stream}` : `a message of ${stream}`;
+  reporter.noticeFailure(work.group, `${subject} failed: ${fields.error}`, cause);
   const isLast = isLastTry(held, failure);
   const warning = cutWaitWarning(cause);
   if (warning && !isLast) reporter.warn(warning, stream);
@@ -51,7 +58,7 @@ export function tellObserver(held: Held, isStored: boolean): void {
   const { done, failed } = observer;
   const { callbacks, reporter } = held.context;
   const report = (name: string) => (error: unknown) =>
-    reporter.warn(`has a callback ${name} that has thrown`, held.stream, error);
+    reporter.warn(`has a callback ${name} that has thrown`, subjectOf(held), error);
   if (!failure && isStored && done && handled > 0) callbacks.run(done, report('onDone'));
   if (failure && !failure.fields.hold && failed)
     callbacks.run(() => failed(failure.cause, isStored && isLastTry(held, failure)), report('onFailed'));

@@ -19,10 +19,10 @@ export async function clean(queue: string, context: CommandContext): Promise<voi
     );
     count += step.streams;
     from = step.next;
-    context.progress.tell(() => `Deleted ${counted(count, 'stream')} of finished jobs`);
+    context.progress.tell(() => `Deleted ${counted(count, 'record')} of finished jobs`);
   }
   context.progress.clear();
-  await context.report({ queue, deleted: count }, `Deleted ${counted(count, 'stream')} of finished jobs.`);
+  await context.report({ queue, deleted: count }, `Deleted ${counted(count, 'record')} of finished jobs.`);
 }
 
 function deleteFinished(calls: StreamCalls, queue: string, from: string): Promise<DeletionStep> {

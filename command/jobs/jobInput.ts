@@ -1,5 +1,6 @@
 /** Reads a new job's value and options, and filters of jobs, from the command line. */
 import { type JobState, streamOf } from '../../actors/protocol/jobs/names.ts';
+import { inWordsOfJobs } from '../../actors/protocol/jobs/wording.ts';
 import { nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import type { JobOptions } from '../../client/node.ts';
 import type { JobsQuery } from '../../client/wire.ts';
@@ -50,7 +51,7 @@ export function filterIn(given: Arguments, states: readonly JobState[]): Parsed<
 export function checkLength(what: string, queue: string, key: string, given: Arguments): void {
   const standIn = '_'.repeat(queue.length || 1); // The queue's name is checked by itself.
   const fault = nameError(streamOf(standIn, key, what === '--sequence' ? 'sequences' : undefined));
-  if (fault !== null) given.faults.push(`${what}: too long; it is part of a stream's name, and ${fault}`);
+  if (fault !== null) given.faults.push(`${what}: ${inWordsOfJobs(fault)}`);
 }
 
 function isHeaders(text: string): boolean {
@@ -73,7 +74,8 @@ async function valueInFile(file: string, reading: Reading): Promise<unknown> {
   let json = '';
   for await (const lines of linesOf(file, reading)) {
     for (const { text } of lines) json += `${text}\n`;
-    if (json.length > maxFileLength) throw failure('it is larger than any job');
+    if (json.length > maxFileLength)
+      throw failure('it is larger than any job, whose value can have 4 MiB. Add a reference to the file instead.');
   }
   const fault = json.trim() === '' ? 'it is empty' : jsonValueError(json);
   if (fault !== undefined) throw failure(`${fault}. A job takes one JSON value.`);

@@ -100,5 +100,7 @@ async function cancel(job: Job<unknown>, subject: Subject, context: CommandConte
 async function warnOfClash(name: string, { log, signal, warn }: CommandContext): Promise<void> {
   const group = await log.describeGroup(name, { signal }).catch(() => undefined);
   if (group && group.streams !== streamsOf(name))
-    warn(`Warning: no worker can run this job, because a workflow or another group has the name ${name}.\n`);
+    warn(
+      `Warning: no worker can run this job, because a workflow or a consumer has the name ${name}. Give the queue another name.\n`,
+    );
 }

@@ -408,6 +408,13 @@ export class HttpError {
     return Object.assign(new HttpError(code, `${detail}, not ${given}`, fields, this), { loggedDetail: detail });
   }
 
+  /** The same error in other words. The node's log gets the original ones, and a hint among the fields still comes first. */
+  reworded(detail: string | undefined, hint: string | undefined): HttpError {
+    const { code, fields, loggedDetail, isRepeatable } = this;
+    const error = new HttpError(code, detail, hint === undefined ? fields : { hint, ...fields }, this);
+    return Object.assign(error, { loggedDetail, isRepeatable });
+  }
+
   /** The response body. A retry is safe if nothing was done, or if the write has an idempotency key. */
   toJson(retrySafe: boolean, detail = this.detail): string {
     const { error, hint } = errors[this.code];

@@ -17,6 +17,7 @@ import { writeAuditLog } from '../auth/auditLog.ts';
 import { isLocal } from '../auth/guards.ts';
 import { requireNeeds, requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
+import { wordedFor } from '../queues/wording.ts';
 import { parametersOf, parseQuery, type Query, withOnly } from '../request/query.ts';
 import { type Write, type WriteOptions, writeOptionsOf } from '../request/writes.ts';
 import { bodyOf } from './body.ts';
@@ -70,7 +71,7 @@ export function dispatcherOf({ call, handle }: Route): Dispatch {
       if (!(error instanceof HttpError)) throw error;
       const isHarmless =
         call.effect === 'read' || call.isRepeatable || error.isRepeatable || options?.key !== undefined;
-      refuse(ctx, error, isHarmless || error.outcome === 'not_done');
+      refuse(ctx, wordedFor(call, error, texts.name), isHarmless || error.outcome === 'not_done');
     } finally {
       holding?.release();
       turn.end();

@@ -19,7 +19,10 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
   await see(page, isFormat7 ? unclaimed : 'reports');
   await page.getByRole('link', { name: 'mail', exact: true }).click();
   await see(page, 'On hold by a handler');
-  assert.is((await rowsIn(page, 'Tenants that lag most'))[0], 'acme Waits for its concurrency limit 4 1 of 1 1 of 50');
+  assert.is(
+    (await rowsIn(page, 'Tenants with the most unfinished work'))[0],
+    'acme Waits for its concurrency limit 4 1 of 1 1 of 50',
+  );
   const deadRow = isFormat7
     ? `${markup} Failed once Replay`
     : `Failed once: ${markup} "die" Its last try took .* Retry`;

@@ -41,7 +41,7 @@ test('--clean deletes finished and cancelled jobs, and spares open ones and dead
   for (const job of ['cancelled', 'waiting', 'delayed --after-ms 3600000', 'inLine --sequence s'])
     await user.succeeds(`jobs mail --add 1 --id ${job}`);
   await user.succeeds('jobs mail cancelled --cancel');
-  assert.is(await printed(user, 'jobs mail --clean'), 'Deleted 3 streams of finished jobs.\n');
+  assert.is(await printed(user, 'jobs mail --clean'), 'Deleted 3 records of finished jobs.\n');
   const left = (await printed(user, 'jobs mail --list --json')).trim().split('\n');
   assert.equal(left.map((line) => JSON.parse(line).id).sort(), ['dead', 'delayed', 'inLine', 'waiting']);
 });

@@ -4,6 +4,7 @@
  * Bodies are compared as text, so that a value that is no longer byte-exact shows. Offsets, leases and the ids of streams are Lamport
  * times, which depend on a node's own chores. They are numbered in the order of their appearance, so their identity still counts.
  */
+import { wordingOf } from '../../../actors/protocol/jobs/wording.ts';
 import type { Answer } from './node.ts';
 
 const detailPattern = /,"detail":("(?:[^"\\]|\\.)*")/g;
@@ -33,8 +34,15 @@ const measuredPaths = /^\/(?:health|lamport_time|cluster\/space|incidents|metric
 /** These change with every release. differential.slow.test.ts checks that they keep their names. */
 const documentPaths = /^\/(?:openapi\.json|docs|dashboard)/i;
 
+/** Below /v1/queues, the hints of some codes now speak of jobs. test/client/queues/wording.slow.test.ts checks those. */
+function withoutJobHint(body: string): string {
+  const [, code = ''] = /"code":"(\w+)"/.exec(body) ?? [];
+  return wordingOf('QUEUE', code) ? body.replace(/,"hint":"(?:[^"\\]|\\.)*"/, '') : body;
+}
+
 function bodyOf(url: string, { status, headers, body }: Answer): string {
   const isJson = `${headers['content-type']}`.startsWith('application/json');
+  if (status >= 400 && isJson && /^\/v1\/queues\//i.test(url)) return withoutJobHint(body);
   if (status >= 400) return isJson || !headers['content-type'] ? body : '';
   if (documentPaths.test(url) || `${headers['content-type']}`.startsWith('text/html')) return '';
   if (!measuredPaths.test(url) || body === '') return body;

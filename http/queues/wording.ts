@@ -1,0 +1,17 @@
+/** Words the errors of the calls below /v1/queues/NAME in terms of jobs. Their codes and fields stay. Pure. */
+import { queueNamePattern } from '../../actors/protocol/jobs/names.ts';
+import { inWordsOfJobs, wordingOf } from '../../actors/protocol/jobs/wording.ts';
+import type { HttpError } from '../answer/errors.ts';
+import type { Call } from '../api/call.ts';
+
+/** The error of any other call stays as it is. `name` comes from the path, and may be invalid. */
+export function wordedFor({ path }: Call, error: HttpError, name = ''): HttpError {
+  if (!path.startsWith('/v1/queues/')) return error;
+  const { code, detail, fields = {} } = error;
+  const stream = fields.stream === undefined ? undefined : `${fields.stream}`;
+  const wording = wordingOf(queueNamePattern.test(name) ? name : 'QUEUE', code, stream);
+  // The detail of an error that is about no stream or group has the exact figure of this call.
+  const isOfParts = (stream ?? fields.group) !== undefined;
+  const problem = (isOfParts && wording?.problem) || (detail && inWordsOfJobs(detail));
+  return error.reworded(problem, wording?.hint);
+}
