@@ -53,6 +53,7 @@ const shown = [
 /** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
 const atBothEnds = [
   jobNames,
+  jobWording,
   'http/auth/covers.ts',
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts'],
@@ -109,6 +110,7 @@ const rules: readonly Rule[] = [
   { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
   { of: 'client/wire.ts', may: ['client/', 'http/api/'] },
   { of: 'client/queues/', may: ['client/', jobNames, jobWording] },
+  { of: 'client/workers/tryReports.ts', may: ['client/', jobNames] },
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.
   { of: 'ui/build.mjs', may: ['ui/', ...building] },

@@ -34,7 +34,7 @@ export function startCrew(source: StreamSource, plan: WorkPlan, reporter: Report
     warn: (text) => reporter.warn(text),
     fail: (error) => {
       if (stopping.signal.aborted) return;
-      failure = error as LogError;
+      failure = reporter.reworded(error as LogError);
       drain();
       reporter.notice(plan.groups[0]?.group ?? '', failure);
     },
@@ -44,7 +44,7 @@ export function startCrew(source: StreamSource, plan: WorkPlan, reporter: Report
   const done = (async (): Promise<void> => {
     // This loop also visits the workers that are added while it waits.
     for (const { idle } of workers.values()) await idle.catch((error) => (failure ??= error));
-    const error = failure && explained(failure, plan, [...workers.keys()]);
+    const error = failure && explained(reporter.reworded(failure), plan, [...workers.keys()]);
     reporter.end(error);
     if (error) throw error;
   })();

@@ -44,7 +44,8 @@ export class Reporter {
 
   /** The error of one of the worker's own calls, in the words that the application knows. */
   reworded(error: LogError): LogError {
-    return this.#plan.reword?.(error) ?? error;
+    // The crew explains a clash of names, because it knows all the groups.
+    return (Object(error).code !== 'GROUP_DIFFERS' && this.#plan.reword?.(error)) || error;
   }
 
   /** Building an error takes long, so none is built unless the application listens. */

@@ -1,12 +1,13 @@
 /** Tells the application how a try has gone: in reports (reporter.ts), and through the callbacks of its observer. */
+import { streamOf } from '../../actors/protocol/jobs/names.ts';
 import { cutWaitWarning, isRetryLater } from '../handlerErrors.ts';
 import type { Held } from './context.ts';
 import type { Failure } from './settlement.ts';
 
 /** What reports call the work. A job goes by its id, even if it is delivered in the stream of a sequence or a schedule. */
-export function subjectOf({ lease, stream }: Held): string {
+export function subjectOf({ lease, stream, context }: Held): string {
   const job = lease.messages[0]?.job;
-  return job ? `${stream.split('/', 2).join('/')}/${job.id}` : stream;
+  return job ? streamOf(context.work.group, job.id) : stream;
 }
 
 /** The try that has failed, counted from 1. */

@@ -22,8 +22,9 @@ type Said = Pick<LogError, 'code' | 'message' | 'hint'>;
 
 function assertSays({ code, message, hint }: Said, expectedCode: string, expected: RegExp): void {
   assert.is(code, expectedCode, message);
-  assert.match(`${message}\n${hint}`, expected);
-  assert.not.match(`${message}\n${hint}`, foreignWords);
+  const text = `${message}\n${hint}`;
+  assert.match(text, expected, text);
+  assert.not.match(text, foreignWords, text);
   assert.ok(hint, message);
 }
 

@@ -275,7 +275,7 @@ test('refuses bad arguments, and writes nothing', async (user, log) => {
     ['jobs q --add 9007199254740993', 'too large to stay exact'],
     ['jobs q --add 1 --add-file -', 'cannot be used together'],
     ['jobs q 17 --add 1', 'gets its id from --id'],
-    [`jobs q --add 1 --id ${'x'.repeat(2_000)}`, '--id: too long'],
+    [`jobs q --add 1 --id ${'x'.repeat(2_000)}`, 'is too long by 1752 bytes'],
     ['jobs q --add 1 --headers {"n":1}', 'a JSON object of strings'],
     ['jobs q --add 1 --at tomorrow', '--at: tomorrow'],
     ['jobs q --add 1 --at 2030-01-31T09:00:00Z --after-ms 1', 'cannot be used together'],

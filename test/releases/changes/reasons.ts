@@ -1,0 +1,48 @@
+/** The lines of the changelog that no correct program of the last release can notice. */
+import type { Reason } from './change.ts';
+
+export const reasons: readonly Reason[] = [
+  {
+    lines: ['to enable log format 9'],
+    reason: 'It is an instruction. All programs here run on the new format, and the tests of upgrades go through it.',
+  },
+  {
+    lines: ['add or complete up to 1,000 jobs in one call'],
+    reason: 'The release answered these paths with 404, and the new header takes the place of none.',
+  },
+  {
+    lines: ['Deeply nested `queue` settings'],
+    reason:
+      'Only bodies that got a 500, or gave one field two values, are refused. The differential test sends the valid ones.',
+  },
+  {
+    lines: ['could leave that handler'],
+    reason: "Only a lease time that nobody had asked for is gone. The release's own tests of the test kit still run.",
+  },
+  {
+    lines: ['no longer print a warning for a disk write'],
+    reason: 'Only a line on stderr is gone, which appeared by chance.',
+  },
+  {
+    lines: ['`queue.schedules()`'],
+    reason:
+      'It is a new method, which no program calls. Only a type that implements all of `Queue` notices, as the line says.',
+  },
+  {
+    lines: ['One file for Python'],
+    reason: 'It is a new example, which no program imports.',
+  },
+  {
+    lines: ['speak of jobs where a queue is the cause'],
+    reason: 'Only sentences for people have changed. The codes of problems and the names of alerts are the same.',
+  },
+  {
+    lines: [
+      'Each caller and handler has a tick of its own',
+      '`queue` also measures one caller',
+      '`jobs-retry` and `jobs-cancel` measure',
+      '`--rows` and `--sizes` select',
+    ],
+    reason: 'The benchmark is not a part of the package.',
+  },
+];
