@@ -17,12 +17,7 @@ export const calls: readonly Program[] = [
     },
   },
   {
-    lines: [
-      'A claim over HTTP stops waiting',
-      'no longer declares the queue',
-      'can report `progress`',
-      'succeeded for a cancelled job',
-    ],
+    lines: ['A claim over HTTP stops waiting', 'no longer declares the queue'],
     name: 'a worker over HTTP declares its queue, waits for a job, and renews, fails and completes it in its sequence',
     async run({ call, log }) {
       const claiming = call('/v1/queues/foreign/claim?timeout=25000', { worker: 'python' });
@@ -34,6 +29,21 @@ export const calls: readonly Program[] = [
       const again = (await call('/v1/queues/foreign/claim?timeout=25000', {})).json;
       await call('/v1/queues/foreign/complete', { receipt: again.receipt, result: 8 });
       assert.equal([again.failures, await log.queue('foreign').job('a').result()], [1, 8]);
+    },
+  },
+  {
+    lines: ['can report `progress`'],
+    name: 'a worker over HTTP renews a cancelled job until its handler ends, and the next job of the sequence waits for that',
+    async run({ call, declare }) {
+      await declare('unaware');
+      const post = (route: string, body: object) => call(`/v1/queues/unaware/${route}`, body);
+      for (const id of ['a', 'b']) await post('jobs', { id, value: id, sequence: 's' });
+      const { receipt } = (await post('claim?timeout=25000', {})).json;
+      await post('job/cancel', { id: 'a' });
+      assert.is((await post('renew', { receipt })).status, 200);
+      assert.is((await post('claim?timeout=0', {})).status, 204);
+      assert.is((await post('complete', { receipt })).status, 409);
+      assert.is((await post('claim?timeout=25000', {})).json.id, 'b');
     },
   },
   {
