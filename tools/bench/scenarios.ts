@@ -19,6 +19,7 @@ import { firstViews, page } from './page.ts';
 import { profile } from './profile.ts';
 import { inRegions } from './regions.ts';
 import { releaseTimes } from './release/times.ts';
+import { besideIdleQueues } from './shop/idleQueues.ts';
 import { memoryCap } from './shop/memoryCap.ts';
 import { steady } from './shop/steady.ts';
 import type { Scenario } from './stage.ts';
@@ -40,6 +41,7 @@ export const scenarios: readonly (Comparison | Scenario)[] = [
   steady,
   ordinary,
   memoryCap,
+  besideIdleQueues,
   releaseTimes,
   ...longScenarios,
   ...[keyed, client, learner, voters, keep, catchUp, wan, inRegions, profile, strangers, changeover],
