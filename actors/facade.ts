@@ -194,7 +194,7 @@ export interface StreamsFacade {
   /** Returns about `maxBytes` of committed batches, from the one that holds `after + 1`, or none if that has been trimmed. */
   scan(after: Index, maxBytes: number): Promise<readonly Batch[] | RequestError>;
   /**
-   * Watches one stream, a prefix that is empty or ends in a slash, `*` for every write to streams and groups, or a claim's name for
+   * Watches one stream or group, a prefix that is empty or ends in a slash, `*` for every write to streams and groups, or a claim's name for
    * its `endWait`. Returns the function that ends the subscription.
    */
   watch(id: StreamId | string, listener: StreamListener): () => void;

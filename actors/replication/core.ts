@@ -409,7 +409,10 @@ export class Core {
       lamport: this.log.commitLamport,
       lastId: this.log.lastCommittedId,
       batches,
-      ...(streamWrites.length > 0 && { streamWrites }),
+      ...(streamWrites.length > 0 && {
+        streamWrites,
+        changedGroups: this.streams.table.groups.shortlists.takeChanged(),
+      }),
     } as const;
     tell(this.scope, 'ingress', event);
     tell(this.scope, 'sessions', event);

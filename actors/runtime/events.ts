@@ -322,6 +322,8 @@ export type CommitAdvanced = {
   readonly batches: readonly Batch[];
   /** The writes to named streams in those batches, if there are any. */
   readonly streamWrites?: readonly LoggedWrite[];
+  /** The ids of the consumer groups that those writes have changed or deleted. */
+  readonly changedGroups?: readonly Lamport[];
 };
 
 // -------------------------------------------------------------------------------------------------- store, writer

@@ -59,7 +59,12 @@ export function whileDeclaring<R>(
         // The write goes ahead, because its jobs can still run once the name or a group is free.
         if (error.code !== 'GROUP_DIFFERS' && error.code !== 'GROUP_LIMIT') return;
         times.set(name, Infinity);
-        warnUser({ nodes, runtime }, `no worker can run the jobs of the queue ${name}: ${error.message}`);
+        // A worker may have room for a queue that a producer has none for.
+        const warning =
+          error.code === 'GROUP_LIMIT'
+            ? `the jobs of the queue ${name} must wait: ${error.message}. ${error.hint}`
+            : `no worker can run the jobs of the queue ${name}: ${error.message}`;
+        warnUser({ nodes, runtime }, warning);
       },
     );
   lastDeclarations.set(nodes, declaring);

@@ -6,7 +6,13 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { companionOf, placeOf, prefixOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
+import {
+  companionOf,
+  hasCompanionSettings,
+  placeOf,
+  prefixOf,
+  queueNamePattern,
+} from '../../actors/protocol/jobs/names.ts';
 import type { QueueJson } from '../../client/wire.ts';
 import type { ListedGroup } from '../../http/api/groupStatus.ts';
 import { ExitError } from '../shared/exitError.ts';
@@ -25,7 +31,9 @@ const isHelperOf = (queue: string, { group, streams }: Named): boolean =>
 
 function isQueue({ group, streams, queue }: ListedGroup, all: readonly ListedGroup[]): boolean {
   if (!queueNamePattern.test(group) || streams !== `${prefixOf(group)}*`) return false;
-  return queue !== undefined || all.some((other) => isHelperOf(group, other));
+  const isLibrarys = (other: ListedGroup): boolean =>
+    isHelperOf(group, other) && hasCompanionSettings({ tries: other.tries, maxBackoffMs: other.max_backoff_ms });
+  return queue !== undefined || all.some(isLibrarys);
 }
 
 export class QueuesRestore {

@@ -11,6 +11,7 @@ import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import type { Seen } from '../shared/clusterCalls.ts';
+import { counted } from '../shared/counted.ts';
 import { spanOf } from '../shared/span.ts';
 import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
@@ -104,8 +105,26 @@ export function wordsOfSettings(settings: GroupSettingsJson): string {
   return [`${times} ${end}`, ...wordsOfLimits(settings)].join('\n');
 }
 
-function wordsOfStall({ group, lag, stalled }: GroupSummary): string[] {
+/** The nodes add `queue` to the summary of a queue's group. */
+type Summary = GroupSummary & { readonly queue?: { readonly ready: boolean } };
+
+function wordsOfQueueStall({ group: queue, lag, paused }: Summary, stall: NonNullable<Summary['stalled']>): string {
+  const jobs = `distributed-log jobs ${queue}`;
+  const advice = {
+    paused: paused
+      ? `It is paused. To resume it: ${jobs} --resume`
+      : `Its jobs have been paused one by one. To see them: distributed-log groups ${queue}`,
+    leased: `Its workers have jobs, but finish none. Check whether they hang, or the disks are full. To see the jobs: ${jobs} --list --state running`,
+    unclaimed: 'No worker is taking its jobs. Start one.',
+    backing_off: `Its jobs have failed, and wait for their next try. To see why: ${jobs} --list --state retrying`,
+  }[stall.cause];
+  return `The queue ${queue} makes no progress: it has ${counted(lag, 'job')} to run, and the oldest has waited ${spanOf(stall.oldest_seconds)}. ${advice}`;
+}
+
+function wordsOfStall(summary: Summary): string[] {
+  const { group, lag, stalled, queue } = summary;
   if (!stalled) return [];
+  if (queue) return [wordsOfQueueStall(summary, stalled)];
   const advice = {
     paused: 'The group or its streams are paused.',
     leased: 'Its workers hold leases, but acknowledge nothing. Check whether they hang, or the disks are full.',
@@ -117,9 +136,7 @@ function wordsOfStall({ group, lag, stalled }: GroupSummary): string[] {
   ];
 }
 
-export function wordsOfSuspensions(
-  all: readonly (GroupSummary & { readonly queue?: { readonly ready: boolean } })[],
-): string[] {
+export function wordsOfSuspensions(all: readonly Summary[]): string[] {
   const pausedNames = new Set(all.filter(({ paused }) => paused).map(({ group }) => group));
   return all
     .filter(({ group, queue }) => queue?.ready === false && pausedNames.has(companionOf(group)))
@@ -138,6 +155,6 @@ export async function stalledGroups({ url, view }: Seen, context: CommandContext
     return [...wordsOfSuspensions(all), ...all.flatMap(wordsOfStall)];
   } catch (error) {
     if (!(error instanceof LogError)) throw error;
-    return [`Cannot check the consumer groups: ${error.message}`];
+    return [`Cannot check the queues and consumer groups: ${error.message}`];
   }
 }

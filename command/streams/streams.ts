@@ -1,5 +1,6 @@
 /** `distributed-log streams`: lists named streams, or changes, truncates or deletes them. */
 import { covers } from '../../actors/protocol/groups/rows.ts';
+import { queueNameOf } from '../../actors/protocol/jobs/names.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import { defaultPriority, worstPriority } from '../../actors/protocol/streams/rows.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
@@ -121,7 +122,10 @@ export async function nameBlockingStream(nodes: readonly NodeAnswer[], context: 
     try {
       for await (const rows of staleCallsTo(url, context).list()) {
         const row = rows.find((each) => each.id === id);
-        if (row) return [`Stream ${id} is ${row.stream}, with ${row.bytes} bytes.`];
+        if (!row) continue;
+        const queue = queueNameOf(row.stream);
+        const owner = queue ? ` It holds jobs of the queue ${queue}.` : '';
+        return [`Stream ${id} is ${row.stream}, with ${row.bytes} bytes.${owner}`];
       }
       return [`Stream ${id} has been deleted, but its forks still need its messages.`];
     } catch (error) {

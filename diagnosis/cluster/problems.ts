@@ -201,10 +201,9 @@ const notCalled: Kind = ({ nodeId, clusterId, peers, leaderId, refused }) => {
 };
 
 const nearLimits: Kind = (_, { node }) =>
-  limitUses(node.streams).flatMap(({ name, unit = name, used, limit, remedy }) => {
-    const hint = `The cluster has ${used} ${unit}, and refuses new ones at its limit of ${limit}. ${remedy}`;
-    return used / limit < 0.8 ? [] : [{ code: 'LIMIT_NEARLY_REACHED', hint }];
-  });
+  limitUses(node.streams)
+    .filter(({ used, limit }) => used / limit >= 0.8)
+    .map(({ warning }) => ({ code: 'LIMIT_NEARLY_REACHED', hint: warning() }));
 
 /** Warns before the node runs out of connections. */
 const fewConnections: Kind = (_, { openConnections, limits: { maxConnections } }) => {

@@ -102,6 +102,7 @@ groups:
         annotations:
           summary: '{{ $labels.peer }} is {{ $value }} entries behind its leader {{ $labels.instance }}'
 
+      # A queue is a consumer group too, so the next four cover queues, and their summaries then speak of jobs.
       # Every node reports every group. The median ignores the stale figure of a node that is cut off.
       - alert: ConsumerGroupLag
         expr: quantile by (cluster, group) (0.5, dlog_group_lag) > 1000
@@ -109,16 +110,26 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'the consumer group {{ $labels.group }} is {{ $value }} messages behind'
+          summary: >-
+            {{ if query (printf "dlog_queue_outcomes_total{cluster=%q,queue=%q}" $labels.cluster $labels.group) -}}
+            the queue {{ $labels.group }} has {{ $value }} jobs to run; add workers, or run distributed-log jobs {{ $labels.group }} to see whether they fail
+            {{- else -}}
+            the consumer group {{ $labels.group }} is {{ $value }} messages behind
+            {{- end }}
 
-      # Neither a healthy long job nor a group that was paused on purpose causes this alert.
+      # A healthy long job, a wait that a job has chosen, and a group that was paused on purpose do not cause this alert.
       - alert: ConsumerGroupStalled
         expr: quantile by (cluster, group) (0.5, dlog_group_stalled_age_seconds unless dlog_group_paused == 1) > 0
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: 'the consumer group {{ $labels.group }} makes no progress, and its oldest message has waited {{ $value | humanizeDuration }}'
+          summary: >-
+            {{ if query (printf "dlog_queue_outcomes_total{cluster=%q,queue=%q}" $labels.cluster $labels.group) -}}
+            the queue {{ $labels.group }} makes no progress, and its oldest job has waited {{ $value | humanizeDuration }}; for the cause, run distributed-log status
+            {{- else -}}
+            the consumer group {{ $labels.group }} makes no progress, and its oldest message has waited {{ $value | humanizeDuration }}
+            {{- end }}
 
       # A dead letter is open until someone replays or discards it. A failed workflow instance is one in the workflow's group.
       - alert: OpenDeadLetters
@@ -127,7 +138,12 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'the consumer group {{ $labels.group }} has open dead letters ({{ $value }}), such as failed jobs or failed workflow instances'
+          summary: >-
+            {{ if query (printf "dlog_queue_outcomes_total{cluster=%q,queue=%q}" $labels.cluster $labels.group) -}}
+            the queue {{ $labels.group }} has dead jobs ({{ $value }}); see them with distributed-log jobs {{ $labels.group }} --list --state dead, and then retry or cancel them
+            {{- else -}}
+            the consumer group {{ $labels.group }} has open dead letters ({{ $value }}), such as failed jobs or failed workflow instances
+            {{- end }}
 
       # A stream does not count between the end of a back-off and the next try, so this looks at the last two minutes.
       - alert: StuckStreams
@@ -136,7 +152,12 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'the consumer group {{ $labels.group }} has streams that keep failing ({{ $value }}), such as workflow instances that wait for other code'
+          summary: >-
+            {{ if query (printf "dlog_queue_outcomes_total{cluster=%q,queue=%q}" $labels.cluster $labels.group) -}}
+            the queue {{ $labels.group }} has jobs that have failed 50 times or more ({{ $value }}); see why with distributed-log jobs {{ $labels.group }} --list --state retrying
+            {{- else -}}
+            the consumer group {{ $labels.group }} has streams that keep failing ({{ $value }}), such as workflow instances that wait for other code
+            {{- end }}
 
       - alert: FrequentElections
         expr: max by (cluster) (increase(dlog_leader_elections_total[10m])) > 4
@@ -166,7 +187,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'the cluster has reached {{ $value | humanizePercentage }} of its limit on {{ $labels.limit }}'
+          summary: 'the cluster has reached {{ $value | humanizePercentage }} of its limit on {{ $labels.limit }}; to see whether jobs or queues use it, and what to do, run distributed-log status'
 
       # A new leader counts the lag from its election, so the alert looks back far enough to outlast a change of leader.
       - alert: ArchiveBehind

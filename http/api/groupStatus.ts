@@ -63,7 +63,7 @@ const groupTenant = shape.named(
 export type GroupTenant = TypeOf<typeof groupTenant>;
 
 const stall = shape.object(
-  'The group has had lag for 30 seconds without passing a message, and does not wait for a rate, a hold or a healthy long job.',
+  'The group has had lag for 30 seconds without passing a message, and does not wait for a rate, a hold, a healthy long job, or a retry whose time a job has chosen.',
   {
     seconds: shape.integer('How long this node has seen no progress.'),
     oldest_seconds: shape.integer('The oldest waiting message is at least this old.'),

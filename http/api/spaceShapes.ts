@@ -1,7 +1,7 @@
 /** The answer to `GET /cluster/space`. Pure. */
 import type * as space from '../../diagnosis/cluster/space/spaceView.ts';
 import { nodeIds } from './nodeShapes.ts';
-import { about, flag, integer, list, named, nullable, oneOf, text } from './shapes.ts';
+import { about, flag, integer, list, named, nullable, oneOf, optional, text } from './shapes.ts';
 import { view } from './views.ts';
 
 const command = text('The arguments to `distributed-log`.');
@@ -21,6 +21,7 @@ const removal = view<space.Removal>()('', {
 const prefix = view<space.KeptPrefix>()('One of the largest parts of the kept data that the caller may read.', {
   prefix: text('A prefix that ends in a slash, or the name of one stream.'),
   bytes: integer('Its size. With thousands of streams, this is an estimate.'),
+  queue: optional(text('The queue whose jobs or dead jobs these are, if any.')),
   steps: list('', removal),
 });
 

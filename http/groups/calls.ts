@@ -3,8 +3,9 @@
 import { isError, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../actors/protocol/groups/operations.ts';
+import { roomIn } from '../../actors/protocol/groups/room.ts';
 import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/protocol/groups/rows.ts';
-import { shortened } from '../../actors/protocol/streams/limits.ts';
+import { formatOfJobs, shortened } from '../../actors/protocol/streams/limits.ts';
 import type { Refusal } from '../../actors/protocol/streams/operations.ts';
 import { type ErrorCode, HttpError, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
@@ -65,7 +66,7 @@ const failures: Readonly<Record<GroupRefusalReason, readonly [code: ErrorCode, d
   groupDiffers: ['GROUP_DIFFERS', 'already exists, and reads other streams'],
   tooManyGroups: [
     'GROUP_LIMIT',
-    `cannot be created, because the limit is ${groupLimits.groups} groups, and ${groupLimits.groupsOnStream} for any one stream`,
+    `cannot be created, because the limit is ${groupLimits.groups} groups (${roomIn(formatOfJobs).groups} before log format 9), and ${groupLimits.groupsOnStream} for any one stream`,
   ],
   nothingReady: ['INTERNAL', 'has no message to deliver'], // A claim goes on waiting instead.
   leaseLost: ['LEASE_LOST', 'no longer has the lease that this receipt belongs to'],

@@ -93,7 +93,7 @@ export class ClaimQueue {
       waiting: new Map(),
       submitted: 0,
       hasClaimAtLeader: false,
-      unwatch: this.#streams.watch('*', () => this.#advance(group, line)),
+      unwatch: this.#streams.watch(group, () => this.#advance(group, line)),
     };
     this.#lines.set(group, line);
     return line;

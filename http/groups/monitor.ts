@@ -1,11 +1,13 @@
 /**
  * Watches the consumer groups: their lag over the last ten minutes, their rate, and whether they have stalled. A group is *stalled*
  * if it has had lag for 30 seconds without passing a message, unless it waits for a rate or a hold, or is *busy* with long jobs.
+ * Nor is a queue stalled by the waits that its workers have chosen.
  * All of this is in memory, so it starts again with the node.
  */
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
+import { isInChosenWait } from '../../actors/protocol/groups/rows.ts';
 import { rangeFor } from '../../actors/protocol/streams/reading.ts';
 import type { GroupHistory, GroupStall } from '../live/protocol.ts';
 import { limitCauseOf } from './limitStatus.ts';
@@ -63,7 +65,7 @@ export class GroupMonitor {
   /** The leader sweeps its own draft. This node sweeps too, so that it knows each tenant's lag, and can lead without a delay (R76). */
   #sweep(): void {
     const view = this.#streams.view();
-    const group = view.kind === 'view' ? view.table.groups.all.find(({ needsSweep }) => needsSweep) : undefined;
+    const [group] = view.kind === 'view' ? view.table.groups.shortlists.get('unswept') : [];
     group?.sweep();
     this.#nextSweep = group && setTimeout(() => this.#sweep(), sweepEveryMs).unref();
   }
@@ -112,7 +114,7 @@ export class GroupMonitor {
     while (slotOf((samples[0] as Sample).at) <= slotOf(at) - maxSamples) samples.shift();
     // A group that waits for its concurrency has leases, and those may well be stuck.
     const isPaced = /rate|hold/.test(limitCauseOf(group, view.streamClock()) ?? '');
-    if (isPaced || sample.lag === 0 || still.lag === 0 || sample.handled !== still.handled)
+    if (isPaced || hasOnlyChosenWaits(group) || sample.lag === 0 || still.lag === 0 || sample.handled !== still.handled)
       Object.assign(watched, { still: sample, oldestAt: at, probedAt: at });
     else if (isBusy(group) && (group.readyCount === 0 || at - still.at < maxBusyMs)) watched.busyAt = at;
     // Probing starts early, so that the age is known when the stall is reported.
@@ -130,8 +132,10 @@ export class GroupMonitor {
     const ids = [group.lags, group.held].flatMap((streams) => [...streams.keys()].slice(0, probedStreams));
     let oldestAt = Number.POSITIVE_INFINITY;
     for (const id of new Set(ids)) {
-      const [row, { offset, count }] = [table.get(id), group.positionIn(id)];
-      if (!row || row.count === count) continue;
+      const row = table.get(id);
+      const position = group.positionIn(id);
+      const { offset, count } = position;
+      if (!row || row.count === count || isInChosenWait(position)) continue;
       const range = rangeFor(row, offset, localStart, 1);
       const chunks = range.after < range.tail ? await this.#streams.read(range) : [];
       const next =
@@ -145,15 +149,22 @@ export class GroupMonitor {
 /** The number of streams whose next message keeps failing. */
 export function failingCountOf({ held }: Group): number {
   let count = 0;
-  for (const { failures, unchargedCrashes, isPaused } of held.values())
-    if (failures + unchargedCrashes >= repeatedFailures && !isPaused) count++;
+  for (const position of held.values()) {
+    const { failures, unchargedCrashes, isPaused } = position;
+    if (failures + unchargedCrashes >= repeatedFailures && !isPaused && !isInChosenWait(position)) count++;
+  }
   return count;
 }
+
+const hasOnlyChosenWaits = ({ chosenWaits, laggingStreams }: Group): boolean =>
+  chosenWaits > 0 && chosenWaits >= laggingStreams;
 
 /** A lease runs out unless its worker renews it. So while nothing keeps failing, a long one only means a long job. */
 const isBusy = (group: Group): boolean => group.leased > 0 && failingCountOf(group) === 0;
 
-function causeOf({ row, leased, readyCount, backingOff }: Group): GroupStall['cause'] {
+function causeOf(group: Group): GroupStall['cause'] {
+  const { row, leased, readyCount } = group;
+  const backingOff = group.backingOff - group.chosenWaits;
   if (row.isPaused) return 'paused';
   if (leased > 0) return backingOff > 0 ? 'backing_off' : 'leased';
   return readyCount > 0 ? 'unclaimed' : backingOff > 0 ? 'backing_off' : 'paused';

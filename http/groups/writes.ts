@@ -1,11 +1,13 @@
 /** Creating, changing, pausing and deleting a group. */
 import type { ControlRequest } from '../../actors/protocol/groups/requests.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
+import { streamsOf } from '../../actors/protocol/jobs/names.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { invalid, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/groups.ts';
 import { putQueues, suspensionFor } from '../queues/restoring.ts';
+import { noRoomForQueue } from '../queues/room.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { route, WithStatus } from '../routing/route.ts';
 import { commit, type WriteNeeds } from '../streams/calls.ts';
@@ -22,6 +24,9 @@ export const putGroup = route(api.putGroup, async ({ edge, ctx, params: { name }
   if (suspension) await putQueues(edge, ctx, [suspension], write);
   const { head, at } = await commit(edge, ctx, [{ head: request, messages: [] }], write);
   sayFormat(edge, ctx);
+  // This is the first call of a queue's worker.
+  if (head?.kind === 'refused' && head.reason === 'tooManyGroups' && body.streams === streamsOf(name))
+    throw noRoomForQueue(edge, name);
   if (head?.kind === 'refused') throw errorFor(head, name);
   if (head?.kind !== 'group') throw new Error(`the put of a group was logged as ${head?.kind}`);
   return new WithStatus(suspension || head.row.id === at ? 201 : 200, settingsOf(head.row));

@@ -2,6 +2,7 @@
 
 import type { MetricsReading, StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
+import { isInChosenWait } from '../../actors/protocol/groups/rows.ts';
 import { type LimitUse, limitUses } from '../../diagnosis/cluster/limitUse.ts';
 import { openCountOf } from '../groups/letters.ts';
 import { limitCauseOf, rateUseOf } from '../groups/limitStatus.ts';
@@ -13,7 +14,8 @@ const manyFailures = 50;
 
 function stuckCountOf({ held }: Group): number {
   let count = 0;
-  for (const { failures, isPaused } of held.values()) if (failures >= manyFailures && !isPaused) count++;
+  for (const position of held.values())
+    if (position.failures >= manyFailures && !position.isPaused && !isInChosenWait(position)) count++;
   return count;
 }
 
@@ -43,7 +45,7 @@ export function streamFamilies(
   return [
     byLimit(
       'limit',
-      'The most streams, timers, consumer groups or bytes of dead letters in one group that the cluster accepts.',
+      'The most streams, timers, consumer groups or bytes of dead letters in one group that the cluster accepts, and the groups up to which producers can create queues.',
       ({ limit }) => limit,
     ),
     byLimit('limit_used_ratio', 'How much of that limit is used.', ({ used, limit }) => used / limit),

@@ -1,6 +1,7 @@
 /** What the calls to a queue have in common: checking rights, and finding or declaring the queue. */
 import { isError, type StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
+import { newGroupOf } from '../../actors/protocol/jobs/declaring.ts';
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { isActive, queueNamed } from '../../actors/protocol/jobs/state.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
@@ -13,6 +14,7 @@ import type { WriteOptions } from '../request/writes.ts';
 import { write } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
 import { notReady, queueNotFound, requireQueueFormat } from './access.ts';
+import { noRoomForQueue } from './room.ts';
 
 export interface Queue {
   readonly view: StreamsView;
@@ -74,15 +76,38 @@ export async function declareQueue(
   return changeQueue(edge, name, { kind: 'putQueue', name, keep: null, isRestoring: null }, options);
 }
 
-/** Resolves with the queue after the change. The write is safe to repeat, and leaves the call's idempotency key for another one. */
+/** The same for a worker. It may use the room that producers cannot have, by creating the queue's group first, as the library does. */
+export async function declareForWorker(edge: Edge, ctx: Exchange, name: string, options: WriteOptions): Promise<Queue> {
+  try {
+    return await declareQueue(edge, ctx, name, options);
+  } catch (error) {
+    if (!(error instanceof HttpError) || error.code !== 'GROUP_LIMIT') throw error;
+    orThrow(denialToWork(edge, ctx, name));
+    await writeChange(edge, name, newGroupOf(name), options);
+    return declareQueue(edge, ctx, name, options);
+  }
+}
+
+/** Resolves with the queue after the change. */
 export async function changeQueue(
   edge: Edge,
   name: string,
   head: StreamRequest,
-  { timeoutMs, lamportTime }: WriteOptions,
+  options: WriteOptions,
 ): Promise<Queue> {
+  const lamportTime = await writeChange(edge, name, head, options);
+  return findQueue(edge, name, { timeoutMs: options.timeoutMs, lamportTime });
+}
+
+/** Resolves with the time of the write. It is safe to repeat, and leaves the call's idempotency key for another one. */
+async function writeChange(
+  edge: Edge,
+  name: string,
+  head: StreamRequest,
+  { timeoutMs, lamportTime }: WriteOptions,
+): Promise<number> {
   const result = await write(edge, [{ head, messages: [] }], { timeoutMs, lamportTime });
   if (result instanceof HttpError) throw result.repeatable();
-  if (result.head?.kind === 'refused') throw errorFor(result.head, name);
-  return findQueue(edge, name, { timeoutMs, lamportTime: result.at });
+  if (result.head?.kind !== 'refused') return result.at;
+  throw result.head.reason === 'tooManyGroups' ? noRoomForQueue(edge, name) : errorFor(result.head, name);
 }

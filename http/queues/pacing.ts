@@ -11,9 +11,12 @@ const maxRestMs = 150;
 /** Call this before a step. Call the result after it, and wait for that before the next. */
 export function beginStep({ groups }: Table, own: Group): () => Promise<void> | undefined {
   const beganAt = performance.now();
-  const others = groups.all.filter((group) => group !== own).map((group) => ({ group, handled: group.handled }));
+  const { shortlists } = groups;
+  const handledByOthers = (): number => shortlists.handled - own.handled;
+  const handledBefore = handledByOthers();
   return () => {
-    const areAtWork = others.some(({ group, handled }) => group.leased > 0 || group.handled !== handled);
+    const leasing = shortlists.get('leasing');
+    const areAtWork = leasing.size > Number(leasing.has(own)) || handledByOthers() !== handledBefore;
     return areAtWork ? sleep(Math.min(maxRestMs, restPerStep * (performance.now() - beganAt))) : undefined;
   };
 }

@@ -17,6 +17,7 @@ import type { WriteOptions } from '../request/writes.ts';
 import { commit, type WriteNeeds } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
 import { denialToWork } from './calls.ts';
+import { noRoomForQueue } from './room.ts';
 
 /** Each queue takes a write of its own, because the leader checks the limit on groups against the table before a write. */
 export async function putQueues(
@@ -27,6 +28,7 @@ export async function putQueues(
 ): Promise<void> {
   for (const request of requests) {
     const { head } = await commit(edge, ctx, [{ head: request, messages: [] }], options);
+    if (head?.kind === 'refused' && head.reason === 'tooManyGroups') throw noRoomForQueue(edge, request.name);
     if (head?.kind === 'refused') throw errorFor(head, request.name);
   }
 }

@@ -7,8 +7,18 @@
  * the right pay for no read.
  */
 import type { Part, StreamsView } from '../../actors/facade.ts';
+import type { PutGroupRequest } from '../../actors/protocol/groups/requests.ts';
 import { deadLettersOf, type GroupRow } from '../../actors/protocol/groups/rows.ts';
-import { companionOf, folderOf, isLine, prefixOf, queueNameOf, streamsOf } from '../../actors/protocol/jobs/names.ts';
+import { companionIn } from '../../actors/protocol/jobs/declaring.ts';
+import {
+  companionOf,
+  folderOf,
+  hasCompanionSettings,
+  isLine,
+  prefixOf,
+  queueNameOf,
+  streamsOf,
+} from '../../actors/protocol/jobs/names.ts';
 import { queueNamed } from '../../actors/protocol/jobs/state.ts';
 import { formatOfJobs } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
@@ -21,6 +31,8 @@ import { viewAt } from '../streams/views.ts';
 
 type Needs = Pick<Edge, 'node' | 'access'>;
 type Named = Pick<GroupRow, 'name' | 'streams'>;
+/** A group, with the settings that the caller wants to give it, if any. */
+type Wanted = Named & Partial<Pick<PutGroupRequest, 'settings'>>;
 
 /** Returns the caller's error if the queue is declared in this view. */
 export type Objection = (view: StreamsView) => HttpError | undefined;
@@ -39,8 +51,17 @@ function denialFor(edge: Needs, ctx: Exchange, queue: string, part: string, righ
   return denial && new HttpError(denial.code, `${part} belongs to the queue ${queue}, so ${denial.detail}`);
 }
 
-/** Both groups of a queue need the rights to manage it. So does creating one of them beside the other, which declares the queue (R93). */
-export function objectionToGroup(edge: Needs, ctx: Exchange, group: Named): Objection | undefined {
+/** Whether the queue's two groups will be as the library's workers create them, which declares the queue (R93). */
+function isPair(table: StreamsView['table'], queue: string, group: Wanted): boolean {
+  const companion = companionIn(table, queue)?.row;
+  if (group.name === queue) return hasCompanionSettings(companion ?? {});
+  const tries = group.settings?.tries ?? companion?.tries;
+  const maxBackoffMs = group.settings?.maxBackoffMs ?? companion?.maxBackoffMs;
+  return table.groups.named(queue)?.row.streams === streamsOf(queue) && hasCompanionSettings({ tries, maxBackoffMs });
+}
+
+/** Both groups of a queue need the rights to manage it, and so does the change that makes two groups a queue. */
+export function objectionToGroup(edge: Needs, ctx: Exchange, group: Wanted): Objection | undefined {
   if (!edge.access.isNeeded) return undefined;
   const queue = queueOfLetters(group.streams) ?? group.name;
   const pair = groupsOf(queue);
@@ -49,12 +70,8 @@ export function objectionToGroup(edge: Needs, ctx: Exchange, group: Named): Obje
   const rights: readonly Grant[] = [`write:${prefixOf(queue)}`, `write=${deadLettersOf(queue)}`, ...toLook];
   const denial = denialFor(edge, ctx, queue, `the group ${group.name}`, rights);
   if (!denial) return undefined;
-  return ({ table, format }) => {
-    const isPair = pair.every(
-      ({ name, streams }) => name === group.name || table.groups.named(name)?.row.streams === streams,
-    );
-    return queueNamed(table, queue) || (isPair && format >= formatOfJobs) ? denial : undefined;
-  };
+  return ({ table, format }) =>
+    queueNamed(table, queue) || (format >= formatOfJobs && isPair(table, queue, group)) ? denial : undefined;
 }
 
 /** A queue's dead letters and its lines hold many jobs, so changing them needs the right to all jobs. */

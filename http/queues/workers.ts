@@ -18,11 +18,11 @@ import type { WriteOptions } from '../request/writes.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { activeQueue, notReady } from './access.ts';
-import { declareQueue, findQueue, type Queue } from './calls.ts';
+import { declareForWorker, findQueue, type Queue } from './calls.ts';
 
 export const claimJob = route(api.claimJob, async ({ edge, ctx, turn, params: { name }, body, write }) => {
   // The call's own timeout is about the wait for a job, and may be 0.
-  const { group, view } = await declareQueue(edge, ctx, name, { ...write, timeoutMs: defaultTimeoutMs });
+  const { group, view } = await declareForWorker(edge, ctx, name, { ...write, timeoutMs: defaultTimeoutMs });
   if (!isActive(group)) await activeQueue(edge, name, view, defaultTimeoutMs);
   return runClaim(edge, ctx, turn, name, write, { worker: body.worker, max: defaultLeaseMessages, asJob: true });
 });

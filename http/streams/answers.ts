@@ -108,7 +108,7 @@ const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail
   ],
   queueUnavailable: [
     'GROUP_DIFFERS',
-    'cannot have a unique key, because another group has the name of its queue, or there is no room for one more',
+    'cannot have a unique key, because another group has the name of its queue, or the cluster has no room for one more queue: use one queue, and give each job a `tenant`',
   ],
   notJob: [
     'JOB_INVALID',

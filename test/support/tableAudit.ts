@@ -2,7 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { noStream } from '../../actors/protocol/groups/letters.ts';
-import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { covers, deadLettersOf, isInChosenWait } from '../../actors/protocol/groups/rows.ts';
+import { type ShortlistName, shortlistConditions } from '../../actors/protocol/groups/shortlists.ts';
+import type { GroupTable } from '../../actors/protocol/groups/table.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
 import { copyAheadOf, copyOverheadOf } from '../../actors/protocol/streams/space.ts';
 import { rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
@@ -87,6 +89,7 @@ function compareGroup(group: Group, all: readonly Stream[]): Comparisons {
     ],
     backingOff: [group.backingOff + group.dying.size, sumOf(held, ({ position }) => !!position?.isBackingOff)],
     postponed: [group.postponed, sumOf(held, ({ position }) => position?.isBackingOff === 'forArchive')],
+    chosenWaits: [group.chosenWaits, sumOf(held, ({ position }) => !!position && isInChosenWait(position))],
     paused: [group.pausedStreams, sumOf(held, ({ position }) => !!position?.isPaused)],
     reserved: [
       group.reserved,
@@ -111,6 +114,17 @@ function compareGroup(group: Group, all: readonly Stream[]): Comparisons {
   };
 }
 
+/** A group that changes without saying so stays on the wrong lists. */
+function compareShortlists({ all, shortlists }: GroupTable): Comparisons {
+  const idsOf = (groups: Iterable<Group>): Set<number> => new Set(Array.from(groups, ({ row }) => row.id));
+  return Object.fromEntries(
+    Object.entries(shortlistConditions).map(([name, isOnList]) => [
+      `the shortlist ${name}`,
+      [idsOf(shortlists.get(name as ShortlistName)), idsOf(all.filter(isOnList))],
+    ]),
+  );
+}
+
 const differencesIn = (comparisons: Comparisons): string[] =>
   Object.entries(comparisons).flatMap(([name, [kept, recomputed]]) =>
     isDeepStrictEqual(kept, recomputed) ? [] : name,
@@ -122,5 +136,5 @@ export function miscountsOf(table: StreamTable): string[] {
   const ofGroups = table.groups.all.flatMap((group) =>
     differencesIn(compareGroup(group, streams)).map((name) => `${name} of the group ${group.row.name}`),
   );
-  return [...differencesIn(compareTable(table, streams)), ...ofGroups];
+  return [...differencesIn({ ...compareTable(table, streams), ...compareShortlists(table.groups) }), ...ofGroups];
 }

@@ -9,6 +9,7 @@ const aGroup = (group: string, streams: string, parts: Partial<WatchedGroup> = {
   history: { per_second: 0, step_ms: 2000, lags: [0] },
   ...parts,
 });
+const ofLibrary = { tries: 0, max_backoff_ms: 5_000 };
 const aShop = (parts: Readonly<Record<string, Partial<WatchedGroup>>> = {}) =>
   workersOf(
     Object.entries({
@@ -17,7 +18,7 @@ const aShop = (parts: Readonly<Record<string, Partial<WatchedGroup>>> = {}) =>
       'carts.tasks': 'tasks/carts/*',
       mail: 'jobs/mail/*',
       'mail.dead': 'dead/mail',
-    }).map(([name, streams]) => aGroup(name, streams, parts[name])),
+    }).map(([name, streams]) => aGroup(name, streams, { ...(name === 'mail.dead' && ofLibrary), ...parts[name] })),
   );
 const stalled = { seconds: 30, oldest_seconds: 40, cause: 'unclaimed' } as const;
 
@@ -44,14 +45,15 @@ Owners('own their streams, of which only records and events are not helpers', ()
   assert.equal(streamsFor(aShop(), 'a/b'), ['carts/a/b', 'jobs/mail/a%2Fb']);
 });
 
-Owners('include a declared queue that has one group, but not a plain group with such streams', () => {
+Owners('include a declared queue that has one group, but not plain groups with such names and streams', () => {
   const groups = [
     { ...aGroup('pdf', 'jobs/pdf/*'), queue: { ready: true, keep_finished: { seconds: 1, count: 1 } } },
     aGroup('raw', 'jobs/raw/*'),
+    aGroup('raw.dead', 'dead/raw'),
   ];
   assert.equal(
     workersOf(groups).map(({ kind }) => kind),
-    ['queue', 'group'],
+    ['queue', 'group', 'group'],
   );
 });
 

@@ -1,8 +1,8 @@
 /** Tells queues and workflows from plain consumer groups, and links to their pages. Pure. */
-import { companionOf, streamsOf } from '../../actors/protocol/jobs/names.ts';
+import { companionOf, hasCompanionSettings, streamsOf } from '../../actors/protocol/jobs/names.ts';
 import type { GroupSummary } from '../../client/index.ts';
 
-type Named = Pick<GroupSummary, 'group' | 'streams'>;
+type Named = Pick<GroupSummary, 'group' | 'streams' | 'tries' | 'max_backoff_ms'>;
 
 /** A queue, a workflow or a plain group. `helper` is a workflow's NAME.tasks, or a queue's NAME.dead. */
 export interface Worker<G extends Named = GroupSummary> {
@@ -14,21 +14,26 @@ export interface Worker<G extends Named = GroupSummary> {
 
 /** Each group is in exactly one of the results. */
 export function workersOf<G extends Named>(groups: readonly G[]): Worker<G>[] {
+  const byName = new Map(groups.map((each) => [each.group, each]));
   const find = (name: string, streams: string): G | undefined =>
-    groups.find((each) => each.group === name && each.streams === streams);
+    byName.get(name)?.streams === streams ? byName.get(name) : undefined;
   const all = groups.map((main): Worker<G> => {
     const { group: name, streams } = main;
     const deaths = streams === streamsOf(name) && find(companionOf(name), `dead/${name}`);
-    if (deaths) return { kind: 'queue', name, main, helper: deaths };
+    if (
+      deaths &&
+      ('queue' in main || hasCompanionSettings({ tries: deaths.tries, maxBackoffMs: deaths.max_backoff_ms }))
+    )
+      return { kind: 'queue', name, main, helper: deaths };
     if ('queue' in main) return { kind: 'queue', name, main };
     // Until its first worker starts, a workflow has only the group of its tasks.
     const owner = /^(.+)\.tasks$/.exec(name)?.[1];
-    if (owner && streams === `tasks/${owner}/*` && !groups.some(({ group }) => group === owner))
-      return { kind: 'workflow', name: owner, main };
+    if (owner && streams === `tasks/${owner}/*` && !byName.has(owner)) return { kind: 'workflow', name: owner, main };
     const tasks = streams === `${name}/*` && find(`${name}.tasks`, `tasks/${name}/*`);
     return tasks ? { kind: 'workflow', name, main, helper: tasks } : { kind: 'group', name, main };
   });
-  return all.filter(({ main }) => !all.some(({ helper }) => helper === main));
+  const helpers = new Set(all.map(({ helper }) => helper));
+  return all.filter(({ main }) => !helpers.has(main));
 }
 
 const placeOf = (route: string, ...parts: readonly (string | undefined)[]): string =>

@@ -39,12 +39,13 @@ export const spaceWords = dictionary(
       `Los datos conservados ocupan ${size(bytes)}, más de la mitad del límite de tamaño, así que el registro puede crecer hasta unos ${size(logBytes)}.`,
     raise: 'Para fijar un límite que la retención pueda cumplir',
     hidden: 'Para ver dónde están, ejecuta esto con un token que pueda leer todos los flujos',
-    prefix: (prefix, bytes) => `${prefix} ocupa unos ${size(bytes)}.`,
+    prefix: (prefix, bytes, queue) =>
+      `${prefix} ocupa unos ${size(bytes)}${queue ? ` con trabajos de la cola ${queue}` : ''}.`,
     removals: {
       see: 'Para verlo',
       cancel: 'Para cancelar trabajos que no hace falta ejecutar',
       clean: 'Para borrar ya los trabajos terminados y cancelados',
-      discard: 'Para descartar estos mensajes fallidos',
+      discard: 'Para descartar lo que ha fallado definitivamente',
       truncate: 'Para borrar sus mensajes',
       delete: 'Para borrarlo todo',
     },

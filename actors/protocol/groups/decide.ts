@@ -1,6 +1,5 @@
 /** Decides a request to a consumer group against the table at the end of the leader's log (R52, R73, R74, R82). */
 
-import type { Lamport } from '../epoch.ts';
 import type { StreamTable } from '../streams/table.ts';
 import { withoutBackoff } from './failures.ts';
 import type { Group } from './group.ts';
@@ -10,13 +9,14 @@ import { isLimit } from './limits.ts';
 import type { GroupOperation, GroupRefusalReason } from './operations.ts';
 import { place } from './placement.ts';
 import type { ControlRequest, GroupRequest, LettersRequest, PutGroupRequest } from './requests.ts';
+import { roomIn } from './room.ts';
 import { covers, deadLettersOf, defaultSettings, groupLimits, type Moment, noLimits } from './rows.ts';
 import type { GroupTable } from './table.ts';
 
 type Decision = GroupOperation | GroupRefusalReason;
 
 export function decideForGroup(table: StreamTable, request: GroupRequest, moment: Moment): Decision {
-  if (request.kind === 'putGroup') return put(table.groups, request, moment.at);
+  if (request.kind === 'putGroup') return put(table.groups, request, moment);
   const group = table.groups.get(request.group);
   if (!group) return 'groupNotFound';
   switch (request.kind) {
@@ -27,7 +27,7 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, moment
     case 'takeLetters':
       return takeLetters(table, group, request, moment.now);
     case 'place':
-      return place(table, group, request, moment.now);
+      return place(table, group, request, moment);
     case 'endWait':
       return { kind: 'endWait', claim: request.claim };
     case 'claim':
@@ -40,11 +40,11 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, moment
   }
 }
 
-function put(groups: GroupTable, request: PutGroupRequest, at: Lamport): Decision {
+function put(groups: GroupTable, request: PutGroupRequest, { at, format }: Moment): Decision {
   const { name, streams, settings } = request;
   const known = groups.named(name)?.row;
   if (known && known.streams !== streams) return 'groupDiffers';
-  if (!known && !hasRoomFor(groups, streams)) return 'tooManyGroups';
+  if (!known && (groups.size >= roomIn(format).groups || wouldCrowd(groups, streams))) return 'tooManyGroups';
   const { leaseMs, backoffMs, tries, maxBackoffMs } = known ?? defaultSettings;
   const { limit = (known?.limits ?? noLimits).limit, tenantLimit = (known?.limits ?? noLimits).tenantLimit } = request;
   // A limit that nobody has chosen must not cut a long first back-off short.
@@ -69,11 +69,10 @@ const usualMaxBackoffMs = (backoffMs: number): number =>
   backoffMs > defaultSettings.maxBackoffMs ? groupLimits.maxBackoffMs : defaultSettings.maxBackoffMs;
 
 /** The name that the most groups would cover lies under the new group's own `streams`, or under those of a group within them. */
-function hasRoomFor(groups: GroupTable, streams: string): boolean {
-  const all = [...groups.all.map(({ row }) => row.streams), streams];
-  const isCrowded = (inner: string): boolean =>
-    all.filter((outer) => covers(outer, inner)).length > groupLimits.groupsOnStream;
-  return all.length <= groupLimits.groups && !all.some((inner) => covers(streams, inner) && isCrowded(inner));
+export function wouldCrowd(groups: GroupTable, streams: string): boolean {
+  const isFull = (name: string): boolean =>
+    groups.covering(name).filter(({ row }) => covers(row.streams, name)).length >= groupLimits.groupsOnStream;
+  return isFull(streams) || groups.all.some(({ row }) => covers(streams, row.streams) && isFull(row.streams));
 }
 
 /** A pause keeps new leases from being granted, and ends none (R73). Resuming a group also ends the holds of its workers (R84). */
@@ -114,7 +113,7 @@ function takeLetters(table: StreamTable, { row, letters }: Group, request: Lette
   // The oldest unfinished letter can always be taken, because only that makes room. After a truncation, finished ones may precede it.
   let oldest = passed.count + 1;
   while (letters.isFinished(oldest)) oldest++;
-  const held = table.groups.all.reduce((sum, group) => sum + group.letters.taken.size, taken.length);
+  const held = table.groups.takenLetters + taken.length;
   if (held > groupLimits.takenLetters && taken[0] && taken[0].count > oldest) return 'tooManyLetters';
   return { kind: 'letters', time, group: row.id, stream: dead.id, passed, taken };
 }

@@ -1,9 +1,16 @@
 /** What a failure or a crash costs a message, and how long its stream then backs off (R55, R56, R70, R87). Pure. */
-import { formatOfJobs, formatOfSharedLeases, formatOfSupervision, shortened } from '../streams/limits.ts';
+import {
+  formatOfChosenWaits,
+  formatOfJobs,
+  formatOfSharedLeases,
+  formatOfSupervision,
+  shortened,
+} from '../streams/limits.ts';
 import type { Failure } from './requests.ts';
 import {
   crashError,
   defaultSettings,
+  type GroupRow,
   type GroupSettings,
   isCrashBeforeFormat7,
   type Lease,
@@ -55,6 +62,13 @@ function backingOff(
   return isLast && format >= formatOfJobs ? dying(position) : position;
 }
 
+/** Notes that the worker has chosen the position's back-off, if it has one. Only a queue keeps that. */
+export function withChosenWait({ queue }: GroupRow, position: Position, { format }: Pick<Moment, 'format'>): Position {
+  const { backoff, isBackingOff } = position;
+  if (!queue || format < formatOfChosenWaits || !backoff || isBackingOff !== true) return position;
+  return { ...position, backoff: { ...backoff, isChosen: true } };
+}
+
 /** The stream is ready at once, and goes ahead of others as a retry (R72). */
 export const withoutBackoff = (position: Position, now: number): Position => ({
   ...position,
@@ -81,6 +95,10 @@ export function backoffMsOf({ backoffMs, maxBackoffMs }: GroupSettings, failures
   const ms = backoffMs * 2 ** Math.min(failures - 1, 40);
   return Math.ceil(ms < maxBackoffMs ? Math.min(maxBackoffMs, ms * (1 + jitter)) : maxBackoffMs * (1 - jitter));
 }
+
+/** Whether the settings can give a back-off of this length. */
+export const isUsualBackoff = (settings: GroupSettings, failures: number, ms: number): boolean =>
+  ms <= backoffMsOf(settings, failures) * (1 + maxJitter);
 
 const isLastFailure = ({ tries }: GroupSettings, failures: number): boolean => tries > 0 && failures >= tries;
 export const hasUsedAllTries = (settings: GroupSettings, { failures, isDead }: Position): boolean =>

@@ -29,8 +29,8 @@ export class LeaseAges {
     this.#countedMs += ms;
     if (this.#countedMs - this.#lookedAt < lookEveryMs) return;
     this.#lookedAt = this.#countedMs;
-    for (const { held, leased } of groups.all)
-      for (const position of leased > 0 ? held.values() : [])
+    for (const { held } of groups.shortlists.get('leasing'))
+      for (const position of held.values())
         if (position.lease && !this.#ages.has(position)) this.#ages.set(position, { since: this.#countedMs });
   }
 

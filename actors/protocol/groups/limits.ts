@@ -122,15 +122,17 @@ class Window {
 export class Limiter {
   readonly #group: Lamport;
   readonly #limits: () => Limits;
+  readonly #noteChange: () => void;
   readonly #windows = new Map<string | null, Window>();
   #tidyAt = 1_000;
   /** When the last window closes, and when the last hold ends. */
   openUntil = 0;
   heldUntil = 0;
 
-  constructor(group: Lamport, limits: () => Limits) {
+  constructor(group: Lamport, limits: () => Limits, noteChange: () => void = () => {}) {
     this.#group = group;
     this.#limits = limits;
+    this.#noteChange = noteChange;
   }
 
   limitOf(tenant: string | null): Limit {
@@ -171,6 +173,7 @@ export class Limiter {
     change: (window: Window) => void,
     window = this.#windows.get(tenant) ?? new Window(),
   ): void {
+    this.#noteChange();
     change(window);
     this.#windows.set(tenant, window);
     this.openUntil = Math.max(this.openUntil, window.endOf(this.limitOf(tenant)));
@@ -187,8 +190,12 @@ export class Limiter {
     for (const [tenant, window] of this.#windows)
       if (window.endOf(this.limitOf(tenant)) <= clock) this.#windows.delete(tenant);
     this.#tidyAt = 2 * this.#windows.size + 1_000;
+    this.#noteChange();
   }
 
+  get hasWindows(): boolean {
+    return this.#windows.size > 0;
+  }
   get tenants(): (string | null)[] {
     return [...this.#windows.keys()];
   }

@@ -18,9 +18,8 @@ export function* measureLetters(ports: ChorePorts): Task {
   const { committed } = ports;
   const meters = new Map<StreamId, Meter>();
   for (;;) {
-    for (const { row, letters } of committed.groups.all)
-      if (letters.stream > 0 && meters.get(letters.stream)?.group !== row.id)
-        meters.set(letters.stream, new Meter(ports, row.id));
+    for (const { row, letters } of committed.groups.shortlists.get('withLetters'))
+      if (meters.get(letters.stream)?.group !== row.id) meters.set(letters.stream, new Meter(ports, row.id));
     for (const [id, meter] of meters) {
       const row = committed.get(id);
       if (!row || row.isDeleted || meter.isDone) meters.delete(id);

@@ -1,17 +1,18 @@
 /** Decides a request that restores a group's position in a stream from a backup (R82). Pure. */
 import type { StreamTable } from '../streams/table.ts';
+import { isUsualBackoff, withChosenWait } from './failures.ts';
 import type { Group } from './group.ts';
 import { isBetween } from './leases.ts';
 import type { GroupRefusalReason, PositionOperation } from './operations.ts';
 import type { PlaceRequest } from './requests.ts';
-import { covers, groupLimits, type Position, startOf } from './rows.ts';
+import { covers, groupLimits, type Moment, type Position, startOf } from './rows.ts';
 
 /** A position never moves back, so the request can be repeated at any time. It moves only while no worker can be using it. */
 export function place(
   table: StreamTable,
   group: Group,
   request: PlaceRequest,
-  now: number,
+  moment: Moment,
 ): PositionOperation | GroupRefusalReason {
   const row = table.get(request.stream);
   if (!row || row.isDeleted || !table.groups.covering(row.name).includes(group)) return 'streamNotInGroup';
@@ -27,10 +28,14 @@ export function place(
   const isPaused = request.isPaused || current.isPaused;
   const position = { ...startOf(group.row.id, row.id, offset, count), isPaused };
   if (failures === 0) return { kind: 'position', position };
+  const { now } = moment;
   const waitMs = Math.min(Math.max(0, retryAt - now), groupLimits.maxBackoffMs);
   const backoff = { ms: waitMs, until: now + waitMs };
   const failure = { failures, error, isDead, singleTo: count + 1, isBackingOff: waitMs > 0, backoff };
-  return { kind: 'position', position: { ...position, ...failure } };
+  const failed = { ...position, ...failure };
+  // A backup does not say who has chosen a wait, but only a worker can have asked for a longer one than the settings give.
+  const isChosen = !isUsualBackoff(group.row, failures, waitMs);
+  return { kind: 'position', position: isChosen ? withChosenWait(group.row, failed, moment) : failed };
 }
 
 function hasReached(current: Position, wanted: PlaceRequest): boolean {

@@ -31,7 +31,8 @@ export interface GroupSettings {
 export const defaultSettings: GroupSettings = { leaseMs: 30_000, backoffMs: 1_000, tries: 10, maxBackoffMs: 600_000 };
 
 export const groupLimits = {
-  groups: 256,
+  /** Older log formats allow fewer (room.ts). */
+  groups: 2_400,
   /** The most groups that may cover any one name. Every append updates each of them. */
   groupsOnStream: 16,
   minLeaseMs: 1_000,
@@ -101,6 +102,13 @@ export interface Lease {
   readonly startedAt?: number;
 }
 
+export interface Backoff {
+  readonly ms: number;
+  readonly until: number;
+  /** In a queue, the job's worker has asked for this wait, so it is no sign of trouble. */
+  readonly isChosen?: true;
+}
+
 /** How far a group has come in one stream. */
 export interface Position extends Point {
   readonly group: GroupId;
@@ -121,7 +129,7 @@ export interface Position extends Point {
    */
   readonly isBackingOff: boolean | 'forArchive' | 'forLetter';
   /** The back-off's length, and the wall time of its end. It stays until the next lease, and puts the stream ahead of others (R72). */
-  readonly backoff: { readonly ms: number; readonly until: number } | null;
+  readonly backoff: Backoff | null;
   readonly isPaused: boolean;
   /** The worker has given up on the next message, however many tries it has left. */
   readonly isDead: boolean;
@@ -157,6 +165,9 @@ export const startOf = (
   place: 0,
 });
 
+export const isInChosenWait = ({ isBackingOff, backoff }: Position): boolean =>
+  isBackingOff === true && backoff?.isChosen === true;
+
 /** The error of a crash begins with this text. */
 export const crashError = 'the lease ran out';
 /** This stands in for the error of a job whose worker has given none. */
@@ -184,7 +195,7 @@ const groupHasMore = 128;
 const groupFlags = { isPaused: 1, hasLimits: 2, isQueue: 4 };
 /** The lowest two bits of a lease's terms are its sharing. */
 const leaseFlags = { isCharged: 4, isSupervised: 8, isRevoked: 16, hasStart: 32 };
-const positionFlags = { hasBackoff: 4, isPaused: 8, isDead: 16, hasLetter: 32, hasFormat7Fields: 64 };
+const positionFlags = { hasBackoff: 4, isPaused: 8, isDead: 16, hasLetter: 32, hasFormat7Fields: 64, isChosen: 128 };
 
 const needsMore = ({ isPaused, maxBackoffMs, limits, queue }: GroupRow): boolean =>
   isPaused || !!queue || !!limits || maxBackoffMs !== defaultSettings.maxBackoffMs;
@@ -256,6 +267,7 @@ export function writePosition(out: ByteWriter, position: Position): void {
   const flags =
     backoffCodes.indexOf(position.isBackingOff) |
     (backoff ? positionFlags.hasBackoff : 0) |
+    (backoff?.isChosen ? positionFlags.isChosen : 0) |
     (position.isPaused ? positionFlags.isPaused : 0) |
     (position.isDead ? positionFlags.isDead : 0) |
     (letter ? positionFlags.hasLetter : 0) |
@@ -279,10 +291,11 @@ export function readPosition(from: ByteReader): Position {
   const failures = from.varint();
   const singleTo = from.varint();
   const flags = from.u8();
-  if (flags >= 2 * positionFlags.hasFormat7Fields) from.fail();
+  const isChosen = (flags & positionFlags.isChosen) > 0;
   const error = readOptional(from, readText);
   const lease = readOptional(from, () => ({ number: from.varint(), size: from.varint(), worker: readText(from) }));
-  const backoff = flags & positionFlags.hasBackoff ? { ms: from.varint(), until: from.varint() } : null;
+  const backoff = flags & positionFlags.hasBackoff ? readBackoff(from, isChosen) : null;
+  if (isChosen && !backoff) from.fail();
   const letter = flags & positionFlags.hasLetter ? readPoint(from) : null;
   const hasMore = (flags & positionFlags.hasFormat7Fields) > 0;
   const hasCrashed = hasMore ? crashCodes[from.u8()] : isCrashBeforeFormat7(error);
@@ -310,6 +323,10 @@ export function readPosition(from: ByteReader): Position {
   };
   if (hasMore && !needsFormat7(position)) from.fail();
   return position;
+}
+function readBackoff(from: ByteReader, isChosen: boolean): Backoff {
+  const backoff = { ms: from.varint(), until: from.varint() };
+  return isChosen ? { ...backoff, isChosen } : backoff;
 }
 function withTerms(from: ByteReader, { number, size, worker }: Omit<Lease, 'sharing'>, terms: number): Lease {
   if (terms >= 2 * leaseFlags.hasStart) from.fail();

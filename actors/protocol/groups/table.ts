@@ -1,18 +1,19 @@
 /**
  * The part of the stream table that holds consumer groups. `StreamTable` owns it, and tells it of every change to a stream.
  *
- * Invariant: `#byId` and `#byName` hold the same groups, and the other fields are computed from those by `#index`.
+ * Invariant: `#byId` and `#byName` hold the same groups, and the other fields are computed from those by `#index`, except for the shortlists.
  */
 
 import type { Lamport } from '../epoch.ts';
 import { invariant } from '../logicalLog.ts';
 import type { StreamSizes } from '../streams/limits.ts';
 import { atTailOf, type Stream } from '../streams/packing.ts';
-import type { StreamRow } from '../streams/rows.ts';
+import type { StreamId, StreamRow } from '../streams/rows.ts';
 import type { StreamMap } from '../streams/streamMap.ts';
 import { Group, type GroupImage } from './group.ts';
 import type { GroupsSummary } from './letters.ts';
 import { deadLettersOf, type GroupId, type GroupRow, type Position } from './rows.ts';
+import { Shortlists } from './shortlists.ts';
 
 const noGroups: readonly Group[] = [];
 
@@ -26,19 +27,19 @@ function addUnder(groups: Map<string, readonly Group[]>, key: string, group: Gro
 export type GroupsSnapshot = Pick<GroupTable, 'all' | 'covering'>;
 
 export class GroupTable {
+  readonly shortlists = new Shortlists<Group>();
   readonly #streams: StreamMap;
   readonly #sizes: StreamSizes;
   readonly #byId = new Map<GroupId, Group>();
   readonly #byName = new Map<string, Group>();
-  #all = noGroups;
-  #choreRevision = 0;
+  #all: readonly Group[] | undefined;
   /** The groups that read one stream, by its name, and those that read a prefix such as `orders/`, by that. */
   readonly #byStream = new Map<string, readonly Group[]>();
   readonly #byPrefix = new Map<string, readonly Group[]>();
   /** The lengths of the prefixes, in ascending order. */
   #prefixLengths: number[] = [];
   /** The folders in which a group reads one stream by its name. In any other, all streams have the same groups. */
-  #mixedFolders = new Set<string>();
+  readonly #mixedFolders = new Set<string>();
   /** The last answer of `covering`. One write asks several times about the same name, and then about its neighbours. */
   #lastName = '';
   #lastFolder: string | undefined;
@@ -54,12 +55,19 @@ export class GroupTable {
     for (const group of source?.all ?? []) this.#add(group.row, group);
   }
 
+  /** There may be thousands, so whatever runs for each write must use `covering` or the shortlists instead. */
   get all(): readonly Group[] {
+    this.#all ??= [...this.#byId.values()];
     return this.#all;
   }
-  /** It grows whenever a group may have got a chore for the leader, who therefore need not visit all groups for each write. */
-  get choreRevision(): number {
-    return this.#choreRevision;
+  get size(): number {
+    return this.#byId.size;
+  }
+  /** The dead letters of all groups that are being replayed, or are finished while an older one is not. */
+  get takenLetters(): number {
+    let count = 0;
+    for (const { letters } of this.shortlists.get('withTakenLetters')) count += letters.taken.size;
+    return count;
   }
   get(id: GroupId): Group | undefined {
     return this.#byId.get(id);
@@ -157,10 +165,12 @@ export class GroupTable {
   }
 
   #add(row: GroupRow, source?: Group): Group {
-    const group = new Group(row, this.#streams, this.#sizes, () => this.#choreRevision++, source);
+    const group = new Group(row, this.#streams, this.#sizes, this.shortlists, source);
     this.#byId.set(row.id, group);
     this.#byName.set(row.name, group);
-    this.#index();
+    invariant(this.#byName.size === this.#byId.size, 'R52', 'two groups have the same name');
+    this.#index(group);
+    this.#dropCaches();
     return group;
   }
 
@@ -169,28 +179,44 @@ export class GroupTable {
     if (!group) return;
     this.#byId.delete(id);
     this.#byName.delete(group.row.name);
-    this.#index();
-  }
-
-  #index(): void {
-    invariant(this.#byName.size === this.#byId.size, 'R52', 'two groups have the same name');
-    this.#all = [...this.#byId.values()];
-    this.#choreRevision++;
+    this.shortlists.noteRemoval(group);
     this.#byStream.clear();
     this.#byPrefix.clear();
-    for (const group of this.#byId.values()) {
-      const { name, streams } = group.row;
-      if (streams.endsWith('*')) addUnder(this.#byPrefix, streams.slice(0, -1), group);
-      else addUnder(this.#byStream, streams, group);
-      addUnder(this.#byStream, deadLettersOf(name), group);
-    }
-    const lengths = Array.from(this.#byPrefix.keys(), (prefix) => prefix.length);
-    this.#prefixLengths = [...new Set(lengths)].sort((a, b) => a - b);
-    this.#mixedFolders = new Set(Array.from(this.#byStream.keys(), folderNameOf));
+    this.#mixedFolders.clear();
+    this.#prefixLengths = [];
+    for (const other of this.#byId.values()) this.#index(other);
+    this.#dropCaches();
+  }
+
+  #index(group: Group): void {
+    const { name, streams } = group.row;
+    if (streams.endsWith('*')) this.#indexPrefix(streams.slice(0, -1), group);
+    else this.#indexStream(streams, group);
+    this.#indexStream(deadLettersOf(name), group);
+  }
+  #indexStream(name: string, group: Group): void {
+    addUnder(this.#byStream, name, group);
+    this.#mixedFolders.add(folderNameOf(name));
+  }
+  #indexPrefix(prefix: string, group: Group): void {
+    addUnder(this.#byPrefix, prefix, group);
+    if (this.#prefixLengths.includes(prefix.length)) return;
+    this.#prefixLengths = [...this.#prefixLengths, prefix.length].sort((a, b) => a - b);
+  }
+  #dropCaches(): void {
+    this.#all = undefined;
     this.#lastName = '';
     this.#lastFolder = undefined;
     this.#lastGroups = noGroups;
     this.#lastPrefix = undefined;
+  }
+
+  /** Call this before a stream is deleted. Even if this node does not know the stream, it may know letters in it (R49). */
+  forget(id: StreamId, clock: number): void {
+    if (this.size === 0) return;
+    const name = this.#streams.get(id)?.row.name;
+    const groups = name === undefined ? this.shortlists.get('withLetters') : this.covering(name);
+    for (const group of groups) group.forget(id, clock);
   }
 
   changed(before: Stream | undefined, after: Stream | undefined): void {

@@ -27,7 +27,7 @@ const shareWithAttempts = 1 / 4;
 /** Writes one batch of letters. The groups share it, so that many deaths in one do not hold up the others. */
 export function* recordDeaths(ports: ChorePorts): Task {
   const { committed, sizes } = ports;
-  const groups = committed.groups.all.filter(({ dying }) => dying.size > 0);
+  const groups = [...committed.groups.shortlists.get('dying')];
   const lists = groups.map((group) => ({ group, streams: group.dying.values() }));
   const readings: Task<Death>[] = [];
   const rounds = Math.max(...groups.map(({ dying }) => dying.size));

@@ -3,6 +3,8 @@ import type { Lamport } from '../epoch.ts';
 import { decideForGroup } from '../groups/decide.ts';
 import type { Group } from '../groups/group.ts';
 import type { GroupOperation, GroupRefusalReason } from '../groups/operations.ts';
+import type { PutGroupRequest } from '../groups/requests.ts';
+import { roomIn } from '../groups/room.ts';
 import { deadLettersOf, type GroupRow, type Moment } from '../groups/rows.ts';
 import type { FinishLimits } from '../streams/finish.ts';
 import type { Journal } from '../streams/journal.ts';
@@ -11,11 +13,18 @@ import { rangeBelow } from '../streams/streamMap.ts';
 import type { StreamTable } from '../streams/table.ts';
 import { withLimits } from './cleanup.ts';
 import type { QueuePhase } from './marks.ts';
-import { companionOf, defaultKeep, prefixOf, queueNamePattern } from './names.ts';
+import { companionOf, defaultKeep, hasCompanionSettings, prefixOf, queueNamePattern } from './names.ts';
 import type { PutQueueRequest } from './requests.ts';
 import { isActive } from './state.ts';
 
-const noSettings = { leaseMs: null, backoffMs: null, tries: null, maxBackoffMs: null };
+/** The request that creates a queue's group, and leaves an existing one as it is. */
+export const newGroupOf = (queue: string): PutGroupRequest => ({
+  kind: 'putGroup',
+  name: queue,
+  streams: `${prefixOf(queue)}*`,
+  isFromNow: false,
+  settings: { leaseMs: null, backoffMs: null, tries: null, maxBackoffMs: null },
+});
 
 /** The second group of a queue that one of the library's workers has worked on. */
 export function companionIn({ groups }: Pick<StreamTable, 'groups'>, queue: string): Group | undefined {
@@ -43,13 +52,11 @@ export function declarationOf(
   moment: Moment,
 ): GroupOperation | GroupRefusalReason {
   if (!queueNamePattern.test(name)) return 'groupDiffers';
-  const streams = `${prefixOf(name)}*`;
-  const put = decideForGroup(
-    table,
-    { kind: 'putGroup', name, streams, isFromNow: false, settings: noSettings },
-    moment,
-  );
+  const put = decideForGroup(table, newGroupOf(name), moment);
   if (typeof put === 'string' || put.kind !== 'group') return put;
+  // A worker creates the group before it declares the queue, so a new one is a producer's.
+  const isProducers = isRestoring === null && !table.groups.named(name);
+  if (isProducers && table.groups.size >= roomIn(moment.format).forProducers) return 'tooManyGroups';
   const known = put.row.queue?.phase;
   const isReleased = isRestoring === false && (known ?? 'suspended') === 'suspended';
   const phase = isRestoring ? 'suspended' : isReleased ? 'restored' : (known ?? firstPhaseOf(table, name));
@@ -67,7 +74,9 @@ export const sweepAgain = (journal: Journal, group: Group): void =>
   beginPhase(journal, group, group.row.queue?.phase === 'restored' ? 'restored' : 'sweeping');
 
 export const isUndeclaredPair = (table: StreamTable, { row }: Group): boolean =>
-  !row.queue && row.streams === `${prefixOf(row.name)}*` && companionIn(table, row.name) !== undefined;
+  !row.queue &&
+  row.streams === `${prefixOf(row.name)}*` &&
+  hasCompanionSettings(companionIn(table, row.name)?.row ?? {});
 
 export function declareIfPair(journal: Journal, group: Group): void {
   if (isUndeclaredPair(journal.table, group)) beginPhase(journal, group, firstPhaseOf(journal.table, group.row.name));

@@ -45,6 +45,11 @@ export const streamsOf = (queue: string): string => `${prefixOf(queue)}*`;
 
 /** The library's workers create this group beside the queue's own. Those of 0.10.0 record deaths with it. */
 export const companionOf = (queue: string): string => `${queue}.dead`;
+/** The library gives that group these settings. They tell it from a program's own group that happens to have the same name. */
+export const hasCompanionSettings = (group: {
+  tries?: number | undefined;
+  maxBackoffMs?: number | undefined;
+}): boolean => group.tries === 0 && group.maxBackoffMs === 5_000;
 
 /** Each id is one part of a stream's name, so the characters that a part cannot have are escaped as in a URL. */
 const escaped = (key: string): string =>

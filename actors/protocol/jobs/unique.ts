@@ -3,7 +3,7 @@
  * client had to repeat the write without it, the existing job could start in between, and miss what that write changes.
  */
 import { objectIn } from '../formats/json.ts';
-import { groupLimits } from '../groups/rows.ts';
+import { roomIn } from '../groups/room.ts';
 import { decide, refusal } from '../streams/decide.ts';
 import type { StreamMoment } from '../streams/lifetime.ts';
 import type { StreamLimits } from '../streams/limits.ts';
@@ -90,7 +90,7 @@ export function decideUnique(
 
 function canDeclare(table: StreamTable, queue: string, all: ReadonlySet<string>, moment: StreamMoment): boolean {
   const newGroups = [...all].filter((name) => !table.groups.named(name)).length;
-  const hasRoom = table.groups.all.length + newGroups <= groupLimits.groups;
+  const hasRoom = newGroups === 0 || table.groups.size + newGroups <= roomIn(moment.format).forProducers;
   return hasRoom && typeof declarationOf(table, declaring(queue), moment) !== 'string';
 }
 

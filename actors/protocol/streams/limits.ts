@@ -26,6 +26,10 @@ export const formatOfShortcuts = 9;
 export const formatOfListingEnds = 9;
 /** The first log format in which raised limits reach the jobs that have finished, and the runs of schedules are counted apart (R103). */
 export const formatOfQueueCleanup = 9;
+/** The first log format whose nodes all cope with more than 256 groups. */
+export const formatOfManyGroups = 9;
+/** The first log format that can say whether a job's worker has chosen its back-off. */
+export const formatOfChosenWaits = 9;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;

@@ -28,8 +28,6 @@ export class Chores {
   readonly #ports: ChorePorts;
   readonly #draft: Journal['table'];
   #hasQueues = false;
-  /** The groups' revision at the last search for chores, or null if we must search again. */
-  #seenRevision: number | null = null;
   readonly #running = new Set<ChoreName>();
   readonly #writes: Write[] = [];
   /** The chores that go on once the log is committed up to an index. */
@@ -53,7 +51,6 @@ export class Chores {
   #declarePairs(): void {
     const draft = this.#draft;
     this.#hasQueues = true;
-    this.#seenRevision = null;
     if (draft.groups.all.some((group) => isUndeclaredPair(draft, group)))
       this.#writes.push((journal) => {
         for (const group of draft.groups.all) declareIfPair(journal, group);
@@ -76,23 +73,18 @@ export class Chores {
   }
 
   #startNew(): void {
-    const { groups } = this.#ports.committed;
-    if (this.#seenRevision === groups.choreRevision) return;
-    this.#seenRevision = groups.choreRevision;
-    for (const group of groups.all) {
-      if (group.dying.size > 0) this.#start('deaths', () => recordDeaths(this.#ports));
-      if (this.#hasQueues && group.letters.stream > 0) this.#start('measuring', () => measureLetters(this.#ports));
+    const { shortlists } = this.#ports.committed.groups;
+    if (shortlists.get('dying').size > 0) this.#start('deaths', () => recordDeaths(this.#ports));
+    if (this.#hasQueues && shortlists.get('withLetters').size > 0)
+      this.#start('measuring', () => measureLetters(this.#ports));
+    for (const group of shortlists.get('unreadyQueues'))
       if (needsSweep(group)) this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
-    }
   }
 
   #start(name: ChoreName, chore: () => Task): void {
     if (this.#running.has(name)) return;
     this.#running.add(name);
-    run(chore(), () => {
-      this.#running.delete(name);
-      this.#seenRevision = null;
-    });
+    run(chore(), () => void this.#running.delete(name));
   }
 
   #write(write: Write, resume: () => void): void {

@@ -41,9 +41,13 @@ export class Expirer {
   get needsTick(): boolean {
     const table = this.#table;
     if (!this.isLogged || this.clock - table.clock < tick.minMs) return false;
-    if (table.expiring === 0 && table.groups.all.every(({ limiter }) => limiter.openUntil <= table.clock)) return false;
     const everyMs = Math.min(tick.maxMs, Math.max(tick.minMs, (this.clock - this.#firstReading) * tick.shareOfTerm));
-    return this.clock - this.#table.clock >= everyMs;
+    return this.clock - table.clock >= everyMs && (table.expiring > 0 || this.#hasOpenWindow);
+  }
+  get #hasOpenWindow(): boolean {
+    const { groups, clock } = this.#table;
+    for (const { limiter } of groups.shortlists.get('withWindows')) if (limiter.openUntil > clock) return true;
+    return false;
   }
   get isDue(): boolean {
     return this.#expiry.isDue(this.#clocks) || this.needsTick;

@@ -42,7 +42,10 @@ export function largestPrefixes(table: Table, sizes: readonly PrefixSize[], mayR
   return sizes
     .filter(({ prefix }) => mayRead(prefix.endsWith('/') ? `${prefix}*` : prefix))
     .slice(0, maxPrefixes)
-    .map(({ prefix, bytes }) => ({ prefix, bytes: Math.round(bytes), steps: removalsOf(table, prefix) }));
+    .map(({ prefix, bytes }) => {
+      const queue = queueOf(prefix) ?? queueOfLetters(table, prefix);
+      return { prefix, bytes: Math.round(bytes), ...(queue && { queue }), steps: removalsOf(table, prefix) };
+    });
 }
 
 /** Rows and timers count too, because every checkpoint holds them. */
@@ -63,6 +66,9 @@ function queueOf(name: string): string | undefined {
   return queue && queueNamePattern.test(queue) ? queue : undefined;
 }
 
+const queueOfLetters = (table: Table, name: string): string | undefined =>
+  name.startsWith(lettersFolder) ? queueNamed(table, name.slice(lettersFolder.length))?.row.name : undefined;
+
 const familyOf = (name: string): string =>
   name.startsWith(lettersFolder) ? name : name.slice(0, name.indexOf('/') + 1) || name;
 
@@ -80,6 +86,11 @@ function removalsOf(table: Table, prefix: string): readonly Removal[] {
   const see: Removal = { kind: 'see', command: `streams ${name}` };
   if (prefix.endsWith('/')) return [see, { kind: 'delete', command: `streams --delete-prefix ${name}` }];
   const group = table.groups.all.find(({ row }) => deadLettersOf(row.name) === prefix);
+  if (group && isActive(group))
+    return [
+      { kind: 'see', command: `jobs ${group.row.name} --list --state dead` },
+      { kind: 'discard', command: `jobs ${group.row.name} --cancel --state dead` },
+    ];
   if (group)
     return [
       { kind: 'see', command: `read --stream ${name}` },

@@ -8,6 +8,8 @@ export interface KeptPrefix {
   /** A prefix that ends in a slash, or the name of one stream. */
   readonly prefix: string;
   readonly bytes: number;
+  /** The queue whose jobs or dead jobs these are, if any. */
+  readonly queue?: string;
   readonly steps: readonly Removal[];
 }
 

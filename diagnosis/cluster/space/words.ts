@@ -35,12 +35,13 @@ export const english = {
     `Kept data takes ${sizeOf(bytes)}, which is over half of the size limit, so the log can grow to about ${sizeOf(logBytes)}.`,
   raise: 'To set a limit that retention can hold',
   hidden: 'To see where it is, run this with a token that may read all streams',
-  prefix: (prefix: string, bytes: number) => `${prefix} holds about ${sizeOf(bytes)}.`,
+  prefix: (prefix: string, bytes: number, queue?: string) =>
+    `${prefix} holds about ${sizeOf(bytes)}${queue ? ` of jobs of the queue ${queue}` : ''}.`,
   removals: {
     see: 'To see it',
     cancel: 'To cancel jobs that need not run',
     clean: 'To delete the finished and cancelled jobs now',
-    discard: 'To discard these dead letters',
+    discard: 'To discard what has failed for good',
     truncate: 'To delete its messages',
     delete: 'To delete all of it',
   },
@@ -65,8 +66,8 @@ export const keptLines = (kept: KeptAdvice, words = english): Line[] => [
   { text: kept.fills_disks ? words.keptFillsDisks(kept.bytes) : words.keptOverLimit(kept.bytes, kept.log_bytes) },
   ...(kept.raise ? [{ text: words.raise, command: kept.raise }] : []),
   ...(kept.largest.length === 0 ? [{ text: words.hidden, command: 'status' }] : []),
-  ...kept.largest.flatMap(({ prefix, bytes, steps }) => [
-    { text: words.prefix(prefix, bytes) },
+  ...kept.largest.flatMap(({ prefix, bytes, queue, steps }) => [
+    { text: words.prefix(prefix, bytes, queue) },
     ...steps.map(({ kind, command }) => ({ text: words.removals[kind], command })),
   ]),
 ];

@@ -261,7 +261,7 @@ Reference('a workflow on a node agrees with XState', async () => {
             },
           };
         };
-      // Each machine takes two of the 256 groups that a cluster allows.
+      // Each machine takes two of the groups that a cluster allows.
       for (let i = 0; i < (isSoak ? 120 : 3); i++) await compare(i, onNode(`machine${i}`));
       await Promise.all(stops);
       assert.equal(

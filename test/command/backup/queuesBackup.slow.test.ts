@@ -175,7 +175,7 @@ Backup('the restore of 0.10.0 loads a queue while a new worker is connected', as
       await queue.add('later', { id: 'later', afterMs: hourMs });
       await (await queue.add('cancelled', { id: 'cancelled', sequence: 't' })).cancel();
     });
-    if (hasHadWorker) await user.succeeds('group q.dead --streams dead/q');
+    if (hasHadWorker) await user.succeeds('group q.dead --streams dead/q --tries 0 --max-backoff-ms 5000');
     const file = await backUp(user);
     await asUser((other) =>
       withLog(other, async (log) => {
@@ -195,7 +195,7 @@ Backup('the restore of 0.10.0 loads a queue while a new worker is connected', as
 Backup('a job whose last failure has no letter yet is dead after the restore', async (user) => {
   await useFormat7(user);
   await user.succeeds('group q --streams jobs/q/*');
-  await user.succeeds('group q.dead --streams dead/q');
+  await user.succeeds('group q.dead --streams dead/q --tries 0 --max-backoff-ms 5000');
   await user.succeeds('jobs q --id dying --add "dying"');
   const { receipt } = await user.node.json<{ receipt: string }>('POST', '/v1/groups/q/claim', {});
   await user.node.call('POST', '/v1/groups/q/fail', { receipt, error: 'no way', permanent: true });

@@ -1,6 +1,7 @@
 /** `status`, /health and the metrics near the limits on streams and timers. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
 import { readConfig } from '../../../server/config.ts';
 import { hasMetrics } from '../../http/jobCalls.ts';
 import { withLocalNode } from '../localNode.ts';
@@ -32,5 +33,19 @@ Limits('come from the environment, and a healthy node warns at 80 % of each', as
     { node: { streamLimits: config.ok.streamLimits } },
   );
 });
+
+Limits('speak of jobs if those use them up', () =>
+  withLocalNode(
+    async (node) => {
+      for (const value of [1, 2, 3, 4]) await node.call('POST', '/v1/queues/q/jobs', { value, after_ms: 1e6 });
+      const { err } = await run([node.url], ['status']);
+      assert.match(
+        err,
+        /holds 4 jobs, .* room for at most 1 more.*--clean.*\n.* holds 4 delayed jobs, .* room for 1 more/,
+      );
+    },
+    { node: { streamLimits: { ...streamLimits, streams: 5, timers: 5 } } },
+  ),
+);
 
 Limits.run();

@@ -28,6 +28,16 @@ Groups('status names a group that makes no progress, and still succeeds', async 
   );
 });
 
+Groups('status speaks of jobs if a queue makes no progress', async (user) => {
+  await user.exits(0, 'jobs mail --add 1');
+  await user.exits(0, 'status');
+  await user.node.cluster.advance(31_000);
+  assert.match(
+    (await user.exits(0, 'status')).err,
+    /^The queue mail makes no progress: it has 1 job to run, and the oldest has waited \d+ \w+. No worker is taking its jobs/,
+  );
+});
+
 Groups('group creates, changes and deletes a group, and groups, keep and the metrics show its lag', async (user) => {
   assert.match(
     (await user.exits(1, 'group billing --tries 2')).err,

@@ -73,6 +73,27 @@ Monitor('a healthy long job is a stall only once other work has waited for an ho
   });
 });
 
+Monitor("a wait that a job's worker has chosen is no stall, but the usual back-off beside it is one", () => {
+  const wall = new Wall();
+  return withTestCluster({ nodes: 1, ports: wall.ports }, async ({ leader: node }) => {
+    const fail = async (id: string, fields: object) => {
+      await post(node, 'queues/q/jobs', { id, value: 1 });
+      const { receipt } = Object((await post(node, 'queues/q/claim', {})).json);
+      assert.is((await post(node, 'queues/q/fail', { receipt, error: 'later', ...fields })).status, 200);
+    };
+    const stallLater = async () => {
+      await get(node, 'groups');
+      wall.ms += 40_000;
+      return Object((await get(node, 'groups'))[0]).stalled;
+    };
+    await put(node, 'queues/q', { backoff_ms: 3_600_000 });
+    await fail('chosen', { retry_after_ms: 36_000_000 });
+    assert.is(await stallLater(), undefined);
+    await fail('usual', {});
+    assert.equal(await stallLater(), { seconds: 40, oldest_seconds: 40, cause: 'backing_off' });
+  });
+});
+
 Monitor('the groups of one stream come with their positions in it', () =>
   withTestCluster({ nodes: 1 }, async ({ leader: node }) => {
     await append(node, { stream: 'a/1', values: [1, 2] }, { stream: 'a/2', values: [3] });

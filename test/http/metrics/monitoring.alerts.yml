@@ -244,6 +244,40 @@ tests:
             exp_annotations:
               summary: the consumer group orders has streams that keep failing (1), such as workflow instances that wait for other code
 
+  - name: a queue has all four troubles of a group
+    interval: 1m
+    input_series:
+      - { series: 'dlog_queue_outcomes_total{cluster="c", instance="a", queue="mail", outcome="done"}', values: '0x10' }
+      - { series: 'dlog_group_lag{cluster="c", instance="a", group="mail"}', values: '2000x10' }
+      - { series: 'dlog_group_stalled_age_seconds{cluster="c", instance="a", group="mail"}', values: '90x10' }
+      - { series: 'dlog_group_dead_letters{cluster="c", instance="a", group="mail"}', values: '3x10' }
+      - { series: 'dlog_group_stuck_streams{cluster="c", instance="a", group="mail"}', values: '2x10' }
+    alert_rule_test:
+      - alertname: ConsumerGroupLag
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, group: mail }
+            exp_annotations:
+              summary: the queue mail has 2000 jobs to run; add workers, or run distributed-log jobs mail to see whether they fail
+      - alertname: ConsumerGroupStalled
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, group: mail }
+            exp_annotations:
+              summary: the queue mail makes no progress, and its oldest job has waited 1m 30s; for the cause, run distributed-log status
+      - alertname: OpenDeadLetters
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, group: mail }
+            exp_annotations:
+              summary: the queue mail has dead jobs (3); see them with distributed-log jobs mail --list --state dead, and then retry or cancel them
+      - alertname: StuckStreams
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, group: mail }
+            exp_annotations:
+              summary: the queue mail has jobs that have failed 50 times or more (2); see why with distributed-log jobs mail --list --state retrying
+
   - name: a bucket stays down while the leader changes, and another is down for only two minutes
     interval: 1m
     input_series:
@@ -284,7 +318,8 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, limit: streams }
-            exp_annotations: { summary: the cluster has reached 80% of its limit on streams }
+            exp_annotations:
+              summary: the cluster has reached 80% of its limit on streams; to see whether jobs or queues use it, and what to do, run distributed-log status
 
   - name: node 3 has a wrong clock, node 2 a slow disk, and the disk of node 1 hangs
     interval: 15s

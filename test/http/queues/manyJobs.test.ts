@@ -212,7 +212,10 @@ test(
     const fillWith = async (id: string) => {
       await queue.add(id, { value: 'x'.repeat(17_000) });
       await queue.kill();
-      assert.match(await health(), /LIMIT_NEARLY_REACHED.*dead letters.*--discard/);
+      assert.match(
+        await health(),
+        /LIMIT_NEARLY_REACHED.*dead jobs of one queue take \d+ bytes.*--cancel --state dead/,
+      );
       assert.not.match(await health(), 'private');
     };
     await fillWith('discarded');

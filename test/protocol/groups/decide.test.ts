@@ -200,13 +200,17 @@ Groups('deleting a stream or a group ends its leases, even if the name is used a
   assert.is(world.write(toGroup({ kind: 'ack', group, receipt })), 'groupNotFound');
 });
 
-Groups('there are at most 256 groups, and 16 for any one name', () => {
+Groups('there are at most 2,400 groups, 256 before log format 9, and 16 for any one name', () => {
   const world = new StreamWorld();
+  world.format = 8;
   const put = (name: string, streams: string): string => world.write(putGroup(name, streams));
   for (let i = 0; i < 16; i++) assert.is(put(`g${i}`, ['a/*', 'a/b/*', 'a/b/c', 'a/b/c'][i % 4]!), 'done');
   for (const streams of ['a/*', 'a/b/*', 'a/b/c']) assert.is(put('more', streams), 'tooManyGroups');
   for (let i = 16; i < 256; i++) assert.is(put(`g${i}`, `a/b/${i}`), 'done');
   assert.equal([put('more', 'z'), put('g0', 'a/*')], ['tooManyGroups', 'done']);
+  world.format = 9;
+  for (let i = 256; i < 2_400; i++) assert.is(put(`g${i}`, `b/${i}`), 'done');
+  assert.is(put('more', 'z'), 'tooManyGroups');
 });
 
 Groups('a stream does not expire while a group lags on it', () => {

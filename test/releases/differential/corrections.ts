@@ -183,6 +183,13 @@ export const corrections: readonly Correction[] = [
     is: /^404 JOB_NOT_FOUND/,
   },
   {
+    reason: 'A cluster had room for only 256 groups, so a restore could name no more than that.',
+    operations: ['restoreGroups'],
+    label: /: body\.(?:resume|queues) = \[.*\(\d{4,} characters\)/,
+    was: /^(?:400 PARAMETER_INVALID|403 GROUP_LIMIT)/,
+    is: /^(?:204|404 GROUP_NOT_FOUND)/,
+  },
+  {
     reason: 'The release does not know log format 9.',
     operations: ['patchCluster'],
     label: /body\.format = 9$/,

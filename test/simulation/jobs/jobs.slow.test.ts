@@ -24,6 +24,9 @@ Jobs("a stream's name alone does not make it a job", async () => {
   assert.is(world.table.named('jobs/q/a')?.job, null);
   await world.ask(putGroup('q.dead', 'dead/q'));
   await world.run(100);
+  assert.is(world.table.named('jobs/q/a')?.job, null, "a program's own second group declares nothing");
+  await world.ask(putGroup('q.dead', 'dead/q', { tries: 0, maxBackoffMs: 5_000 }));
+  await world.run(100);
   assert.equal(world.counts, { waiting: 1 });
 });
 

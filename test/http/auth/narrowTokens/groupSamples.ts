@@ -50,7 +50,8 @@ function settingSamples(): readonly Sample[] {
     put(rightsTo['mail.dead'], 'mail.dead', { streams: 'dead/mail', tries: 1 }),
     put(toManage('fresh'), 'fresh', { streams: 'jobs/fresh/*', queue }),
     conflicting(put(toConsume('billing', 'fresh/*'), 'billing', { streams: 'fresh/*' })),
-    // The two groups together declare a queue.
+    put(toConsume('render.dead', 'dead/render'), 'render.dead', { streams: 'dead/render' }),
+    // The two groups together declare a queue, if the second has the library's settings.
     put(toManage('pdf'), 'pdf', { streams: 'jobs/pdf/*' }),
     put(toUseSecond('render'), 'render.dead', { streams: 'dead/render', ...second }),
     ...(['billing', 'render', 'mail', 'halted.dead'] as const).map((group) =>

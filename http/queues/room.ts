@@ -1,0 +1,33 @@
+/** Says why the cluster has no room for a queue, in the words of queues. */
+import { isError } from '../../actors/facade.ts';
+import { wouldCrowd } from '../../actors/protocol/groups/decide.ts';
+import { roomIn } from '../../actors/protocol/groups/room.ts';
+import { groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { streamsOf } from '../../actors/protocol/jobs/names.ts';
+import { queueCountOf, remedyForQueues } from '../../diagnosis/cluster/limitUse.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
+import type { Edge } from '../edge.ts';
+
+/** Call this after the leader has refused the queue's group with `tooManyGroups`. */
+export function noRoomForQueue({ node }: Pick<Edge, 'node'>, name: string): HttpError {
+  const view = node.streams.view();
+  if (isError(view)) return refusalOf(view);
+  const { table, format } = view;
+  const refusal = (reason: string, hint: string): HttpError =>
+    new HttpError('GROUP_LIMIT', `the queue ${JSON.stringify(name)} cannot be created, because ${reason}`, {
+      group: name,
+      hint,
+    });
+  if (wouldCrowd(table.groups, streamsOf(name)))
+    return refusal(
+      `${groupLimits.groupsOnStream} consumer groups read its jobs already, which is the limit`,
+      'Delete one of them. To see them: distributed-log groups',
+    );
+  const room = roomIn(format);
+  const queues = queueCountOf(table);
+  const reason =
+    table.groups.size < room.groups && room.forProducers < room.groups
+      ? `the cluster has ${queues} queues, and keeps the rest of its room for queues whose worker starts first`
+      : `the cluster has ${queues} queues, and is full: it has room for ${room.groups / 2} queues with workers, less its workflows and consumer groups`;
+  return refusal(reason, remedyForQueues(format));
+}
