@@ -101,7 +101,7 @@ export const jobs: readonly Program[] = [
     nodes: { count: 1 },
     async run({ log, call }) {
       for (const n of upTo(100)) await log.queue(`many-${n}`).add(n, { id: 'a' });
-      assert.is((await call('/v1/queues/many-99')).json.queue, 'many-99');
+      await untilTrue('the last queue', async () => (await call('/v1/queues/many-99')).json.queue === 'many-99');
       const seen = new Set<string>();
       log.consume('audit', { streams: 'jobs/*' }, ({ stream }) => void (stream.endsWith('/a') && seen.add(stream)));
       log.queue<number>('many-99').work(({ value }) => value);

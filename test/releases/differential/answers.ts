@@ -35,15 +35,16 @@ const measuredPaths = /^\/(?:health|lamport_time|cluster\/space|incidents|metric
 const documentPaths = /^\/(?:openapi\.json|docs|dashboard)/i;
 
 /** Below /v1/queues, the hints of some codes now speak of jobs. test/client/queues/wording.slow.test.ts checks those. */
-function withoutJobHint(body: string): string {
+function withoutJobHint(url: string, body: string): string {
   const [, code = ''] = /"code":"(\w+)"/.exec(body) ?? [];
-  return wordingOf('QUEUE', code) ? body.replace(/,"hint":"(?:[^"\\]|\\.)*"/, '') : body;
+  return /^\/v1\/queues\//i.test(url) && wordingOf('QUEUE', code)
+    ? body.replace(/,"hint":"(?:[^"\\]|\\.)*"/, '')
+    : body;
 }
 
 function bodyOf(url: string, { status, headers, body }: Answer): string {
   const isJson = `${headers['content-type']}`.startsWith('application/json');
-  if (status >= 400 && isJson && /^\/v1\/queues\//i.test(url)) return withoutJobHint(body);
-  if (status >= 400) return isJson || !headers['content-type'] ? body : '';
+  if (status >= 400) return isJson || !headers['content-type'] ? withoutJobHint(url, body) : '';
   if (documentPaths.test(url) || `${headers['content-type']}`.startsWith('text/html')) return '';
   if (!measuredPaths.test(url) || body === '') return body;
   return isJson ? Object.keys(JSON.parse(body)).join() : '';
