@@ -1,6 +1,7 @@
 /** One call of a handler: what it gets, and what it leaves besides its result. */
 
-import { whenAborted } from '../runtime/waiting.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { sleep, whenAborted } from '../runtime/waiting.ts';
 import { appendAll } from '../streams/calls.ts';
 import type { Append, Delivery } from '../types.ts';
 import type { LeaseControl } from '../workers/plan.ts';
@@ -9,6 +10,7 @@ import { streamsAfterAttaching } from './attachments.ts';
 import { checkJson } from './checks.ts';
 import type { QueueContext } from './context.ts';
 import { asJobError } from './failures.ts';
+import { storeLateProgress } from './lateProgress.ts';
 import { type JobMessage, lastAppend } from './layout.ts';
 import type { RunningJob } from './types.ts';
 
@@ -33,6 +35,7 @@ export class Run {
   isCancelled = false;
   hasFailed = false;
   readonly #context: QueueContext;
+  readonly #runtime: Runtime;
   readonly #delivery: Delivery<unknown>;
   readonly #lease: LeaseControl;
   readonly #facts: JobFacts;
@@ -47,6 +50,7 @@ export class Run {
 
   constructor(context: QueueContext, delivery: Delivery<unknown>, lease: LeaseControl, facts: JobFacts) {
     this.#context = context;
+    this.#runtime = context.source().runtime;
     this.#delivery = delivery;
     this.#lease = lease;
     this.#facts = facts;
@@ -56,9 +60,13 @@ export class Run {
     return this.#context.layout.streamOf(this.#facts.recordId);
   }
 
+  get #hasTimedOut(): boolean {
+    return Object(this.#lease.interruption.reason).code === 'TIMEOUT';
+  }
+
   newJob(): RunningJob<never> {
     const { tenant, failures } = this.#delivery;
-    const { stored, id, due, addedAt = new Date(this.#context.source().runtime.now()) } = this.#facts;
+    const { stored, id, due, addedAt = new Date(this.#runtime.now()) } = this.#facts;
     const { value, headers = noHeaders } = stored;
     const job = {
       id,
@@ -98,8 +106,8 @@ export class Run {
   /** It never throws or rejects. Progress is often reported from a callback, where that would end the process. */
   async #report(progress: unknown): Promise<void> {
     const { layout, source } = this.#context;
-    // Another try may be running by now, and its progress is the one that counts.
-    if (this.hasFailed || this.#delivery.signal.aborted) return;
+    // Another try may be running by now. Only one that has timed out is worth asking the nodes, because it saves its place.
+    if (!this.#hasTimedOut && (this.hasFailed || this.#lease.interruption.aborted)) return;
     const warn = (error: unknown): void =>
       this.#lease.warn('goes on, but its progress was not stored', asJobError(layout.name, error));
     try {
@@ -110,11 +118,14 @@ export class Run {
     this.#newestProgress = progress ?? null;
     const write = async (): Promise<void> => {
       this.#nextReport = undefined;
-      const stream = layout.streamOf(this.#facts.recordId, 'progress');
-      await appendAll(source(), [lastAppend(layout, stream, this.#newestProgress)], {});
+      const { recordId } = this.#facts;
+      const append = lastAppend(layout, layout.streamOf(recordId, 'progress'), this.#newestProgress);
+      const late = { recordId, lease: this.#lease, failures: this.#delivery.failures };
+      await (this.#hasTimedOut ? storeLateProgress(this.#context, late, append) : appendAll(source(), [append], {}));
     };
     this.#nextReport ??= Promise.resolve(this.#lastReport).then(write).catch(warn);
     this.#lastReport = this.#nextReport;
+    if (this.#hasTimedOut) this.#lease.settleAfter(this.#nextReport);
     return this.#nextReport;
   }
 
@@ -124,12 +135,14 @@ export class Run {
     const { signal } = this.#delivery;
     this.#abort = abort;
     if (this.#facts.watch && !this.#isOver)
-      this.#stopWatching = this.#context.source().runtime.setTimer(watchAfterMs, () => {
+      this.#stopWatching = this.#runtime.setTimer(watchAfterMs, () => {
         // If this fails, the result is still refused.
         this.#watch(abort).catch(() => {});
       });
     whenAborted(signal, () => {
       this.#stopWatching?.(); // The handler may ignore its signal, and never end.
+      // If the handler saves its place at once, the failure waits for that, so the next try finds it even without a back-off.
+      if (this.#hasTimedOut) this.#lease.settleAfter(sleep(this.#runtime, 0).then(() => this.#lastReport));
       abort.abort(signal.reason);
     });
     return abort.signal;

@@ -238,6 +238,12 @@ export class LeaseRun implements LeaseControl {
     if (!holds) this.giveBack();
     return holds === true;
   }
+  isHeld(): Promise<boolean> {
+    const { calls, closing } = this.#held.context;
+    return calls
+      .renew(this.lease, closing)
+      .catch((error) => (error.code === 'LEASE_LOST' ? false : Promise.reject(error)));
+  }
   giveBack(): void {
     this.#held.settlement.returnsTo = 'back';
     this.interrupt(new Error('the work was given back'), 0);

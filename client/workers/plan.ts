@@ -85,6 +85,8 @@ export interface LeaseControl {
   restartDeadline(): void;
   /** Resolves with whether the lease still holds. If not, the run has ended. */
   confirm(): Promise<boolean>;
+  /** Asks the nodes whether the lease still holds. Unlike `confirm`, it leaves the run alone, and also works after that. */
+  isHeld(): Promise<boolean>;
   /** Ends the run without using a try. Whatever the handler returns is dropped. */
   giveBack(): void;
   /** Stops waiting for a handler that has ignored its signal. The test kit calls this instead of letting `leaseMs` pass. */
