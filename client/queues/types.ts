@@ -206,7 +206,15 @@ export interface QueueWorkerOptions<Delivered = unknown, Result = unknown>
   readonly onFailed?:
     | ((job: RunningJob<Delivered>, error: Error, details: { readonly isLast: boolean }) => unknown)
     | undefined;
+  /**
+   * Called in one of the workers that have it for every death of a job, also if the job has crashed its workers or has died earlier. It
+   * can be called more than once for a death. If it throws, it is called again, up to ten times in all, and later deaths wait for that.
+   */
+  readonly onDead?: ((job: DeadJob<Delivered>, error: Error) => unknown) | undefined;
 }
+
+/** What `onDead` gets. `failures` counts all of the job's tries. If the schema refuses the job, its `value` is the stored one. */
+export type DeadJob<Delivered> = Omit<RunningJob<Delivered>, 'signal' | 'progress' | 'attach'>;
 
 /** Runs one job, and returns its result. If it throws, the job is tried again, unless it throws `PermanentFailure`. */
 export type JobHandler<Delivered, Result> = (job: RunningJob<Delivered>) => Result | Promise<Result>;

@@ -2,7 +2,9 @@
 import { membersOf } from '../../actors/protocol/formats/json.ts';
 import { type Limit, limitBounds } from '../../actors/protocol/groups/limits.ts';
 import { deadLettersOf, defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { queueOfDeathsGroup } from '../../actors/protocol/jobs/names.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
+import type { Grant } from '../auth/rights.ts';
 import type { Need } from './call.ts';
 import { readQuery, writeQuery } from './common.ts';
 import { maxBodyBytes } from './content.ts';
@@ -19,8 +21,18 @@ export const groupName = field.text('The name of the group.', {
   accepted: nameAccepted,
 });
 
+/** One of these lets a caller use a group. The group for a queue's `onDead` needs no right of its own (../queues/rights.ts). */
+export function rightsToUse(name: string): readonly [Grant, ...Grant[]] {
+  const own: Grant = `write=${deadLettersOf(name)}`;
+  const queue = queueOfDeathsGroup(name);
+  return queue === undefined ? [own] : [own, `write=${deadLettersOf(queue)}`];
+}
+
 /** The right to read a group's streams depends on the stored group, so the handlers check that. */
-export const needsToUse = ({ name }: { readonly name: string }): readonly Need[] => [`write=${deadLettersOf(name)}`];
+export function needsToUse({ name }: { readonly name: string }): readonly Need[] {
+  const anyOf = rightsToUse(name);
+  return anyOf.length > 1 ? [{ anyOf }] : anyOf;
+}
 
 const onGroup = { topic: 'groups', rights: 'scoped', params: { name: groupName }, onSocket: 'single' } as const;
 export const readingGroup = { ...onGroup, method: 'GET', effect: 'read', query: readQuery } as const;

@@ -1,12 +1,13 @@
 /** `ack`, `fail` and `renew`. Each part of such a call is one write, together with its results (R54). */
 
 import type { Part } from '../../actors/facade.ts';
-import { deadLettersOf, type GroupId, groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { type GroupId, groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { outcomeFor } from '../../actors/protocol/jobs/messages.ts';
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Field } from '../api/fields.ts';
+import { rightsToUse } from '../api/groupSettings.ts';
 import * as api from '../api/leases.ts';
 import { parseBody } from '../api/parse.ts';
 import { requireRights } from '../auth/routeRights.ts';
@@ -97,7 +98,7 @@ function denialToSettle(
   return (
     (outcome && edge.access.refusalOf(ctx.req, [`write:${prefixOf(name)}`])) ??
     denialToAppend(edge, ctx, appends) ??
-    requireRights(edge, ctx, [`write=${deadLettersOf(name)}`])
+    requireRights(edge, ctx, rightsToUse(name))
   );
 }
 

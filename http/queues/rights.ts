@@ -17,6 +17,7 @@ import {
   isLine,
   prefixOf,
   queueNameOf,
+  queueOfDeathsGroup,
   streamsOf,
 } from '../../actors/protocol/jobs/names.ts';
 import { queueNamed } from '../../actors/protocol/jobs/state.ts';
@@ -51,6 +52,15 @@ function denialFor(edge: Needs, ctx: Exchange, queue: string, part: string, righ
   return denial && new HttpError(denial.code, `${part} belongs to the queue ${queue}, so ${denial.detail}`);
 }
 
+/** A queue's rights stand in for those of the group QUEUE.died only if that reads the queue's dead letters, and only for its workers. */
+function denialToBorrow(edge: Needs, ctx: Exchange, { name, streams }: Named): HttpError | undefined {
+  const queue = queueOfDeathsGroup(name);
+  if (queue === undefined) return undefined;
+  const denial = requireRights(edge, ctx, [`write=${deadLettersOf(name)}`]);
+  if (!denial || streams !== deadLettersOf(queue)) return denial;
+  return denialFor(edge, ctx, queue, `the group ${name}`, [`write:${prefixOf(queue)}`, `write=${streams}`]);
+}
+
 /** Whether the queue's two groups will be as the library's workers create them, which declares the queue (R93). */
 function isPair(table: StreamsView['table'], queue: string, group: Wanted): boolean {
   const companion = companionIn(table, queue)?.row;
@@ -63,6 +73,8 @@ function isPair(table: StreamsView['table'], queue: string, group: Wanted): bool
 /** Both groups of a queue need the rights to manage it, and so does the change that makes two groups a queue. */
 export function objectionToGroup(edge: Needs, ctx: Exchange, group: Wanted): Objection | undefined {
   if (!edge.access.isNeeded) return undefined;
+  const borrowing = denialToBorrow(edge, ctx, group);
+  if (borrowing) return () => borrowing;
   const queue = queueOfLetters(group.streams) ?? group.name;
   const pair = groupsOf(queue);
   if (!pair.some(({ name, streams }) => name === group.name && streams === group.streams)) return undefined;

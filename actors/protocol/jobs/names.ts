@@ -51,6 +51,11 @@ export const hasCompanionSettings = (group: {
   maxBackoffMs?: number | undefined;
 }): boolean => group.tries === 0 && group.maxBackoffMs === 5_000;
 
+/** The workers that have `onDead` share this group, which reads the queue's dead letters. */
+export const deathsGroupOf = (queue: string): string => `${queue}.died`;
+/** The inverse of `deathsGroupOf`. */
+export const queueOfDeathsGroup = (group: string): string | undefined => /^(.+)\.died$/.exec(group)?.[1];
+
 /** Each id is one part of a stream's name, so the characters that a part cannot have are escaped as in a URL. */
 const escaped = (key: string): string =>
   key.replace(/[%/*\p{Cc}]|^\.(?=\.?$)/gu, (char) =>

@@ -1,12 +1,16 @@
-/** `onDone`, `onFailed`, and the other things that a queue gives to the application's code. */
+/** `onDone`, `onFailed`, `onDead`, and the other things that a queue gives to the application's code. */
+import { once } from 'node:events';
 import { runInNewContext } from 'node:vm';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, PermanentFailure, RetryLater } from '../../../client/node.ts';
+import { testLog } from '../../../testing/index.ts';
+import { json } from '../../command/user.ts';
 import { blockEventLoop, pause, untilTrue } from '../../support/waiting.ts';
 import { all, failureOf } from '../outcomes.ts';
 import { printingTests } from '../workers/printing.ts';
 import { aGate, numbers } from '../workers/workers.ts';
+import { queueTests } from './queues.ts';
 
 const Callbacks = suite("a queue's callbacks");
 const test = printingTests(Callbacks);
@@ -159,6 +163,85 @@ test('a try that has timed out keeps its slot, but cannot overwrite the progress
   const reports = await all(log.stream(`jobs/q/progress/${job.id}`).read());
   assert.equal([events, reports.map(({ value }) => value)], [['try 0', 'end', 'try 1'], ['second']]);
 });
+
+for (const [kind, options] of Object.entries({ 'plain job': {}, 'job of a sequence': { sequence: 's' } }))
+  for (const when of ['at once', 'after its failure is stored'])
+    test(`a ${kind} that saves its place ${when} resumes there after a timeout`, async ({ log }) => {
+      const queue = log.queue<null>('q');
+      const job = await queue.add(null, options);
+      const isLate = when !== 'at once';
+      const hasFailed = () => untilTrue('the failure', async () => (await job.status()).state === 'retrying');
+      queue.work(
+        async ({ failures, progress, signal }) => {
+          if (failures > 0) return job.progress();
+          await once(signal, 'abort');
+          if (isLate) await hasFailed();
+          await progress('row 17');
+          if (isLate) await queue.retry({ state: 'retrying' });
+          throw signal.reason;
+        },
+        { handlerMs: 300, leaseMs: isLate ? 1_000 : undefined, backoffMs: isLate ? 600_000 : 0, onFailed: () => {} },
+      );
+      assert.is(await job.result(), 'row 17');
+    });
+
+test('a try that has timed out stores no progress once the next one has begun, or has failed too', async ({ log }) => {
+  const queue = log.queue<null>('q');
+  const job = await queue.add(null);
+  let late = async (_: unknown): Promise<void> => {};
+  queue.work(
+    async ({ failures, progress, signal }) => {
+      if (failures > 0) {
+        await late('while the next runs');
+        throw new PermanentFailure('enough');
+      }
+      late = progress;
+      await once(signal, 'abort');
+    },
+    { handlerMs: 500, backoffMs: 0, onFailed: () => {} },
+  );
+  await failureOf(job.result());
+  await late('after the next');
+  assert.is(await job.progress(), undefined);
+});
+
+test('onDead hears of a job that has crashed its workers, although no worker was alive then', async () => {
+  const log = await testLog({ notice: () => {} });
+  const queue = log.queue<string>('q');
+  const post = (path: string, body: object) =>
+    fetch(`${log.url}/v1/queues/q/${path}`, { method: 'POST', headers: json, body: JSON.stringify(body) });
+  try {
+    const job = await queue.add('poison', { id: 'poison' });
+    // These workers take the job, and are never heard of again.
+    for (let crashes = 0; (await job.status()).state !== 'dead'; crashes++) {
+      assert.ok(crashes < 50, 'the job has not died');
+      await (await post('claim?timeout=0', { worker: 'crashing' })).text();
+      await log.advance(600_000);
+    }
+    const heard: string[] = [];
+    queue.work(() => {}, { onDead: ({ id }, { name }) => heard.push(`${id} ${name}`) });
+    await log.advance(0);
+    assert.equal(heard, ['poison WorkerCrashed']);
+  } finally {
+    await log.close();
+  }
+});
+
+queueTests(Callbacks)(
+  'onDead is called again if it throws, and gives way to later deaths after ten calls',
+  async (log) => {
+    const queue = log.queue<string>('q');
+    const calls: string[] = [];
+    const onDead = ({ value }: { value: string }): void => {
+      calls.push(value);
+      if (value === 'hopeless' || calls.length === 1) throw new Error('the database is down');
+    };
+    await queue.addAll(['flaky', 'hopeless', 'last'], { sequence: 's' });
+    queue.work(() => Promise.reject(new PermanentFailure('no use')), { onDead });
+    await log.advance(3_600_000);
+    assert.equal(calls, ['flaky', 'flaky', ...numbers(10).map(() => 'hopeless'), 'last']);
+  },
+);
 
 test('a cancelled job that throws has not failed, and an error that cannot be read has', async ({ log }) => {
   const queue = log.queue<string>('q');

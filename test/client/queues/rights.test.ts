@@ -2,7 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { PermanentFailure } from '../../../client/node.ts';
-import { tokensFor } from '../../support/nodeCalls.ts';
+import { ownerToken, tokensFor } from '../../support/nodeCalls.ts';
+import { untilTrue } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { clientTests } from '../world.ts';
 
@@ -33,18 +34,46 @@ test(
     assert.is(await queueOf(cancelling).job('late').cancel(), true);
 
     const states: string[] = [];
-    queueOf(working).work(async ({ id, value, progress }) => {
-      if (value === 'die') throw new PermanentFailure('on purpose');
-      await progress(1);
-      states.push((await waiter.job(id).status()).state);
-      return value;
-    });
+    const deaths: string[] = [];
+    queueOf(working).work(
+      async ({ id, value, progress }) => {
+        if (value === 'die') throw new PermanentFailure('on purpose');
+        await progress(1);
+        states.push((await waiter.job(id).status()).state);
+        return value;
+      },
+      { onDead: ({ id }) => deaths.push(id) },
+    );
     for (const id of ['plain', 'first']) assert.is(await waiter.job(id).result(), id);
     assert.equal(states, ['running', 'running']);
     assert.is((await failureOf(waiter.job('die').result())).code, 'JOB_DEAD');
+    await untilTrue(
+      'the death to be told',
+      async () => deaths.length > 0 && (await client({ auth: working }).log.describeGroup('q.died')).lag === 0,
+    );
+    assert.equal(deaths, ['die']);
 
     const job = producer.job('plain');
     for (const call of [() => job.result(), () => job.status(), () => job.cancel(), () => waiter.add('x')])
+      assert.is((await failureOf(call())).code, 'RIGHT_MISSING');
+  },
+  guarded,
+);
+
+test(
+  "a queue's rights open the group of its onDead only to its workers, and only on its dead letters",
+  async ({ client }) => {
+    const codeOf = async (auth: string, streams: string) =>
+      (await failureOf(client({ auth }).log.consume('q.died', { streams }, () => {}).done)).code;
+    const mayNotAdd = lacking[workerRights.indexOf('write:jobs/q/')] ?? '';
+    assert.is(await codeOf(mayNotAdd, 'dead/q'), 'RIGHT_MISSING');
+    assert.is(await codeOf(working, 'jobs/q/*'), 'RIGHT_MISSING');
+
+    const { log } = client({ auth: ownerToken });
+    log.consume('q.died', { streams: 'jobs/q/*' }, () => {});
+    await untilTrue('the plain group', () => log.describeGroup('q.died').then(Boolean, () => false));
+    const group = client({ auth: working }).log.group('q.died');
+    for (const call of [() => group.pause(), () => group.resume()])
       assert.is((await failureOf(call())).code, 'RIGHT_MISSING');
   },
   guarded,
