@@ -10,6 +10,7 @@ import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
 import type { addBatches } from './queues/addBatches.ts';
+import { appendInOrder } from './queues/adding.ts';
 import type { rethrowFor } from './queues/failures.ts';
 import { queueOf } from './queues/queue.ts';
 import type { listSchedules } from './queues/schedules.ts';
@@ -18,8 +19,7 @@ import type { workOnQueue } from './queues/worker.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
 import { StreamReplica } from './state/replica.ts';
-import { appendAll, cancelTimer, deleteStream, tracked, truncateStream } from './streams/calls.ts';
-import { appendIfNew, isConditional } from './streams/conditional.ts';
+import { cancelTimer, deleteStream, tracked, truncateStream } from './streams/calls.ts';
 import type { lifetime } from './streams/lifetime.ts';
 import type { listings } from './streams/listings.ts';
 import { readStream } from './streams/reader.ts';
@@ -199,10 +199,7 @@ class ClientSession<T> implements Session<T> {
   }
   async appendAll(appends: readonly Append[], options: AppendOptions = {}): Promise<string[]> {
     const source = this.#source();
-    const written = appends.some(isConditional) ? await appendIfNew(source, appends, options) : undefined;
-    const offsets = written
-      ? appends.map(({ stream }) => written.tails.get(stream) as string)
-      : await appendAll(source, appends, options);
+    const offsets = await appendInOrder(source, appends, options);
     if (appends.some(({ timers }) => timers)) await this.#shared.full?.warnOfSchedules(source, appends, options);
     return offsets;
   }

@@ -21,7 +21,6 @@ import { ask, type Duplicates, EncodedValue, jsonHeaders, type StreamSource } fr
 import type { CallOptions } from '../types.ts';
 import type { AddedJobs } from '../wire.ts';
 import { addOne } from './adding.ts';
-import type { QueueContext } from './context.ts';
 import { lastDeclarations } from './declaring.ts';
 import type { OwnJobs } from './ownJobs.ts';
 import type { PreparedJob } from './types.ts';
@@ -58,14 +57,18 @@ const { encode } = json();
 export const addBatches = { add, sendOpen };
 
 /** Like `addOne`, but a plain job joins a batch if it can. */
-function add(queue: QueueContext, job: PreparedJob, options: CallOptions, duplicates: Duplicates): Promise<boolean> {
-  const source = queue.source();
+function add(
+  source: StreamSource,
+  job: PreparedJob,
+  options: CallOptions,
+  duplicates: Duplicates,
+  own: OwnJobs | undefined,
+): Promise<boolean> {
   const isPlain = !job.finish && !job.unique;
   const { format } = source.nodes;
   const mayHaveBatches = format === 0 || format >= formatOfBatches;
   // A request of a Cloudflare Worker must not wait for the call of another.
-  if (isPlain && mayHaveBatches && !options.signal?.aborted && !isWorker)
-    return join(source, queue.ownJobs, job, options);
+  if (isPlain && mayHaveBatches && !options.signal?.aborted && !isWorker) return join(source, own, job, options);
   sendOpen(source);
   return addOne(source, job, options, duplicates);
 }

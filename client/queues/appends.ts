@@ -20,7 +20,7 @@ export function jobAppend(layout: Layout, value: unknown, options: JobOptions, n
   const unique = uniqueOf(options);
   const job: JobMessage = {
     value,
-    headers,
+    headers: headers && { ...headers },
     id: sequence && id,
     sequence,
     at,
@@ -72,7 +72,7 @@ export function scheduleAppend(layout: Layout, name: string, value: unknown, opt
   checkKey('the name of a schedule', name);
   checkHeaders(headers);
   if ((cron ?? everyMs) === undefined) throw new TypeError('a schedule needs cron or everyMs');
-  const job: JobMessage = { value, headers };
+  const job: JobMessage = { value, headers: headers && { ...headers } };
   return {
     stream: layout.streamOf(name, 'schedules'),
     timers: { [ownTimer]: { ...options, value: job } },

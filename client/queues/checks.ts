@@ -86,3 +86,14 @@ export function checkValue(value: unknown, schema: Schema | undefined): Promise<
   const output = schema && validated(schema, JSON.parse(JSON.stringify(value)));
   return isThenable(output) ? Promise.resolve(output) : undefined;
 }
+
+/** Checks what JSON can store, and returns the value as it is now. The caller may change it before it is written. */
+export function checkedCopy(value: unknown): unknown {
+  checkValue(value, undefined);
+  const text = JSON.stringify({ value });
+  // Only `JSON.rawJSON` makes a number with more digits than a double has, and parsing would round it.
+  const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown };
+  const keepDigits = (_: string, part: unknown, { source }: { source?: string } = {}): unknown =>
+    typeof part === 'number' && source && source !== `${part}` ? rawJSON?.(source) : part;
+  return JSON.parse(text, rawJSON && /[\d.]{16}/.test(text) ? keepDigits : undefined).value;
+}

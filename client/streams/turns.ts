@@ -1,13 +1,15 @@
-/** Lets the calls that have the same key run one after another. */
+/** Lets the calls that share a key run one after another. */
 import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
-import { within } from '../runtime/waiting.ts';
+import { type Signal, within } from '../runtime/waiting.ts';
 import type { AppendOptions } from '../types.ts';
 import type { StreamSource } from './calls.ts';
 
+type TurnOptions = Omit<AppendOptions, 'signal'> & { readonly signal?: Signal | undefined };
+
 export class Turns {
-  readonly #newest = new Map<string, Promise<true>>();
+  readonly #newest = new Map<string, Promise<void>>();
   readonly #lateText: string;
 
   /** @param lateText The error of a call whose turn does not come in time. */
@@ -15,24 +17,23 @@ export class Turns {
     this.#lateText = lateText;
   }
 
-  /** `options` bound the wait for the earlier calls. A call without a key does not wait. */
-  run<R>(source: StreamSource, key: string | undefined, options: AppendOptions, call: () => Promise<R>): Promise<R> {
+  /** `options` bound the wait for the earlier calls. */
+  run<R>(source: StreamSource, keys: readonly string[], options: TurnOptions, call: () => Promise<R>): Promise<R> {
     // A request of a Cloudflare Worker must not wait for a promise of another.
-    if (key === undefined || isWorker) return call();
-    const earlier = this.#newest.get(key);
-    const calling = earlier ? this.#after(source, earlier, options, call) : call();
-    const ended = Promise.allSettled([earlier, calling]).then(() => {
-      if (this.#newest.get(key) === ended) this.#newest.delete(key);
-      return true as const;
+    if (isWorker) return call();
+    const earlier = keys.flatMap((key) => this.#newest.get(key) ?? []);
+    const calling = earlier.length > 0 ? this.#after(source, Promise.all(earlier), options, call) : call();
+    const ended = Promise.allSettled([...earlier, calling]).then(() => {
+      for (const key of keys) if (this.#newest.get(key) === ended) this.#newest.delete(key);
     });
-    this.#newest.set(key, ended);
+    for (const key of keys) this.#newest.set(key, ended);
     return calling;
   }
 
   async #after<R>(
     { runtime }: StreamSource,
-    earlier: Promise<true>,
-    options: AppendOptions,
+    earlier: Promise<unknown[]>,
+    options: TurnOptions,
     call: () => Promise<R>,
   ): Promise<R> {
     const { signal, timeoutMs = Infinity } = options;

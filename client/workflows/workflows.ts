@@ -124,7 +124,7 @@ export function workflows(
     async send(id, command, options = {}) {
       const stream = instances.streamOf(id);
       const bounds = instances.boundsOf(options);
-      return turns.run(source, stream, { ...options, ...bounds() }, async () => {
+      return turns.run(source, [stream], { ...options, ...bounds() }, async () => {
         const history = await beforeWriting(instances.read(stream, bounds), options.key);
         return send({ instances, program, stream, command, bounds, key: options.key }, history);
       });

@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
 import { z } from 'zod';
+import { connect } from '../../../client/node.ts';
 import { failureOf } from '../outcomes.ts';
 import { numbers } from '../workers/workers.ts';
 import { namesIn, queueTests, valuesOf } from './queues.ts';
@@ -186,6 +187,17 @@ test('a job that waits to be added to its sequence keeps its value, and can be a
   queue.work(({ value }) => runs.push(value.n));
   await log.advance(0);
   assert.equal(runs, [1, 3, 4]);
+});
+
+test('a write that waits for its sequence keeps its other values, and close() waits for it', async (kit) => {
+  const log = connect(kit.url);
+  const row = { n: 0 };
+  const writes = numbers(3).map((n) => {
+    row.n = n;
+    return log.appendAll([{ stream: 'rows', values: [row] }, log.queue('q').prepare(n, { sequence: 's' })]);
+  });
+  await Promise.all([log.close(), ...writes]);
+  assert.equal(await valuesOf(kit, 'rows'), [{ n: 0 }, { n: 1 }, { n: 2 }]);
 });
 
 test('a delayed job of a sequence can have any id', async (log) => {

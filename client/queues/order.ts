@@ -1,0 +1,41 @@
+/**
+ * Keeps the order in which a client adds jobs to one sequence, or replaces one unique key. Concurrent writes may be committed in any
+ * order, so such calls wait for each other, whichever session, handle and method they use.
+ */
+import { queueNameOf } from '../../actors/protocol/jobs/names.ts';
+import type { Nodes } from '../connection/nodes.ts';
+import { type StreamSource, tracked } from '../streams/calls.ts';
+import { Turns } from '../streams/turns.ts';
+import type { Append, AppendOptions } from '../types.ts';
+
+const ofClient = /* @__PURE__ */ new WeakMap<Nodes, Turns>();
+
+export const newOrder = (): Turns =>
+  new Turns('an earlier job of the sequence or key is still being added; use addAll for many jobs');
+
+/** Names the sequences and the replaced keys of the prepared jobs among these appends. */
+export function orderKeysOf(appends: readonly Append[]): string[] {
+  const keys: string[] = [];
+  for (const { stream, values, unique, id } of appends as readonly (Append & { readonly id?: string })[]) {
+    const sequence = id && Object(values?.[0]).sequence;
+    if (sequence) keys.push(`${queueNameOf(stream)} sequence ${sequence}`);
+    if (unique?.replace) keys.push(`${queueNameOf(stream)} key ${unique.key}`);
+  }
+  return keys;
+}
+
+/** Runs `write` after the client's earlier writes that share one of these keys. `close()` waits for it from now on. */
+export function inOrder<R>(
+  source: StreamSource,
+  keys: readonly string[],
+  options: AppendOptions,
+  write: () => Promise<R>,
+): Promise<R> {
+  if (keys.length === 0) return write();
+  const turns = ofClient.get(source.nodes) ?? newOrder();
+  ofClient.set(source.nodes, turns);
+  const { timeoutMs = source.timeoutMs } = options;
+  return tracked(source, options, ({ signal }) =>
+    turns.run(source, [...new Set(keys)], { ...options, timeoutMs, signal }, write),
+  );
+}
