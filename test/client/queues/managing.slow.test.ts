@@ -137,27 +137,46 @@ test('a queue can be paused before its first job and worker', async (log) => {
   assert.is(await job.result(), 'ran');
 });
 
-for (const [kind, settings] of Object.entries({ plain: {}, 'delayed and ordered': { afterMs: hourMs, sequence: 's' } }))
-  test(`a unique key keeps the first ${kind} job, or with replace the last`, async (log) => {
-    const queue = log.queue<string>('q');
-    const keeping = { ...settings, unique: 'kept' };
-    const replacing = { ...settings, unique: 'replaced', replace: true };
-    const jobs = [...(await queue.addAll(['first', 'second'], keeping)), await queue.add('third', keeping)];
-    assert.equal(
-      jobs.map(({ id, isNew }) => [id, isNew]),
-      [true, false, false].map((isNew) => [jobs[0]?.id, isNew]),
-    );
-    await log.appendAll([queue.prepare('fourth', keeping), { stream: 'rest', values: [1] }]);
-    assert.equal(await valuesOf(log, 'rest'), [1]);
+test('a unique key keeps the first delayed job of a sequence, or with replace the last', async (log) => {
+  const settings = { afterMs: hourMs, sequence: 's' };
+  const queue = log.queue<string>('q');
+  const keeping = { ...settings, unique: 'kept' };
+  const replacing = { ...settings, unique: 'replaced', replace: true };
+  const jobs = [...(await queue.addAll(['first', 'second'], keeping)), await queue.add('third', keeping)];
+  assert.equal(
+    jobs.map(({ id, isNew }) => [id, isNew]),
+    [true, false, false].map((isNew) => [jobs[0]?.id, isNew]),
+  );
+  await log.appendAll([queue.prepare('fourth', keeping), { stream: 'rest', values: [1] }]);
+  assert.equal(await valuesOf(log, 'rest'), [1]);
 
-    const replaced = await queue.addAll(['a', 'b'], replacing);
-    await Promise.all(['c', 'last'].map((value) => queue.add(value, replacing)));
-    for (const job of replaced) assert.is((await failureOf(job.result())).code, 'JOB_CANCELLED');
-    const runs: string[] = [];
-    queue.work(({ value }) => runs.push(value));
-    await log.advance(2 * hourMs);
-    assert.equal([runs.sort(), await countsOf(queue)], [['first', 'last'], { done: 2, cancelled: 3 }]);
-  });
+  const replaced = await queue.addAll(['a', 'b'], replacing);
+  await Promise.all(['c', 'last'].map((value) => queue.add(value, replacing)));
+  for (const job of replaced) assert.is((await failureOf(job.result())).code, 'JOB_CANCELLED');
+  const runs: string[] = [];
+  queue.work(({ value }) => runs.push(value));
+  await log.advance(2 * hourMs);
+  assert.equal([runs.sort(), await countsOf(queue)], [['first', 'last'], { done: 2, cancelled: 3 }]);
+});
+
+test('with replace and a sequence, as in the guide, the newest job runs last even if an older one is retried', async (log) => {
+  const queue = log.queue<string>('indexing');
+  const options = { unique: 'page-7', replace: true, sequence: 'page-7', afterMs: 500 };
+  const indexed: string[] = [];
+  queue.work(
+    ({ value, failures }) => {
+      if (value === 'first' && failures === 0) throw new Error('the index is busy');
+      indexed.push(value);
+    },
+    { backoffMs: 60_000 },
+  );
+  for (const edit of ['first', 'second', 'newest']) {
+    await queue.add(edit, options);
+    await log.advance(1_000);
+  }
+  await log.advance(hourMs);
+  assert.equal(indexed, ['first', 'newest']);
+});
 
 test("a unique key is free after its job's cancellation or first start, also for attached jobs", async (log) => {
   const queue = log.queue<string>('q');

@@ -48,6 +48,8 @@ export const promises = {
   L42: 'a paused or limited group allows no shortcut, and a write takes a lease out of turn only for the next task, within a time slice',
   L43: 'no work waits for a lease to run out because the answer that brought the lease was lost',
   L44: 'a token that lacks the rights for a shortcut gets none, and its write succeeds without',
+  L45: "a client's jobs for one sequence or replaced key are added in the order of its calls, whichever calls and handles it uses",
+  L46: 'onDead is called at least once for each death, and never for a job that has not died',
 } as const;
 export type PromiseId = keyof typeof promises;
 

@@ -1,6 +1,7 @@
-/** The worker's `onDone` and `onFailed`. Compares their calls with what the log says about each run (L32). */
-import type { QueueWorkerOptions } from '../../../../client/types.ts';
+/** The worker's callbacks. Compares their calls with what the log says about each run (L32) and each death (L46). */
+import type { DeadJob, QueueWorkerOptions } from '../../../../client/types.ts';
 import { type EndedLease, triesUsedBy } from '../leases.ts';
+import type { AppProcess } from '../machine.ts';
 import type { RunId, Value } from './drafts.ts';
 import type { Run } from './runs.ts';
 import type { QueueWorld } from './world.ts';
@@ -12,19 +13,40 @@ const answerMs = 500;
 export class Callbacks {
   readonly #world: QueueWorld;
   readonly #calls = new Map<Run, Call>();
+  /** How often `onDead` has returned for each job, by its number. */
+  readonly #deathsTold = new Map<number, number>();
 
   constructor(world: QueueWorld) {
     this.#world = world;
   }
 
   /** Some callbacks throw, which must change nothing. */
-  get options(): Pick<QueueWorkerOptions<Value, RunId>, 'onDone' | 'onFailed'> {
+  optionsFor(process: AppProcess): Pick<QueueWorkerOptions<Value, RunId>, 'onDone' | 'onFailed' | 'onDead'> {
     const { runs } = this.#world;
     return {
       onDone: (_job, result) => this.#called(runs.all[result.run], 'onDone'),
       onFailed: (job, _error, { isLast }) =>
         this.#called(runs.given(job), isLast ? 'onFailed with isLast' : 'onFailed'),
+      onDead: (job) => this.#toldOfDeath(process, job),
     };
+  }
+
+  #toldOfDeath({ isAlive, name, random }: AppProcess, { id, value: { n } }: DeadJob<Value>): void {
+    const { journal, ledger } = this.#world;
+    if (!isAlive || n === undefined) return;
+    const entry = ledger.entries.get(n);
+    journal.tell(`${name} calls onDead for job ${n}`);
+    if (!entry?.letters) journal.report('L46', `onDead was called for job ${n}, which has not died`);
+    else if (id !== entry.id) journal.report('L46', `onDead has got job ${n} with the id ${id}`);
+    if (random.chance(0.15)) throw new Error('onDead has a bug');
+    this.#deathsTold.set(n, (this.#deathsTold.get(n) ?? 0) + 1);
+  }
+
+  /** Names a death that `onDead` has yet to hear of. */
+  untoldDeath(): string | false {
+    const entries = [...this.#world.ledger.entries.values()];
+    const untold = entries.find(({ draft, letters }) => (this.#deathsTold.get(draft.n) ?? 0) < letters);
+    return !!untold && `job ${untold.draft.n} has died ${untold.letters} times, and onDead was called less often`;
   }
 
   /** A try has no run if it has timed out before the handler was called. */

@@ -70,7 +70,7 @@ export interface QueuePlan {
   /** The most jobs of each of these kinds. */
   readonly longJobs: number;
   readonly holdingJobs: number;
-  /** Whether workers have `onDone` and `onFailed`. */
+  /** Whether workers have `onDone`, `onFailed` and `onDead`. */
   readonly hasCallbacks: boolean;
   /** Whether the operator retries and cancels many jobs at once. */
   readonly hasActions: boolean;
@@ -130,7 +130,10 @@ export class Drafts {
     this.#left = { crashing: mayCrash ? 2 : 0, long: plan.longJobs, holding: plan.holdingJobs };
   }
 
-  draw({ random, host, isOld, machine }: AppProcess, given: Pick<JobOptions, 'sequence'> = {}): Draft {
+  draw(
+    { random, host, isOld, machine }: AppProcess,
+    given: Pick<JobOptions, 'sequence' | 'id' | 'unique' | 'replace'> = {},
+  ): Draft {
     const { journal } = machine.world;
     const now = host.now();
     const n = this.all.length;

@@ -1,8 +1,8 @@
-/** Adds jobs in every way that a queue offers, and compares each answer with the log (L23, L24). */
+/** Adds jobs in every way that a queue offers, and compares each answer with the log (L23, L24, L45). */
 import { LogError } from '../../../../client/errors.ts';
 import type { AddedJob, Queue } from '../../../../client/types.ts';
 import { type AppProcess, ampleMs } from '../machine.ts';
-import { type Draft, ordersStream, type RunId, type Value } from './drafts.ts';
+import { type Draft, ordersStream, queueName, type RunId, type Value } from './drafts.ts';
 import { holdersOf, wasTaken } from './lifeChecks.ts';
 import type { QueueWorld } from './world.ts';
 
@@ -19,6 +19,8 @@ export class Producer {
   readonly #writes: { readonly drafts: readonly Draft[]; readonly ids: readonly string[]; readonly at: number }[] = [];
   /** Lists of jobs that were added in this order. */
   readonly #ordered: Draft[][] = [];
+  /** Lists of jobs that one client has added to a sequence or a key in this order, without waiting for the answers. */
+  readonly #raced: Draft[][] = [];
   readonly #world: QueueWorld;
 
   constructor(world: QueueWorld) {
@@ -33,7 +35,8 @@ export class Producer {
       const given = way === 'inSequence' ? { sequence: `busy-${random.pick([0, 1])}` } : {};
       const count = way === 'add' ? 1 : random.pick([1, 2, 3, way === 'addAll' ? 12 : 3]);
       const drafts = Array.from({ length: count }, () => this.#world.drafts.draw(process, given));
-      if (way === 'prepare') await this.#prepare(process, drafts, timeoutMs);
+      if (way === 'inSequence' && !process.isOld && random.chance(0.5)) await this.#race(process, drafts, timeoutMs);
+      else if (way === 'prepare') await this.#prepare(process, drafts, timeoutMs);
       else if (way === 'addAll') await this.#addAll(process, drafts, timeoutMs);
       else {
         const queue = this.#world.queueOf(process);
@@ -42,6 +45,23 @@ export class Producer {
       }
       await host.sleep(random.between(0, 600));
     }
+  }
+
+  /** Adds each job in another way, and two more that replace each other. */
+  async #race(process: AppProcess, inSequence: readonly Draft[], timeoutMs: number): Promise<void> {
+    const { journal, drafts, plan } = this.#world;
+    const { log, random } = process;
+    const replacing = { id: undefined, unique: 'key-0', replace: true };
+    const replaced = journal.now > journal.upgradedAt ? [1, 2].map(() => drafts.draw(process, replacing)) : [];
+    const send = async (draft: Draft): Promise<Draft[]> => {
+      const way = random.pick(['add', 'addAll', 'prepare'] as const);
+      if (way === 'addAll') return (await this.#addAll(process, [draft], timeoutMs)) ? [draft] : [];
+      if (way === 'prepare') return (await this.#prepare(process, [draft], timeoutMs)) ? [draft] : [];
+      const queue = log.session().queue<Value, RunId>(queueName, { keepFinished: plan.keepFinished });
+      return (await this.add(process, draft, { queue, timeoutMs })) === true ? [draft] : [];
+    };
+    const race = async (list: readonly Draft[]) => this.#raced.push((await Promise.all(list.map(send))).flat());
+    await Promise.all([race(inSequence), race(replaced)]);
   }
 
   /** Resolves with whether the job is new, or with the error. */
@@ -55,10 +75,13 @@ export class Producer {
     return job;
   }
 
-  /** Its timeout applies to each write. If an id is known, each job has a write of its own. */
-  async #addAll(process: AppProcess, drafts: readonly Draft[], timeoutMs: number): Promise<void> {
+  /**
+   * Resolves with whether the call has succeeded. Its timeout applies to the wait for earlier calls, and to each write. If an id is
+   * known, each job has a write of its own.
+   */
+  async #addAll(process: AppProcess, drafts: readonly Draft[], timeoutMs: number): Promise<boolean> {
     const at = this.#world.journal.now;
-    const jobs = await process.call('addAll()', (drafts.length + 1) * timeoutMs, () =>
+    const jobs = await process.call('addAll()', (drafts.length + 2) * timeoutMs, () =>
       this.#world
         .queueOf(process)
         .addAll(
@@ -72,6 +95,7 @@ export class Producer {
     if (!(jobs instanceof LogError))
       this.#ordered.push(drafts.filter((draft, i) => this.#compare(draft, jobs[i] as AddedJob<RunId>, at)));
     else if (jobs.outcome === 'not_done') for (const draft of drafts) this.#refused.add(draft);
+    return !(jobs instanceof LogError);
   }
 
   #compare(draft: Draft, { id, isNew }: AddedJob<RunId>, at: number): boolean {
@@ -90,8 +114,8 @@ export class Producer {
     return false;
   }
 
-  /** Some writes have a condition that fails, and some with a key are repeated. */
-  async #prepare(process: AppProcess, drafts: readonly Draft[], timeoutMs: number): Promise<void> {
+  /** Some writes have a condition that fails, and some with a key are repeated. Resolves with whether the first call has succeeded. */
+  async #prepare(process: AppProcess, drafts: readonly Draft[], timeoutMs: number): Promise<boolean> {
     const { ledger, journal } = this.#world;
     const { log, random } = process;
     const jobs = drafts.map(({ value, options }) => this.#world.queueOf(process).prepare(value, options));
@@ -115,6 +139,7 @@ export class Producer {
     if (!(answer instanceof LogError) && !isWritten) journal.report('L23', `the write of job ${n} is not in the log`);
     if (!key.key && first instanceof LogError && first.outcome === 'not_done')
       for (const draft of drafts) this.#refused.add(draft);
+    return !(first instanceof LogError);
   }
 
   check(): void {
@@ -135,6 +160,11 @@ export class Producer {
       }
     }
     for (const drafts of this.#ordered) this.#checkOrder(drafts);
+    const inLog = [...ledger.entries.keys()];
+    for (const drafts of this.#raced) {
+      const added = inLog.filter((n) => drafts.some((draft) => draft.n === n));
+      if (added.some((n, i) => n < (added[i - 1] ?? n))) journal.report('L45', `jobs were added in the order ${added}`);
+    }
   }
 
   /** A delayed job joins its sequence only when it is due. */

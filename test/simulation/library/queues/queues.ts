@@ -1,4 +1,4 @@
-/** An application with a job queue (L20 to L39): starts its parts, aims the cancellations, and makes the final checks. */
+/** An application with a job queue (L20 to L39, L45, L46): starts its parts, aims the cancellations, and makes the final checks. */
 import type { LoggedWrite } from '../../../../actors/protocol/streams/logged.ts';
 import type { Consumer, Queue } from '../../../../client/types.ts';
 import { all } from '../../../client/outcomes.ts';
@@ -98,7 +98,10 @@ export class Queues implements QueueWorld {
 
   work(process: AppProcess, crash: () => void): Consumer {
     this.#workers.push(process);
-    const options = { ...this.settings, ...(this.plan.hasCallbacks && !process.isOld && this.#callbacks.options) };
+    const options = {
+      ...this.settings,
+      ...(this.plan.hasCallbacks && !process.isOld && this.#callbacks.optionsFor(process)),
+    };
     return this.queueOf(process).work((job) => this.#handler.handle(process, job, crash), options);
   }
 
@@ -258,6 +261,7 @@ export class Queues implements QueueWorld {
     this.#producer.check();
     checkRuns(this, this.#lost);
     if (this.plan.hasCallbacks) this.#callbacks.check();
+    if (this.plan.hasCallbacks) await this.#until(process, 'L46', () => this.#callbacks.untoldDeath());
     this.#count();
     await this.#until(process, 'L26', () => leftOver(this));
   }
