@@ -7,6 +7,7 @@ import { type WorkerListener, workerListenerKey } from './copies.ts';
 import { addBatches } from './queues/addBatches.ts';
 import { rethrowFor } from './queues/failures.ts';
 import { listSchedules } from './queues/schedules.ts';
+import { noteWait } from './queues/waits.ts';
 import { queueWarnings } from './queues/warnings.ts';
 import { workOnQueue } from './queues/worker.ts';
 import type { Runtime } from './runtime/runtime.ts';
@@ -14,6 +15,7 @@ import { TurnoverSet } from './runtime/turnoverSet.ts';
 import { lifetime } from './streams/lifetime.ts';
 import { listings } from './streams/listings.ts';
 import { warnOfSchedules } from './streams/scheduleWarnings.ts';
+import { noteTaken } from './streams/shortcuts.ts';
 import { consume, drainWorkers, startWorkersAs } from './workers/consumers.ts';
 import { groupOf } from './workers/group.ts';
 import type { StartWorkers } from './workers/plan.ts';
@@ -52,6 +54,8 @@ export const connectIn = (
       queueWarnings,
       rethrowFor,
       addBatches,
+      noteTaken,
+      noteWait,
       drain: drainWorkers,
       consume,
       startWorkers: watching(startWorkersAs(workerName)),

@@ -14,6 +14,7 @@ import { appendInOrder } from './queues/adding.ts';
 import type { rethrowFor } from './queues/failures.ts';
 import { queueOf } from './queues/queue.ts';
 import type { listSchedules } from './queues/schedules.ts';
+import type { noteWait } from './queues/waits.ts';
 import type { queueWarnings } from './queues/warnings.ts';
 import type { workOnQueue } from './queues/worker.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
@@ -24,6 +25,7 @@ import type { lifetime } from './streams/lifetime.ts';
 import type { listings } from './streams/listings.ts';
 import { readStream } from './streams/reader.ts';
 import type { warnOfSchedules } from './streams/scheduleWarnings.ts';
+import type { noteTaken } from './streams/shortcuts.ts';
 import type {
   Append,
   AppendOptions,
@@ -77,6 +79,8 @@ export interface Platform extends Reach {
       readonly queueWarnings: typeof queueWarnings;
       readonly rethrowFor: typeof rethrowFor;
       readonly addBatches: typeof addBatches;
+      readonly noteTaken: typeof noteTaken;
+      readonly noteWait: typeof noteWait;
     };
 }
 
@@ -94,7 +98,7 @@ export interface Shared<T> extends Platform {
 class ClientSession<T> implements Session<T> {
   readonly #shared: Shared<T>;
   readonly #memory: SessionPosition;
-  readonly #parts: Source<T> & WorkerSource & StreamParts<T>;
+  readonly #parts: Source<T> & WorkerSource & StreamParts<T> & Platform;
   /** There is only one, except in a Cloudflare Worker, where each request needs its own. */
   #writers: Writer[] = [];
 
@@ -257,7 +261,7 @@ class ClientSession<T> implements Session<T> {
   }
 
   /** What a call needs from its session. Throws if the client is closed. */
-  #source(): Source<T> & WorkerSource & StreamParts<T> {
+  #source(): Source<T> & WorkerSource & StreamParts<T> & Platform {
     if (this.#parts.closing.aborted) throw new LogError('CLOSED', 'the client was closed', { outcome: 'not_done' });
     return this.#parts;
   }

@@ -2,7 +2,7 @@
 import { ownTimer } from '../../actors/protocol/jobs/names.ts';
 import { byteLength } from '../messages/write.ts';
 import type { Append, Due, Schedule } from '../types.ts';
-import { checkHeaders, checkKey } from './checks.ts';
+import { checkedHeaders, checkKey } from './checks.ts';
 import { type JobMessage, type Layout, scheduleTtlSeconds, type WakeMessage } from './layout.ts';
 import type { JobOptions, JobSettings, PreparedJob } from './types.ts';
 
@@ -15,12 +15,11 @@ export function jobAppend(layout: Layout, value: unknown, options: JobOptions, n
   const { id = newId(), sequence, headers, tenant, priority, at, afterMs } = options;
   checkKey('id', id);
   if (sequence !== undefined) checkKey('sequence', sequence);
-  checkHeaders(headers);
   if (at !== undefined && afterMs !== undefined) throw new TypeError('a job can have at or afterMs, not both');
   const unique = uniqueOf(options);
   const job: JobMessage = {
     value,
-    headers: headers && { ...headers },
+    headers: checkedHeaders(headers),
     id: sequence && id,
     sequence,
     at,
@@ -70,9 +69,8 @@ export function scheduleAppend(layout: Layout, name: string, value: unknown, opt
   // Without a priority, the stream would keep that of the schedule's last version.
   const { headers, tenant, priority = defaultPriority, cron, everyMs } = options;
   checkKey('the name of a schedule', name);
-  checkHeaders(headers);
   if ((cron ?? everyMs) === undefined) throw new TypeError('a schedule needs cron or everyMs');
-  const job: JobMessage = { value, headers: headers && { ...headers } };
+  const job: JobMessage = { value, headers: checkedHeaders(headers) };
   return {
     stream: layout.streamOf(name, 'schedules'),
     timers: { [ownTimer]: { ...options, value: job } },

@@ -4,23 +4,14 @@ import { LogError } from '../errors.ts';
 import { isDate, tagOf } from '../runtime/realms.ts';
 import type { StandardSchema, Validation } from './types.ts';
 
-/** The options of BullMQ that have another name here. */
-const ourNames: Readonly<Record<string, string>> = {
-  jobId: 'id',
-  delay: 'afterMs',
-  attempts: 'the tries of work()',
-  backoff: 'the backoffMs of work()',
-  deduplication: 'unique',
-  limiter: 'limit',
-  pattern: 'cron',
-  every: 'everyMs',
-  tz: 'timeZone',
-  removeOnComplete: 'the keepFinished of queue()',
-};
-
 export const callOptions: readonly string[] = ['signal', 'timeoutMs'];
 
-export function checkOptions(call: string, options: object, known: readonly string[]): void {
+export function checkOptions(
+  call: string,
+  options: object,
+  known: readonly string[],
+  ourNames: Readonly<Record<string, string>> = {},
+): void {
   if (typeof options !== 'object' || options === null) throw new TypeError(`the options of ${call} must be an object`);
   for (const name in options) {
     if (known.includes(name)) continue;
@@ -33,10 +24,12 @@ export function checkKey(what: string, key: unknown): asserts key is string {
   if (typeof key !== 'string' || key === '') throw new TypeError(`${what} must be a string that is not empty`);
 }
 
-export function checkHeaders(headers: unknown): void {
-  if (headers === undefined) return;
-  if (tagOf(headers) !== 'Object' || Object.values(headers as object).some((text) => typeof text !== 'string'))
+/** Returns a copy, because the caller may change them before they are written. */
+export function checkedHeaders<Headers extends object>(headers: Headers | undefined): Headers | undefined {
+  if (headers === undefined) return undefined;
+  if (tagOf(headers) !== 'Object' || Object.values(headers).some((text) => typeof text !== 'string'))
     throw new TypeError('headers must be a plain object of strings');
+  return { ...headers };
 }
 
 /** Throws if JSON would lose a part of the value without a word, as it does with a `Map`, bytes or NaN. */
@@ -92,8 +85,7 @@ export function checkedCopy(value: unknown): unknown {
   checkValue(value, undefined);
   const text = JSON.stringify({ value });
   // Only `JSON.rawJSON` makes a number with more digits than a double has, and parsing would round it.
-  const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown };
   const keepDigits = (_: string, part: unknown, { source }: { source?: string } = {}): unknown =>
-    typeof part === 'number' && source && source !== `${part}` ? rawJSON?.(source) : part;
-  return JSON.parse(text, rawJSON && /[\d.]{16}/.test(text) ? keepDigits : undefined).value;
+    part === Number(source) && source !== `${part}` ? Object(JSON).rawJSON(source) : part;
+  return JSON.parse(text, /[\d.]{16}/.test(text) ? keepDigits : undefined).value;
 }

@@ -2,7 +2,6 @@
  * Keeps the order in which a client adds jobs to one sequence, or replaces one unique key. Concurrent writes may be committed in any
  * order, so such calls wait for each other, whichever session, handle and method they use.
  */
-import { queueNameOf } from '../../actors/protocol/jobs/names.ts';
 import type { Nodes } from '../connection/nodes.ts';
 import { type StreamSource, tracked } from '../streams/calls.ts';
 import { Turns } from '../streams/turns.ts';
@@ -13,29 +12,28 @@ const ofClient = /* @__PURE__ */ new WeakMap<Nodes, Turns>();
 export const newOrder = (): Turns =>
   new Turns('an earlier job of the sequence or key is still being added; use addAll for many jobs');
 
-/** Names the sequences and the replaced keys of the prepared jobs among these appends. */
+/** Names the sequences and the replaced keys of the prepared jobs among these appends, each after its `jobs/QUEUE`. */
 export function orderKeysOf(appends: readonly Append[]): string[] {
   const keys: string[] = [];
   for (const { stream, values, unique, id } of appends as readonly (Append & { readonly id?: string })[]) {
     const sequence = id && Object(values?.[0]).sequence;
-    if (sequence) keys.push(`${queueNameOf(stream)} sequence ${sequence}`);
-    if (unique?.replace) keys.push(`${queueNameOf(stream)} key ${unique.key}`);
+    if (sequence) keys.push(`${stream.split('/', 2)} sequence ${sequence}`);
+    if (unique?.replace) keys.push(`${stream.split('/', 2)} key ${unique.key}`);
   }
   return keys;
 }
 
-/** Runs `write` after the client's earlier writes that share one of these keys. `close()` waits for it from now on. */
+/** Runs `write` after the client's earlier writes that share a sequence or a replaced key with these appends. `close()` waits for it from now on. */
 export function inOrder<R>(
   source: StreamSource,
-  keys: readonly string[],
+  appends: readonly Append[],
   options: AppendOptions,
   write: () => Promise<R>,
 ): Promise<R> {
+  const keys = orderKeysOf(appends);
   if (keys.length === 0) return write();
   const turns = ofClient.get(source.nodes) ?? newOrder();
   ofClient.set(source.nodes, turns);
   const { timeoutMs = source.timeoutMs } = options;
-  return tracked(source, options, ({ signal }) =>
-    turns.run(source, [...new Set(keys)], { ...options, timeoutMs, signal }, write),
-  );
+  return tracked(source, options, ({ signal }) => turns.run(source, keys, { ...options, timeoutMs, signal }, write));
 }

@@ -1,4 +1,4 @@
-/** Lets the workers of a process hear when it waits for a job's result (deadlocks.ts). */
+/** Lets the workers of a process hear when it waits for a job's result (deadlocks.ts). Only the full client has this. */
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Job } from './types.ts';
 
@@ -6,3 +6,11 @@ import type { Job } from './types.ts';
 export type WaitWatcher = (queue: string, job: Job<unknown>) => (() => void) | undefined;
 
 export const waitWatchers = /* @__PURE__ */ new WeakMap<Runtime, Set<WaitWatcher>>();
+
+/** Call it when a wait begins. It returns the function to call when that ends. */
+export function noteWait(runtime: Runtime, queue: string, job: Job<unknown>): () => void {
+  const ends = [...(waitWatchers.get(runtime) ?? [])].map((watcher) => watcher(queue, job));
+  return () => {
+    for (const end of ends) end?.();
+  };
+}

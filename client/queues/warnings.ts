@@ -1,11 +1,13 @@
 /** Warns a producer of options that do not have the effect that it expects. Only the full client has this. */
 
+import { keyOf, queueNameOf } from '../../actors/protocol/jobs/names.ts';
 import { lacksRight, type StreamSource } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import { warnOfSchedules } from '../streams/scheduleWarnings.ts';
 import { warnUser } from '../streams/warning.ts';
 import type { Append, CallOptions } from '../types.ts';
 import type { CountedQueue } from '../wire.ts';
+import { bullNames } from './bullNames.ts';
 import type { QueueSettings, WorkerContext } from './context.ts';
 import { askQueue } from './requests.ts';
 
@@ -19,7 +21,7 @@ const lookupMs = 1_000;
 async function checkCleanup(context: WorkerContext, queue: QueueSettings, options: CallOptions): Promise<boolean> {
   const wanted = context.keepFinished;
   const { seconds = Infinity, count = Infinity } = queue.keep_finished;
-  if (!wanted || (wanted.seconds <= seconds && wanted.count <= count)) return true;
+  if (context.ownJobs || !wanted || (wanted.seconds <= seconds && wanted.count <= count)) return true;
   try {
     const { counts } = await askQueue<CountedQueue>(context, { route: '', expects: 'counts' }, options);
     if (counts.done + counts.dead + counts.running === 0) return false;
@@ -35,7 +37,8 @@ async function checkCleanup(context: WorkerContext, queue: QueueSettings, option
 }
 
 /** Call this after a schedule was set. It never rejects. */
-async function checkSchedule(source: StreamSource, append: Append, options: CallOptions, title: string): Promise<void> {
+async function checkSchedule(source: StreamSource, append: Append, options: CallOptions): Promise<void> {
+  const title = `the schedule ${JSON.stringify(keyOf(append.stream))} of the queue ${queueNameOf(append.stream)}`;
   await warnOfSchedules(source, [append], options, title);
   if (append.tenant !== undefined) return;
   // A token may lack the right to read the stream.
@@ -50,4 +53,4 @@ async function checkSchedule(source: StreamSource, append: Append, options: Call
     );
 }
 
-export const queueWarnings = { checkCleanup, checkSchedule };
+export const queueWarnings = { checkCleanup, checkSchedule, bullNames };

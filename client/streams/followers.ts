@@ -17,7 +17,7 @@ import { isWorker } from '../runtime/cloudflare.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { onAbort, type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
 import type { StreamSource } from './calls.ts';
-import { type Pacer, readPages } from './reader.ts';
+import { type Pacer, type PageCalls, readPages } from './reader.ts';
 import { warnUser } from './warning.ts';
 
 const crowdedWarning =
@@ -93,11 +93,19 @@ class Followers implements Pacer {
     return this.#watches.size > 0;
   }
 
-  inTurn<R>(read: () => Promise<R>, ended: AbortSignal): Promise<R> {
-    return this.#reads.run(read, ended);
+  pace<R>(name: string, ended: AbortSignal, { read, wait }: PageCalls<R>): PageCalls<R> {
+    let waiter: (() => Promise<R>) | undefined;
+    return {
+      read: (parameter) => this.#reads.run(() => read(parameter), ended),
+      wait: () => {
+        waiter ??= this.#waiter(name, ended, wait, read);
+        return waiter();
+      },
+    };
   }
 
-  waiter<R>(
+  /** Returns the function with which an up-to-date follower waits for its next page. */
+  #waiter<R>(
     name: string,
     ended: AbortSignal,
     longPoll: (isSurplus: boolean) => Promise<R>,
@@ -149,7 +157,7 @@ class Followers implements Pacer {
       unwatch ??= this.#watch(name, wake);
       woken ??= new Stop();
       const checked = await this.#checks.run(async () => (woken?.aborted ? undefined : read()), woken);
-      return checked ?? this.inTurn(readNews, ended);
+      return checked ?? this.#reads.run(readNews, ended);
     };
   }
 

@@ -27,15 +27,14 @@ export interface Page<V> {
 
 /** Decides when the readers that share it make their calls (followers.ts). */
 export interface Pacer {
-  /** Calls `read` when its turn comes or the signal aborts. */
-  inTurn<R>(read: () => Promise<R>, ended: AbortSignal): Promise<R>;
-  /** Returns the function with which an up-to-date follower waits for its next page. That page may be empty. */
-  waiter<R>(
-    name: string,
-    ended: AbortSignal,
-    longPoll: (isSurplus: boolean) => Promise<R>,
-    read: () => Promise<R>,
-  ): () => Promise<R>;
+  /** Takes the calls of one reader, and returns the ones to make instead. They stop waiting for their turn when the signal aborts. */
+  pace<R>(name: string, ended: AbortSignal, calls: PageCalls<R>): PageCalls<R>;
+}
+
+export interface PageCalls<R> {
+  readonly read: (parameter?: string) => Promise<R>;
+  /** An up-to-date follower waits for its next page with this. That page may be empty. */
+  readonly wait: (isSurplus?: boolean) => Promise<R>;
 }
 
 export interface PageOptions extends StreamReadOptions {
@@ -78,7 +77,7 @@ function read<V, Item>(
   ...[source, name, options, follows]: Reading
 ): AsyncIterable<Item> {
   const { nodes, closing } = source;
-  const { signal, last, pacer } = options;
+  const { signal, last } = options;
   const path = pathOf(name);
   const ended = new AbortController();
   const watchdog = new Watchdog(nodes);
@@ -87,7 +86,6 @@ function read<V, Item>(
   let first: ReplyHeaders | undefined;
   let isLive = false;
   let isComplete = false;
-  let waitForPage: (() => Promise<Page<V>>) | undefined;
 
   /** The node refuses options that do not go together, so all are passed on. */
   async function fetchPage(parameter = '', waitMs = 0, isSurplus = false): Promise<Page<V>> {
@@ -117,20 +115,14 @@ function read<V, Item>(
     return page;
   }
 
-  function fetchInTurn(parameter?: string): Promise<Page<V>> {
-    if (!pacer) return fetchPage(parameter);
-    return pacer.inTurn(() => fetchPage(parameter), ended.signal);
-  }
-
-  function fetchLive(): Promise<Page<V>> {
-    const longPoll = (isSurplus?: boolean): Promise<Page<V>> => fetchPage('&live=long-poll', longPollMs, isSurplus);
-    if (!pacer) return longPoll();
-    waitForPage ??= pacer.waiter(name, ended.signal, longPoll, fetchPage);
-    return waitForPage();
-  }
+  const direct: PageCalls<Page<V>> = {
+    read: fetchPage,
+    wait: (isSurplus) => fetchPage('&live=long-poll', longPollMs, isSurplus),
+  };
+  const calls = options.pacer?.pace(name, ended.signal, direct) ?? direct;
 
   async function fetchNext(): Promise<Page<V>> {
-    const page = await (isLive ? fetchLive() : fetchInTurn());
+    const page = await (isLive ? calls.wait() : calls.read());
     const { next, headers } = page;
     after = next;
     isLive = headers.has('stream-up-to-date');
@@ -146,7 +138,7 @@ function read<V, Item>(
     let found: Envelope<V>[] = [];
     try {
       do {
-        const { messages, headers } = await fetchInTurn(`&last=${Math.min(count - found.length, maxLast)}`);
+        const { messages, headers } = await calls.read(`&last=${Math.min(count - found.length, maxLast)}`);
         found = [...messages, ...found];
         before = headers.get('stream-previous-offset') ?? messages[0]?.offset;
       } while (before && found.length < count);

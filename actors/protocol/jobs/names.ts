@@ -62,7 +62,7 @@ const escaped = (key: string): string =>
     char === '*' ? '%2A' : char === '.' ? '%2E' : encodeURIComponent(char),
   );
 
-function unescaped(part: string): string {
+export function unescaped(part: string): string {
   try {
     return part.includes('%') ? decodeURIComponent(part) : part;
   } catch {
