@@ -204,7 +204,7 @@ class ClientSession<T> implements Session<T> {
   async appendAll(appends: readonly Append[], options: AppendOptions = {}): Promise<string[]> {
     const source = this.#source();
     const offsets = await appendInOrder(source, appends, options);
-    if (appends.some(({ timers }) => timers)) await this.#shared.full?.warnOfSchedules(source, appends, options);
+    if (appends.some(({ timers }) => timers)) await source.full?.warnOfSchedules(source, appends, options);
     return offsets;
   }
 

@@ -5,7 +5,7 @@ import { askLines } from '../streams/lines.ts';
 import { warnUser } from '../streams/warning.ts';
 import type { CallOptions } from '../types.ts';
 import type { QueueBody } from '../wire.ts';
-import type { QueueContext, QueueSettings } from './context.ts';
+import type { QueueContext, QueueSettings, WorkerContext } from './context.ts';
 import { askQueue } from './requests.ts';
 
 /** After a failure, a producer tries again this much later. The cluster may have been upgraded by then. */
@@ -38,12 +38,13 @@ export async function declareIfUsed(context: QueueContext, options: CallOptions)
  * it, because the nodes also take over the jobs that were added earlier. If `check` resolves with false, a later write repeats this.
  */
 export function whileDeclaring<R>(
-  context: QueueContext,
+  context: WorkerContext,
   options: CallOptions,
   write: () => Promise<R>,
-  check: (queue: QueueSettings, bounds: CallOptions) => Promise<boolean> | boolean,
+  check?: (context: WorkerContext, queue: QueueSettings, bounds: CallOptions) => Promise<boolean>,
 ): Promise<R> {
-  const { nodes, runtime, timeoutMs } = context.source();
+  const source = context.source();
+  const { nodes, runtime, timeoutMs } = source;
   const { name } = context.layout;
   const times = nextTimes.get(nodes) ?? new Map<string, number>();
   const now = runtime.monotonicNow();
@@ -52,7 +53,7 @@ export function whileDeclaring<R>(
   nextTimes.set(nodes, times.set(name, now + repeatAfterMs));
   const bounds = { ...options, timeoutMs: Math.min(options.timeoutMs ?? timeoutMs, firstTryMs) };
   const declaring = declareQueue(context, bounds)
-    .then((queue) => check(queue, bounds))
+    .then((queue) => !check || check(context, queue, bounds))
     .then(
       (isSettled) => isSettled && times.set(name, Infinity),
       (error) => {
@@ -64,7 +65,7 @@ export function whileDeclaring<R>(
           error.code === 'GROUP_LIMIT'
             ? `the jobs of the queue ${name} must wait: ${error.message}. ${error.hint}`
             : `no worker can run the jobs of the queue ${name}: ${error.message}`;
-        warnUser({ nodes, runtime }, warning);
+        warnUser(source, warning);
       },
     );
   lastDeclarations.set(nodes, declaring);

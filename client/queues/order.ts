@@ -34,6 +34,5 @@ export function inOrder<R>(
   if (keys.length === 0) return write();
   const turns = ofClient.get(source.nodes) ?? newOrder();
   ofClient.set(source.nodes, turns);
-  const { timeoutMs = source.timeoutMs } = options;
-  return tracked(source, options, ({ signal }) => turns.run(source, keys, { ...options, timeoutMs, signal }, write));
+  return tracked(source, options, ({ signal }) => turns.run(source, keys, { ...options, signal }, write));
 }

@@ -31,12 +31,13 @@ export class Turns {
   }
 
   async #after<R>(
-    { runtime }: StreamSource,
+    source: StreamSource,
     earlier: Promise<unknown[]>,
     options: TurnOptions,
     call: () => Promise<R>,
   ): Promise<R> {
-    const { signal, timeoutMs = Infinity } = options;
+    const { runtime } = source;
+    const { signal, timeoutMs = source.timeoutMs } = options;
     const halfTime = runtime.now() + timeoutMs / 2;
     if (await within(runtime, timeoutMs, earlier, signal)) {
       // A call that has spent most of its time here must not blame the nodes.
