@@ -104,9 +104,10 @@ export const jobs: readonly Program[] = [
       await untilTrue('the last queue', async () => (await call('/v1/queues/many-99')).json.queue === 'many-99');
       const seen = new Set<string>();
       log.consume('audit', { streams: 'jobs/*' }, ({ stream }) => void (stream.endsWith('/a') && seen.add(stream)));
+      // A group skips the jobs that have finished.
+      await untilTrue('the audit', () => seen.size === 100);
       log.queue<number>('many-99').work(({ value }) => value);
       assert.is(await log.queue('many-99').job('a').result(), 99);
-      await untilTrue('the audit', () => seen.size === 100);
     },
   },
   {
