@@ -88,7 +88,7 @@ export class Actions {
   }
 
   /** Call it for each committed reply. Each step has one, but so have a duplicate and the `cancel()` of one job, which have no cursor. */
-  replied(reply: Buffer | undefined): void {
+  replied(reply: Buffer): void {
     const call = this.#call;
     if (!call) return;
     call.repliedAt = this.#world.journal.now;

@@ -187,8 +187,10 @@ export class Queues implements QueueWorld {
     this.ledger.wrote(steps);
     this.board.wrote(steps);
     this.model.wrote(write);
+    // A declined shortcut is logged as a reply without a message, and answers no call of the operator.
     if (!batchKindOf(steps))
-      for (const { head, messages } of steps) if (head.kind === 'reply') this.#actions.replied(messages[0]);
+      for (const { head, messages } of steps)
+        if (head.kind === 'reply' && messages[0]) this.#actions.replied(messages[0]);
     for (const process of this.#clerks) this.#aim(process, write);
   }
 
