@@ -50,14 +50,17 @@ export class Producer {
   /** Adds each job in another way, and two more that replace each other. */
   async #race(process: AppProcess, inSequence: readonly Draft[], timeoutMs: number): Promise<void> {
     const { journal, drafts, plan } = this.#world;
-    const { log, random } = process;
+    const { log, host, random } = process;
+    // On a calm network, writes keep their order anyway. A schema that takes a moment lets later calls catch up.
+    const validate = (value: unknown) => host.sleep(5).then(() => ({ value: value as Value }));
+    const settings = { keepFinished: plan.keepFinished, schema: { '~standard': { validate } } };
     const replacing = { id: undefined, unique: 'key-0', replace: true };
     const replaced = journal.now > journal.upgradedAt ? [1, 2].map(() => drafts.draw(process, replacing)) : [];
     const send = async (draft: Draft): Promise<Draft[]> => {
       const way = random.pick(['add', 'addAll', 'prepare'] as const);
       if (way === 'addAll') return (await this.#addAll(process, [draft], timeoutMs)) ? [draft] : [];
       if (way === 'prepare') return (await this.#prepare(process, [draft], timeoutMs)) ? [draft] : [];
-      const queue = log.session().queue<Value, RunId>(queueName, { keepFinished: plan.keepFinished });
+      const queue = log.session().queue<Value, RunId>(queueName, settings);
       return (await this.add(process, draft, { queue, timeoutMs })) === true ? [draft] : [];
     };
     const race = async (list: readonly Draft[]) => this.#raced.push((await Promise.all(list.map(send))).flat());

@@ -263,7 +263,9 @@ export class Queues implements QueueWorld {
     this.#producer.check();
     checkRuns(this, this.#lost);
     if (this.plan.hasCallbacks) this.#callbacks.check();
-    if (this.plan.hasCallbacks) await this.#until(process, 'L46', () => this.#callbacks.untoldDeath());
+    // A released library has no `onDead`, so the deaths wait if all living workers use one.
+    const isListening = (): boolean => this.#workers.some(({ isAlive, isOld }) => isAlive && !isOld);
+    if (this.plan.hasCallbacks) await this.#until(process, 'L46', () => isListening() && this.#callbacks.untoldDeath());
     this.#count();
     await this.#until(process, 'L26', () => leftOver(this));
   }
