@@ -3,6 +3,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { LogError } from '../../../client/errors.ts';
 import { RetryLater } from '../../../client/handlerErrors.ts';
 import type { Consumer, Envelope } from '../../../client/types.ts';
+import { foldWith } from '../../../client/workflows/fold.ts';
+import { History } from '../../../client/workflows/history.ts';
 import { runMark } from '../../../client/workflows/instance.ts';
 import { type Message, startType } from '../../../client/workflows/messages.ts';
 import { snapshotOf } from '../../../client/workflows/snapshots.ts';
@@ -18,7 +20,7 @@ import {
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import { type AppProcess, ampleMs } from './machine.ts';
 import type { Journal } from './promises.ts';
-import { compareWithXState, recordsOnly } from './xstateOracle.ts';
+import { compareWithXState } from './xstateOracle.ts';
 
 const name = 'generated';
 const instanceCount = 3;
@@ -171,14 +173,15 @@ export class GeneratedWorkflows {
 
   /** What a sender was told is what every reader finds, whichever release it runs. */
   #checkSends(id: string, { states }: Seen, messages: readonly Envelope<Message>[]): void {
-    const history = recordsOnly();
     const machine = this.#machineWith(new Outside());
+    // An event that was pushed in has no record of its own, so a reader computes its step.
+    const history = new History(foldWith(() => machine));
     for (const message of messages) {
       history.add(message);
       const n = message.value.n as number;
-      if (!states.has(n) || !history.recorded) continue;
+      if (!states.has(n) || !history.latest) continue;
       // XState can leave a region out of a value. It fills that in again for the sender and for each reader.
-      const { value, context } = snapshotOf(machine, history.recorded);
+      const { value, context } = snapshotOf(machine, history.latest);
       if (isDeepStrictEqual(states.get(n), [value, context])) states.delete(n);
     }
     for (const n of states.keys())

@@ -21,7 +21,7 @@ export interface Comparison {
   readonly difference?: string;
 }
 
-export const recordsOnly = (): History =>
+const recordsOnly = (): History =>
   new History(() => {
     throw new Error('a recorded step needs no machine');
   });
