@@ -48,8 +48,9 @@ export const failover: Scenario = {
     await measured(stage, way, { ...warmUpLoad, at: [leader], bytes: textBytes }, 2 * wanted.warmMs);
     const load = await LoadProcess.start(system.name, way.name, await steadyJob(running));
     try {
-      await pause(2_000);
       for (const _ of times(Math.max(wanted.runs, wanted.rounds))) {
+        await running.forgetCrashes?.();
+        await pause(2_000);
         const { crashMs, returnMs } = await crashAndMend(running, load, afterMs);
         book.add(crashRow, system.name, crashMs);
         book.add(returnRow, system.name, returnMs);

@@ -143,10 +143,12 @@ export async function startOurs(
   const env = { ...productionDefaults, ...options.env };
   const cluster = await RealCluster.plan({ ...options, env, parent: folder });
   prepare?.(cluster);
+  let crashes = 0;
   const inOrder = async (): Promise<void> => {
     for (const node of cluster.nodes) await until(`node ${node.id} to start`, () => hasStarted(node), startMs);
     await cluster.ready();
-    await cluster.leads(best ?? Math.max(...cluster.ids), 30_000);
+    // After its second crash, the best node rests before it leads again.
+    if (crashes < 2) await cluster.leads(best ?? Math.max(...cluster.ids), 30_000);
   };
   try {
     cluster.start();
@@ -156,6 +158,26 @@ export async function startOurs(
     await cluster.end();
     throw error;
   }
+  const reopen = async (signal: NodeJS.Signals = 'SIGTERM'): Promise<number> => {
+    await Promise.all(cluster.nodes.map((node) => node.kill(signal)));
+    crashes = 0;
+    const beganAt = performance.now();
+    cluster.start();
+    await until(
+      'a write to succeed',
+      async () => {
+        for (const node of cluster.nodes) {
+          const answer = await node.call('/', { body: '{"message":"again"}', withinMs: 20_000 }).catch(() => undefined);
+          if (answer?.status === 200) return true;
+        }
+        return undefined;
+      },
+      startMs,
+    );
+    const ms = performance.now() - beganAt;
+    await inOrder();
+    return ms;
+  };
   let crashed: RealNode | undefined;
   return {
     cluster,
@@ -171,6 +193,7 @@ export async function startOurs(
         .filter(({ running }) => running)
         .map((node) => ({ name: `${node.id}`, pid: node.process?.pid ?? 0 })),
     crashLeader: async () => {
+      crashes++;
       crashed = await cluster.leader();
       await crashed.kill('SIGKILL');
     },
@@ -178,27 +201,11 @@ export async function startOurs(
       crashed?.start();
       await inOrder();
     },
-    reopen: async (signal = 'SIGTERM') => {
-      await Promise.all(cluster.nodes.map((node) => node.kill(signal)));
-      const beganAt = performance.now();
-      cluster.start();
-      await until(
-        'a write to succeed',
-        async () => {
-          for (const node of cluster.nodes) {
-            const answer = await node
-              .call('/', { body: '{"message":"again"}', withinMs: 20_000 })
-              .catch(() => undefined);
-            if (answer?.status === 200) return true;
-          }
-          return undefined;
-        },
-        startMs,
-      );
-      const ms = performance.now() - beganAt;
-      await inOrder();
-      return ms;
+    // The nodes keep their counts of crashes only in memory.
+    forgetCrashes: async () => {
+      if (crashes > 0) await reopen();
     },
+    reopen,
     stop: () => cluster.end(),
   };
 }

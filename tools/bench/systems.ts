@@ -125,6 +125,8 @@ export interface Running {
   crashLeader?(): Promise<void>;
   /** Restarts the crashed node. Resolves when it has caught up, and leads again if the system is designed that way. */
   mend?(): Promise<void>;
+  /** Makes the next crash count as the first, for a system in which a node that keeps crashing stays a follower. */
+  forgetCrashes?(): Promise<void>;
   /** Stops all nodes and restarts them on their data. Resolves with the milliseconds until a write succeeds. Default: SIGTERM. */
   reopen?(signal?: NodeJS.Signals): Promise<number>;
   /** Kills all the system's processes by pid, whatever state they are in. */

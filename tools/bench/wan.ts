@@ -157,8 +157,9 @@ async function failover(place: Place): Promise<void> {
   const { book, system, say, wanted, running } = place;
   const load = await LoadProcess.start(ours.name, 'socket', steady(place));
   try {
-    await pause(2_000);
     for (const _ of times(wanted.rounds)) {
+      await running.forgetCrashes?.();
+      await pause(2_000);
       await load.mark();
       await running.crashLeader?.();
       await pause(afterMs);

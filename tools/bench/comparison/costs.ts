@@ -53,6 +53,7 @@ export const failoverGap: Contest = {
   words: 'the gap after kill -9 of the leader',
   run: async (bench, clusters) => {
     const turn = async ({ system, running, way, generator }: Cluster): Promise<number> => {
+      await running.forgetCrashes?.();
       await generator.begin(system.name, way, await steadyJob(running));
       try {
         await pause(afterCrashMs);
