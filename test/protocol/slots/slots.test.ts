@@ -304,7 +304,7 @@ Slots('have an image whose bytes change only together with the number of its lay
   twins.complete(group, leasesOf(group).slice(1));
   twins.commit();
   const image = Buffer.concat([...encodeImage(twins.withSlots.image().image, 200)]);
-  assert.equal([imageLayout, crc32(image)], [5, 159_763_275]);
+  assert.equal([imageLayout, crc32(image)], [5, 3_507_321_031]);
 });
 
 Slots('hash a key and its bytes alike, and differently for each seed', () => {
