@@ -3,12 +3,6 @@ import { LogError } from '../errors.ts';
 import type { AttemptJson, JobJson } from '../wire.ts';
 import type { DetailedJobStatus, JobAttempt, JobStatus, ListedJob } from './types.ts';
 
-/** How a job has ended. */
-export type Ending =
-  | { readonly state: 'done'; readonly result?: unknown }
-  | { readonly state: 'dead'; readonly error?: string }
-  | { readonly state: 'cancelled' | 'skipped' | 'unknown' };
-
 function plainStatusOf(job: JobJson): JobStatus {
   const { state, failures = 0, error = '' } = job;
   if (state === 'delayed') return { state, until: new Date(job.until) };

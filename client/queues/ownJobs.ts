@@ -7,7 +7,7 @@ import type { StreamSource } from '../streams/calls.ts';
 import { mayTake, type OwnAppend, reserveIn, type Taker } from '../streams/shortcuts.ts';
 import type { CallOptions } from '../types.ts';
 import { addOne } from './adding.ts';
-import type { Ending } from './answers.ts';
+import type { Ending } from './ending.ts';
 import type { PreparedJob } from './types.ts';
 
 export class OwnJobs {

@@ -14,9 +14,9 @@ import { sameRequest } from '../runtime/cloudflare.ts';
 import { Stop, sleep } from '../runtime/waiting.ts';
 import { ask, jsonType, type StreamSource } from '../streams/calls.ts';
 import type { JobIdsBody, JobOutcomes } from '../wire.ts';
-import type { Ending } from './answers.ts';
 import type { QueueContext } from './context.ts';
 import { declareIfUsed } from './declaring.ts';
+import type { Ending } from './ending.ts';
 import { maxIds } from './requests.ts';
 
 const maxUnmergedPolls = 8;

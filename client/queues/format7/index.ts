@@ -3,8 +3,8 @@
  * serves a queue that is not declared or not ready. This folder is frozen, and other code may import only this file and worker.ts.
  */
 import type { CallOptions } from '../../types.ts';
-import type { Ending } from '../answers.ts';
 import type { QueueContext } from '../context.ts';
+import type { Ending } from '../ending.ts';
 import type { JobStatus } from '../types.ts';
 import { JoinedJob } from './job.ts';
 
