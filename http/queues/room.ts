@@ -24,10 +24,10 @@ export function noRoomForQueue({ node }: Pick<Edge, 'node'>, name: string): Http
       'Delete one of them. To see them: distributed-log groups',
     );
   const room = roomIn(format);
-  const queues = queueCountOf(table);
+  // A full cluster's count of queues would mislead: it lacks those whose workers are starting, and some need no second group.
   const reason =
     table.groups.size < room.groups && room.forProducers < room.groups
-      ? `the cluster has ${queues} queues, and keeps the rest of its room for queues whose worker starts first`
-      : `the cluster has ${queues} queues, and is full: it has room for ${room.groups / 2} queues with workers, less its workflows and consumer groups`;
+      ? `the cluster has ${queueCountOf(table)} queues, and keeps the rest of its room for queues whose worker starts first`
+      : `the cluster is full. It is made for ${room.groups / 2} queues with workers, or fewer beside workflows and consumer groups`;
   return refusal(reason, remedyForQueues(format));
 }
