@@ -26,6 +26,7 @@ import json
 import logging
 import math
 import os
+import re
 import signal
 import socket
 import threading
@@ -145,7 +146,8 @@ class Queue:
 
     def status(self, id: str) -> dict:
         """Returns the job's `state`, with details such as its `progress`, `result` or `error`."""
-        return self._nodes.call("GET", "/job", query={"id": id})
+        job = self._nodes.call("GET", "/job", query={"id": id})
+        return {name: _readable(member) for name, member in job.items()}
 
     def result(self, id: str, timeout_ms: float = math.inf) -> Any:
         """Waits for what the job's handler returns. Raises JOB_DEAD, JOB_CANCELLED or TIMEOUT."""
@@ -154,7 +156,7 @@ class Queue:
             wait = min(max(deadline - time.monotonic(), 0), 10)
             job = self._nodes.call("GET", "/job", query={"id": id, "wait": "true"}, wait=wait)
             if job["state"] == "done":
-                return job.get("result")
+                return _readable(job.get("result"))
             if job["state"] == "dead":
                 raise QueueError("JOB_DEAD", f"the job {id} has failed: {job.get('error')}")
             if job["state"] == "cancelled":
@@ -184,6 +186,9 @@ class Queue:
         back. `worker` is its name in the status of a job. The `settings` are those of the whole
         queue, such as tries, backoff_ms and lease_ms.
 
+        To serve several queues, call `work` in the main thread for one of them, and in other threads
+        for the rest. A signal stops them all, and the call in the main thread returns last.
+
         An outage does not end a worker. If it cannot go on, for example because its token lacks a
         right, it raises a QueueError.
         """
@@ -192,7 +197,6 @@ class Queue:
         if concurrency < 1:
             raise ValueError(f"concurrency must be at least 1, not {concurrency}")
         name = worker or f"{socket.gethostname()}:{os.getpid()}"
-        stop = stop or threading.Event()
         _Worker(self._nodes, name, handler, handler_ms / 1000, stop).run(
             settings, concurrency, grace_ms / 1000
         )
@@ -223,8 +227,7 @@ def _new_job(value: Any, options: dict) -> dict:
         job.setdefault("id", f"{time.time_ns():x}-{os.urandom(8).hex()}")
     if isinstance(job.get("at"), datetime):
         job["at"] = job["at"].astimezone().isoformat(timespec="milliseconds")
-    job["value"] = _copy_of(value)
-    return job
+    return _copy_of({**job, "value": value})
 
 
 def _batches_of(jobs: list[dict]) -> Iterator[list[dict]]:
@@ -242,6 +245,9 @@ def _batches_of(jobs: list[dict]) -> Iterator[list[dict]]:
     yield batch
 
 
+# -------------------------------------------------------------------------------------------- JSON
+
+
 def _encode(value: Any) -> bytes:
     """Raises an error for what JSON cannot store, such as a date, a set or NaN."""
     text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
@@ -250,7 +256,53 @@ def _encode(value: Any) -> bytes:
 
 def _copy_of(value: Any) -> Any:
     """Checks that a value can be stored, and protects it from changes while it waits to be sent."""
-    return json.loads(_encode(value))
+    return json.loads(_encode(value), object_pairs_hook=_dict_of)
+
+
+def _dict_of(pairs: list[tuple[str, Any]]) -> dict:
+    """JSON turns every key into a string, so the keys 1 and "1" would overwrite each other."""
+    members = dict(pairs)
+    if len(members) < len(pairs):
+        [(key, _)] = collections.Counter(key for key, _ in pairs).most_common(1)
+        raise ValueError(f"two keys of a dict both become {key!r} in JSON")
+    return members
+
+
+def _decode(answer: str) -> dict:
+    """Python refuses some valid JSON, such as very deep lists. Such a member becomes a QueueError."""
+    try:
+        return json.loads(answer)
+    except json.JSONDecodeError:
+        raise
+    except (RecursionError, ValueError):
+        members = {}
+    for name, text in _members_of(answer):
+        try:
+            members[name] = json.loads(text)
+        except (RecursionError, ValueError) as error:
+            reason = f"Python cannot read the job's {name}: {error}. Store it as a string instead"
+            members[name] = QueueError("JSON_UNREADABLE", reason)
+    return members
+
+
+def _members_of(text: str) -> Iterator[tuple[str, str]]:
+    """Splits a JSON object into the names and texts of its members, without recursion."""
+    depth, name, start = 0, None, 0
+    for token in re.finditer(r'"[^"\\]*(?:\\.[^"\\]*)*"|[][{}:,]', text):
+        if depth == 1 and name is None:
+            name = json.loads(token[0])
+        elif depth == 1 and token[0] == ":":
+            start = token.end()
+        elif depth == 1 and token[0] in (",", "}"):
+            yield name, text[start : token.start()]
+            name = None
+        depth += (token[0] in ("[", "{")) - (token[0] in ("]", "}"))
+
+
+def _readable(member: Any) -> Any:
+    if isinstance(member, QueueError):
+        raise member
+    return member
 
 
 # -------------------------------------------------------------------------------------- the worker
@@ -283,28 +335,45 @@ class _Worker:
     """Has one thread for each handler that may run. That claims a job, and sees its try through."""
 
     def __init__(
-        self, nodes: _Nodes, name: str, handler: Callable, timeout: float, stop: threading.Event
+        self, nodes: _Nodes, name: str, handler: Callable, timeout: float, stop: threading.Event | None
     ):
         self.nodes = nodes
         self.name = name
         self.handler = handler
         self.timeout = timeout
-        self.stop = stop
+        self.has_callers_stop = stop is not None
+        self.stop = stop or threading.Event()
         self.grace_is_over = threading.Event()
         self.error: Exception | None = None
 
     def run(self, settings: dict, concurrency: int, grace: float) -> None:
-        with _stopping_on_signals(self.stop):
-            self._ask("PUT", "", settings)
-            threads = [_start(self._run_jobs) for _ in range(concurrency)]
-            # `stop.wait()` takes a lock, which the signal handler in this same thread needs too.
-            while not self.stop.is_set():
-                time.sleep(TICK_SECONDS)
-        _join(threads, grace)
-        self.grace_is_over.set()
-        _join(threads, ATTEMPT_SECONDS)
+        with _process.running(self):
+            with _process.stopping_on_signals():
+                self._ask("PUT", "", settings)
+                threads = [_start(self._run_jobs) for _ in range(concurrency)]
+                self._wait_for_stop()
+            _join(threads, grace)
+            self.grace_is_over.set()
+            _join(threads, ATTEMPT_SECONDS)
         if self.error:
             raise self.error
+
+    def _wait_for_stop(self) -> None:
+        # The main thread gets a second to start its own worker.
+        _wait_until(self.stop.is_set, 1)
+        _wait_until(lambda: self.stop.is_set() or not self._can_hear_sigterm())
+        if not _wait_until(self.stop.is_set, 2 * TICK_SECONDS):
+            logger.warning(
+                "SIGTERM will not stop the worker for %s cleanly, because only the main thread gets "
+                "signals. Call work() there for one of your queues, or pass stop= and set that "
+                "event in your own signal handler",
+                self.nodes.path,
+            )
+        _wait_until(self.stop.is_set)
+
+    def _can_hear_sigterm(self) -> bool:
+        is_handled = signal.getsignal(signal.SIGTERM) != signal.SIG_DFL
+        return bool(_process.earlier_handlers) or (self.has_callers_stop and is_handled)
 
     def _run_jobs(self) -> None:
         try:
@@ -332,12 +401,16 @@ class _Try:
     def __init__(self, worker: _Worker, claimed: dict):
         self.worker = worker
         self.job = Job(claimed, self._note_progress)
+        self.unreadable = [each for each in claimed.values() if isinstance(each, QueueError)]
+        self.pid = os.getpid()
         self.receipt: str = claimed["receipt"]
         self.lease: float = claimed["lease_ms"] / 1000
         self.renewed_at = time.monotonic()
         self.result: Any = None
         self.error: BaseException | None = None
         self.has_ended = threading.Event()
+        self.is_cancelled = False
+        self.is_over = False
         # It holds the newest progress, until that is sent.
         self.unsent: collections.deque = collections.deque(maxlen=1)
 
@@ -345,13 +418,25 @@ class _Try:
         try:
             if self.worker.stop.is_set():
                 return self._send("/release", {})
-            _start(self._call_handler)
-            try:
-                self._see_through()
-            except QueueError as error:  # Most likely, the job is cancelled or its lease has run out.
-                self._give_back(f"is aborted: {error}", patience=self.lease / 3)
+            if self.unreadable:
+                return self._fail(PermanentFailure(self.unreadable[0].message))
+            self._run_handler()
         except QueueError as error:
             logger.warning("the job %s was not given back: %s", self.job.id, error)
+        finally:
+            self.is_over = True
+            self._drop_progress("its try is over")
+
+    def _run_handler(self) -> None:
+        _start(self._call_handler)
+        try:
+            self._see_through()
+        except QueueError as error:  # Most likely, the job is cancelled or its lease has run out.
+            self._abort(patience=self.lease / 3)
+            self._give_back(f"is aborted: {error}")
+            # The handler counts against `concurrency` for one lease time in all.
+            stop = self.worker.stop
+            _wait_until(lambda: self.has_ended.is_set() or stop.is_set(), 2 * self.lease / 3)
 
     def _call_handler(self) -> None:
         try:
@@ -362,25 +447,37 @@ class _Try:
 
     def _see_through(self) -> None:
         """Keeps the lease while the handler runs, and then reports how the try has ended."""
-        deadline = time.monotonic() + self.worker.timeout
-        while not self.has_ended.wait(TICK_SECONDS):
-            now = time.monotonic()
-            if self.worker.grace_is_over.is_set():
-                return self._give_back("is given back, because the worker stops", patience=0.6)
-            if now >= deadline:
-                self._abort(patience=self.lease / 3)
-                return self._fail(TimeoutError(f"the handler took over {self.worker.timeout:g} s"))
-            self._send_progress()
-            if now >= self.renewed_at + self.lease / 3:
-                with contextlib.suppress(Unavailable):  # The next round tries another node.
-                    self._renew("/renew", {}, retry_for=0)
+        is_in_time = self._keep_lease(self.worker.timeout)
+        if not is_in_time:
+            # The handler can still save its progress, and the next job of its sequence must wait.
+            self.job.aborted.set()
+            self._keep_lease(self.lease)
+        is_interrupted = self.worker.grace_is_over.is_set() and not self.has_ended.is_set()
+        if is_interrupted:
+            self._abort(patience=0.6)
         self._send_progress()
-        if self.job.aborted.is_set():
-            self._give_back("has been cancelled", patience=0)
+        if is_interrupted:
+            self._give_back("is given back, because the worker stops")
+        elif self.is_cancelled:
+            self._give_back("has been cancelled")
+        elif not is_in_time:
+            self._fail(TimeoutError(f"the handler took over {self.worker.timeout:g} s"))
         elif self.error is None:
             self._complete()
         else:
             self._fail(self.error)
+
+    def _keep_lease(self, seconds: float) -> bool:
+        """Waits for the end of the handler or of the grace period. Returns False on a timeout."""
+        deadline = time.monotonic() + seconds
+        while not self.has_ended.wait(TICK_SECONDS) and not self.worker.grace_is_over.is_set():
+            if time.monotonic() >= deadline:
+                return False
+            self._send_progress()
+            if time.monotonic() >= self.renewed_at + self.lease / 3:
+                with contextlib.suppress(Unavailable):  # The next round tries another node.
+                    self._renew("/renew", {}, retry_for=0)
+        return True
 
     def _renew(self, route: str, fields: dict, retry_for: float) -> None:
         sent_at = time.monotonic()
@@ -389,6 +486,7 @@ class _Try:
         self.lease = answer["lease_ms"] / 1000
         # The renewals go on, so that the next job of its sequence waits until the handler has ended.
         if answer.get("cancelled"):
+            self.is_cancelled = True
             self.job.aborted.set()
 
     def _note_progress(self, value: Any) -> None:
@@ -396,16 +494,25 @@ class _Try:
             self.unsent.append(_copy_of(value))
         except Exception as error:
             logger.warning("the progress of the job %s was not stored: %s", self.job.id, error)
+        if os.getpid() != self.pid:
+            self._drop_progress("a child process cannot report it, so let the handler do that")
+        elif self.is_over:
+            self._drop_progress("its try is over")
+
+    def _drop_progress(self, why: str) -> None:
+        if self.unsent:
+            self.unsent.clear()
+            logger.warning("the progress of the job %s was not stored: %s", self.job.id, why)
 
     def _send_progress(self) -> None:
         if not self.unsent:
             return
         try:
             self._renew("/progress", {"progress": self.unsent.pop()}, retry_for=self.lease / 3)
-        except QueueError as error:
-            if error.code == "LEASE_LOST":
-                raise
+        except (QueueError, RecursionError) as error:
             logger.warning("the progress of the job %s was not stored: %s", self.job.id, error)
+            if isinstance(error, QueueError) and error.code == "LEASE_LOST":
+                raise
 
     def _complete(self) -> None:
         """If the result can never be stored, another try would only repeat the job's effects."""
@@ -415,6 +522,8 @@ class _Try:
             return self._give_up(error)
         try:
             self._send("/complete", {"result": result})
+        except RecursionError as error:  # The request is one level deeper than the result.
+            self._give_up(error)
         except QueueError as error:
             if error.code not in ("BODY_TOO_LARGE", "MESSAGE_TOO_LARGE", "STREAM_FULL"):
                 raise
@@ -441,9 +550,8 @@ class _Try:
         self.job.aborted.set()
         self.has_ended.wait(patience)
 
-    def _give_back(self, why: str, patience: float) -> None:
+    def _give_back(self, why: str) -> None:
         logger.warning("the job %s %s", self.job.id, why)
-        self._abort(patience)
         self._send("/release", {"still_running": not self.has_ended.is_set()})
 
     def _send(self, route: str, fields: dict, retry_for: float = 600) -> Any:
@@ -458,19 +566,6 @@ class _Try:
         )
 
 
-@contextlib.contextmanager
-def _stopping_on_signals(stop: threading.Event) -> Iterator[None]:
-    """Afterwards the signals have their earlier effect, so a second Ctrl-C ends the program."""
-    is_main = threading.current_thread() is threading.main_thread()
-    signals = (signal.SIGTERM, signal.SIGINT) if is_main else ()
-    earlier = {each: signal.signal(each, lambda *_: stop.set()) for each in signals}
-    try:
-        yield
-    finally:
-        for each, handler in earlier.items():
-            signal.signal(each, handler or signal.SIG_DFL)
-
-
 def _start(target: Callable[[], None]) -> threading.Thread:
     thread = threading.Thread(target=target, daemon=True)  # It cannot keep the program alive.
     thread.start()
@@ -478,9 +573,103 @@ def _start(target: Callable[[], None]) -> threading.Thread:
 
 
 def _join(threads: list[threading.Thread], seconds: float) -> None:
+    _wait_until(lambda: not any(thread.is_alive() for thread in threads), seconds)
+
+
+def _wait_until(is_reached: Callable[[], bool], seconds: float = math.inf) -> bool:
+    """It polls, because `Event.wait` takes a lock that a signal handler in this thread needs too."""
     deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline and any(thread.is_alive() for thread in threads):
+    while not is_reached() and time.monotonic() < deadline:
         time.sleep(TICK_SECONDS)
+    return is_reached()
+
+
+# ------------------------------------------------------------------------------- signals and forks
+
+
+class _Process:
+    """Lets a signal stop all workers of this process, and keeps forked children out of their work."""
+
+    SIGNALS = (signal.SIGTERM, signal.SIGINT)
+
+    def __init__(self) -> None:
+        self.workers: set[_Worker] = set()
+        self.connections: set[http.client.HTTPConnection] = set()
+        # What the signals did before a worker took them over.
+        self.earlier_handlers: dict[int, Any] = {}
+        self.is_signalled = False
+        self.forking = threading.local()
+
+    @contextlib.contextmanager
+    def running(self, worker: _Worker) -> Iterator[None]:
+        """After a signal, the main thread waits for all workers, since its end may end them too."""
+        self.workers.add(worker)
+        if self.is_signalled:
+            worker.stop.set()
+        try:
+            yield
+            if self.is_signalled and _is_main_thread():
+                _wait_until(lambda: self.workers == {worker})
+        finally:
+            self.workers.discard(worker)
+            if _is_main_thread():
+                self.is_signalled = False
+
+    @contextlib.contextmanager
+    def stopping_on_signals(self) -> Iterator[None]:
+        """Afterwards the signals have their earlier effect, so a second Ctrl-C ends the program."""
+        if not _is_main_thread():
+            yield
+            return
+        self.earlier_handlers = {each: signal.getsignal(each) for each in self.SIGNALS}
+        try:
+            for each in self.SIGNALS:
+                signal.signal(each, self._stop_workers)
+            yield
+        finally:
+            self._restore_handlers()
+
+    def _stop_workers(self, *_: Any) -> None:
+        if not self.is_signalled:
+            self.is_signalled = True
+            for worker in list(self.workers):
+                worker.stop.set()
+
+    def _restore_handlers(self) -> None:
+        for each, handler in self.earlier_handlers.items():
+            signal.signal(each, handler or signal.SIG_DFL)
+        self.earlier_handlers = {}
+
+    def block_signals(self) -> None:
+        """A signal for a new child must wait until the child has the earlier handlers back."""
+        self.forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, self.SIGNALS)
+
+    def unblock_signals(self) -> None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, self.forking.mask)
+
+    def reset_in_child(self) -> None:
+        self._restore_handlers()
+        self.unblock_signals()
+        self.workers.clear()
+        self.is_signalled = False
+        # A claim that stayed open here could get a job after the parent has gone.
+        while self.connections:
+            if inherited := self.connections.pop().sock:
+                with contextlib.suppress(OSError):
+                    os.close(inherited.detach())
+
+
+def _is_main_thread() -> bool:
+    return threading.current_thread() is threading.main_thread()
+
+
+_process = _Process()
+if hasattr(os, "register_at_fork"):  # Windows cannot fork.
+    os.register_at_fork(
+        before=_process.block_signals,
+        after_in_parent=_process.unblock_signals,
+        after_in_child=_process.reset_in_child,
+    )
 
 
 # --------------------------------------------------------------------------------------- the nodes
@@ -541,8 +730,10 @@ class _Nodes:
     ) -> Any:
         scheme, host, prefix, *_ = urlsplit(url)
         connect = http.client.HTTPSConnection if scheme == "https" else http.client.HTTPConnection
+        connection = connect(host, timeout=timeout)
+        _process.connections.add(connection)
         try:
-            with contextlib.closing(connect(host, timeout=timeout)) as connection:
+            with contextlib.closing(connection):
                 connection.request(method, prefix + target, data, headers)
                 response = connection.getresponse()
                 text = response.read()
@@ -550,9 +741,11 @@ class _Nodes:
                 # A sick node still works, so it goes before those that have failed in the last minute.
                 self._leave(url, sickness, time.monotonic() - 60)
             if response.status < 300:
-                return None if response.status == 204 else json.loads(text)
-        except (OSError, http.client.HTTPException, ValueError, RecursionError) as error:
+                return None if response.status == 204 else _decode(text.decode(errors="replace"))
+        except (OSError, http.client.HTTPException, ValueError) as error:
             raise Unavailable("NO_ANSWER", f"{type(error).__name__}: {error}") from error
+        finally:
+            _process.connections.discard(connection)
         raise _error_of(response.status, text)
 
     def _leave(self, url: str, reason: str, at: float) -> None:

@@ -1,0 +1,166 @@
+"""Workers for pythonMishaps.soak.test.ts. The argument names a scenario, which fails if a result is wrong."""
+import contextlib
+import logging
+import multiprocessing
+import os
+import signal
+import stat
+import sys
+import threading
+import time
+
+from distributed_log import Queue, QueueError
+
+queue = Queue(sys.argv[1])
+fork = multiprocessing.get_context("fork")
+logged = []
+logging.getLogger("distributed_log").addFilter(lambda record: logged.append(record.getMessage()) or True)
+
+
+def until(is_reached):
+    while not is_reached():
+        time.sleep(0.05)
+
+
+def until_logged(text):
+    until(lambda: any(text in line for line in logged))
+
+
+def error_of(call, *args):
+    try:
+        call(*args)
+    except (QueueError, ValueError) as error:
+        return str(error)
+    raise AssertionError("the call has succeeded")
+
+
+def outcomes_of(ids, handler, **options):
+    """Works in the main thread until the jobs have ended, and returns their results or errors."""
+    stop = threading.Event()
+    outcomes = []
+
+    def collect():
+        for id in ids:
+            try:
+                outcomes.append(queue.result(id))
+            except QueueError as error:
+                outcomes.append(str(error))
+        stop.set()
+
+    threading.Thread(target=collect, daemon=True).start()
+    queue.work(handler, stop=stop, tries=1, **options)
+    return outcomes
+
+
+def sockets():
+    found = set()
+    for descriptor in range(3, 100):
+        with contextlib.suppress(OSError):
+            if stat.S_ISSOCK(os.fstat(descriptor).st_mode):
+                found.add(descriptor)
+    return found
+
+
+def forks():
+    def look_around(job):
+        job.progress("from a child")
+        assert "a child process cannot report it" in logged[-1]
+        assert not sockets(), sockets()
+
+    def handle(job):
+        for _ in range(20):
+            with fork.Pool(2) as pool:
+                assert pool.map(abs, [-1, -2]) == [1, 2]
+            child = fork.Process(target=time.sleep, args=[30])
+            child.start()
+            child.terminate()
+            child.join()
+            assert child.exitcode == -signal.SIGTERM, child.exitcode
+        child = fork.Process(target=look_around, args=[job])
+        child.start()
+        child.join()
+        return child.exitcode
+
+    outcomes = outcomes_of([queue.add(1).id], handle, concurrency=2)
+    assert outcomes == [0], outcomes
+
+
+def timeouts():
+    ended = []
+
+    def handle(job):
+        if job.value == "next":
+            return [each.value for each in ended]
+        job.aborted.wait()
+        time.sleep(3.5)  # This is over a third of the lease.
+        ended.append(job)
+        job.progress("saved")
+
+    ids = [queue.add(value, sequence="s").id for value in ("slow", "next")]
+    slow, following = outcomes_of(ids, handle, concurrency=2, handler_ms=500, lease_ms=9000)
+    assert "the handler took over 0.5 s" in slow, slow
+    assert following == ["slow"], following
+    assert queue.status(ids[0])["progress"] == "saved"
+    ended[0].progress("too late")
+    assert "its try is over" in logged[-1]
+
+
+def stuck():
+    [outcome] = outcomes_of([queue.add(1).id], lambda job: time.sleep(600), handler_ms=100, lease_ms=3000)
+    assert "the handler took over 0.1 s" in outcome, outcome
+
+
+def shutdown():
+    def handle(job):
+        os.kill(os.getpid(), signal.SIGTERM)
+        job.aborted.wait()
+        job.progress("saved")
+
+    id = queue.add(1).id
+    queue.work(handle, grace_ms=0)
+    status = queue.status(id)
+    assert (status["state"], status["progress"], status["attempts"]) == ("waiting", "saved", []), status
+
+
+def threads():
+    def handle(job):
+        until(lambda: signal.getsignal(signal.SIGTERM) != signal.SIG_DFL)
+        os.kill(os.getpid(), signal.SIGTERM)
+        time.sleep(4)  # The other worker has stopped by then.
+
+    id = queue.add(1).id
+    threading.Thread(target=queue.work, args=[handle], daemon=True).start()
+    until_logged("SIGTERM will not stop the worker")
+    Queue("idle").work(print)
+    assert queue.status(id)["state"] == "done"
+
+
+def unreadable():
+    """The test has added the jobs "deep" and "plain", and has given "answered" a deep result."""
+    deep, plain = outcomes_of(["deep", "plain"], lambda job: job.value)
+    assert "JOB_DEAD" in deep and "cannot read the job's value: maximum recursion depth" in deep, deep
+    assert plain == "plain"
+    for call in (queue.status, queue.result):
+        assert "JSON_UNREADABLE: Python cannot read the job's result" in error_of(call, "answered")
+    assert not any("NO_ANSWER" in line for line in logged), logged
+
+
+def unstorable():
+    def handle(job):
+        result = {1: "a", "1": "b"} if job.value == "keys" else []
+        for _ in range(0 if job.value == "keys" else job.value):
+            result = [result]
+        return result
+
+    assert "both become '1'" in error_of(queue.add, [{1: "a", "1": "b"}])
+    # Around Python's limit, a result can pass the check and still be too deep for its request.
+    ids = [job.id for job in queue.add_all(["keys", *range(975, 1000)])]
+    keys, *_ = outcomes_of(ids, handle)
+    assert "cannot be stored: two keys of a dict both become '1'" in keys, keys
+
+
+def crash():
+    queue.work(lambda job: os._exit(0), tries=1, lease_ms=2000, backoff_ms=100)
+
+
+globals()[sys.argv[1]]()
