@@ -196,7 +196,7 @@ export function ping({ context, self, system }: Acting, leading: boolean): void 
   const at = now({ context });
   announceDiskSpace({ context, self, system });
   if (leading) ballot.leaderHeardAt = at;
-  if (leading) ballot.noteRelapses(at);
+  if (leading) ballot.noteDropouts(at);
   const vitals = examine(context, at);
   tell({ self, system }, 'pipeline', {
     type: 'ping.fill',

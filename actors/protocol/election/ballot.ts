@@ -370,12 +370,18 @@ export class Ballot {
     this.handover.forgetWhoIsNear();
     this.table.takeDropouts(now, this.timing.suspectMs);
   }
-  /** Runs at a leader's heartbeats. A node that drops out again before it has rested has relapsed, so it stays a follower (R100). */
-  noteRelapses(now: number): void {
+  /**
+   * Runs at a leader's heartbeats, and counts a failure against each follower that has lost its connection (R100). A short silence
+   * is common on a busy machine, so it counts only against a node that is still resting.
+   */
+  noteDropouts(now: number): void {
     if (this.inGrace(now)) return;
-    for (const peer of this.table.takeDropouts(now, this.timing.suspectMs))
-      if (this.checkup.lapses.isResting(peer, now) && !this.table.isLeaving(peer) && this.quorumConnected(now))
-        this.checkup.lapses.noteFailure(peer, now);
+    const { table } = this;
+    const { lapses } = this.checkup;
+    for (const peer of table.takeDropouts(now, this.timing.suspectMs)) {
+      const hasFailed = table.isDisconnected(peer) || lapses.isResting(peer, now);
+      if (hasFailed && !table.isLeaving(peer) && this.quorumConnected(now)) lapses.noteFailure(peer, now);
+    }
   }
   /** Check quorum: true when no majority has completed a round trip for 2 TS (R16). */
   lostQuorum(now: number): boolean {

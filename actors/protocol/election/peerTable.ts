@@ -132,6 +132,10 @@ export class PeerTable {
     const view = this.#peers.get(peer);
     return view !== undefined && now - view.roundTripSentAt <= withinMs;
   }
+  /** Whether nothing has been heard from the peer since its connection closed. */
+  isDisconnected(peer: NodeId): boolean {
+    return this.#peers.get(peer)?.heardAt === Number.NEGATIVE_INFINITY;
+  }
   upSince(peer: NodeId): number {
     return this.#peers.get(peer)?.upSince ?? Number.POSITIVE_INFINITY;
   }

@@ -4,5 +4,5 @@ import * as real from '../../../actors/protocol/election/ballot.ts';
 export * from '../../../actors/protocol/election/ballot.ts';
 
 export class Ballot extends real.Ballot {
-  override noteRelapses(): void {}
+  override noteDropouts(): void {}
 }

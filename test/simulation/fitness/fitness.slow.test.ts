@@ -145,6 +145,10 @@ Fitness('stays a follower while it keeps crashing or pausing (R100)', () => {
     assertNone(unsteadyNode(plan, unsteadyForMs, random.pick([undefined, 600, 3000])), plan);
 });
 
+Fitness('is called sick if it keeps crashing, although it has never led (R100)', () => {
+  assertNone(unsteadyNode({ seed: 1, victim: 2 }, 40_000), {});
+});
+
 Fitness('is not one that restarts on purpose, however often (R100)', () => {
   const { cluster, scenario } = new SickWorld(1);
   for (let round = 0; round < 4; round++) {

@@ -102,7 +102,9 @@ export function unsteadyNode(plan: Sick, forMs: number, pauseMs?: number): strin
   const changes = world.changesSince(since);
   check(changes <= 4, `R100: the leader has changed ${changes} times`);
   const fitness = world.fitnessAt(witness, sick);
-  if (changes > 0) check(fitness.state === 'sick', `R100: node ${sick} is ${JSON.stringify(fitness)}`);
+  // A short pause is a failure only if it costs the node the lead.
+  if (changes > 0 || pauseMs === undefined)
+    check(fitness.state === 'sick', `R100: node ${sick} is ${JSON.stringify(fitness)}`);
   return [...wrong, ...scenario.verdict()];
 }
 
