@@ -534,14 +534,15 @@ class _Try:
         self._fail(PermanentFailure(f"{reason}. Make it return plain data of under 4 MiB, or None"))
 
     def _fail(self, error: BaseException) -> None:
-        described = traceback.TracebackException.from_exception(error)
-        stack = "".join(described.format())
-        details = {"name": type(error).__name__, "message": str(described)[:1000]}
-        failure: dict = {"error": {**details, "stack": stack[-3000:]}}
+        details = _details_of(error)
+        failure: dict = {"error": details}
         if isinstance(error, RetryLater):
             failure.update(retry_after_ms=error.after_ms, hold=error.hold)
         else:
             failure.update(permanent=isinstance(error, PermanentFailure))
+            stack = details["stack"]
+            with contextlib.suppress(Exception):  # Python cannot format every exception.
+                stack = "".join(traceback.TracebackException.from_exception(error).format())
             logger.error("the job %s has failed:\n%s", self.job.id, stack.rstrip())
         self._send("/fail", failure)
 
@@ -564,6 +565,25 @@ class _Try:
         return self.worker.nodes.call(
             "POST", route, body, key=key, attempt=attempt, retry_for=retry_for
         )
+
+
+def _details_of(error: BaseException) -> dict:
+    """Each part is cut by itself, so that a long message leaves room for the stack and the cause."""
+    name, message = type(error).__name__, _message_of(error)
+    frames = "".join(traceback.format_tb(error.__traceback__))
+    stack = f"{frames[-2000:]}{name}: {message[:200]}"
+    details: dict = {"name": name, "message": message[:1000], "stack": stack}
+    cause = error.__cause__ if error.__suppress_context__ else error.__context__
+    if cause is not None:
+        details["cause"] = {"name": type(cause).__name__, "message": _message_of(cause)[:300]}
+    return details
+
+
+def _message_of(error: BaseException) -> str:
+    try:
+        return str(error)
+    except Exception:
+        return "(its __str__ has failed)"
 
 
 def _start(target: Callable[[], None]) -> threading.Thread:

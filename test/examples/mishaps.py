@@ -159,6 +159,28 @@ def unstorable():
     assert "cannot be stored: two keys of a dict both become '1'" in keys, keys
 
 
+def exceptions():
+    class ApiError(Exception):
+        def __getattr__(self, name):
+            raise KeyError(name)
+
+    class Mute(Exception):
+        def __str__(self):
+            raise TypeError
+
+    errors = [ApiError("declined"), SyntaxError("bytes", ("file", 1, 1, b"x")), Mute(), ValueError("x" * 5000)]
+
+    def handle(job):
+        raise errors[job.value] from KeyError("root")
+
+    ids = [job.id for job in queue.add_all(range(len(errors)))]
+    outcomes_of(ids, handle)
+    for id, error in zip(ids, errors):
+        stored = queue.status(id)["attempts"][-1]["error"]
+        assert stored["name"] == type(error).__name__ and "in handle" in stored["stack"], stored
+        assert stored["cause"]["name"] == "KeyError", stored
+
+
 def crash():
     queue.work(lambda job: os._exit(0), tries=1, lease_ms=2000, backoff_ms=100)
 
