@@ -2,6 +2,7 @@
  * A simulated operator who pauses and resumes groups and streams, ends back-offs, and replays, discards and truncates dead letters, and
  * a user who sets and cancels timers. The operator may also restore positions. After healing, the operator resumes whatever is still paused.
  */
+
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Group } from '../../../actors/protocol/groups/group.ts';
@@ -19,6 +20,7 @@ import { rowsOf } from '../../support/streamRows.ts';
 import { append, json, remove, toGroup } from '../../support/streamWorld.ts';
 import type { StreamCalls } from '../streams/calls.ts';
 import type { GroupCalls } from './calls.ts';
+import { dueTimeAt } from './dueTime.ts';
 
 const timedStreams = ['timed/a', 'timed/b'];
 /** A timer that is due by the leader's clock has fired after this long. */
@@ -110,7 +112,7 @@ export class Controller {
   checkFired(): void {
     const { leader, invariants } = this.#cluster;
     if (leader === null) return;
-    const now = this.#cluster.node(leader).root.getSnapshot().context.ports.wallClock.now();
+    const now = dueTimeAt(this.#cluster, leader);
     for (const { dueAt, value } of this.#streams.ledger.committed.timers.pending.values())
       invariants.check(dueAt > now - fireWithinMs, 'I36', () => `${value} is ${Math.round(now - dueAt)} ms overdue`);
   }

@@ -11,6 +11,7 @@
  * - If the plan has job control, a worker also sets timers with its results, chooses its back-off, or gives up at once.
  * - If the plan has finishes, a worker may finish the stream with its `ack` (finisher.ts).
  */
+
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { GroupRow, Receipt } from '../../../actors/protocol/groups/rows.ts';
 import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
@@ -24,6 +25,7 @@ import type { StreamCalls, Surroundings } from '../streams/calls.ts';
 import type { StreamLedger } from '../streams/ledger.ts';
 import { type Claimed, GroupCalls, type Steps } from './calls.ts';
 import { Controller } from './controller.ts';
+import { dueTimeAt } from './dueTime.ts';
 import { Finisher } from './finisher.ts';
 import { resultsOf } from './ledger.ts';
 
@@ -95,8 +97,7 @@ export class Workers {
   /** The finished streams that are beyond their limits by the leader's wall clock. */
   get overdue(): string[] {
     const { leader } = this.#cluster;
-    const wallNow =
-      leader === null ? Number.MAX_VALUE : this.#cluster.node(leader).root.getSnapshot().context.ports.wallClock.now();
+    const wallNow = leader === null ? Number.MAX_VALUE : dueTimeAt(this.#cluster, leader);
     return this.#ledger.committed.finishes.overdueAt(wallNow);
   }
   get history(): GroupHistory {
