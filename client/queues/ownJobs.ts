@@ -1,8 +1,7 @@
 /** Hands a job that goes alone straight to a worker of the same handle (R98), and its outcome straight to `result()`. Only the full client has this. */
 
 import { ownWorkMs } from '../limits.ts';
-import type { Runtime } from '../runtime/runtime.ts';
-import { within } from '../runtime/waiting.ts';
+import { withinSignals } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import { mayTake, type OwnAppend, reserveIn, type Taker } from '../streams/shortcuts.ts';
 import type { CallOptions } from '../types.ts';
@@ -30,11 +29,14 @@ export class OwnJobs {
   }
 
   /** If a worker here has the job, this returns a short wait for its success. That resolves with undefined if the nodes must be asked. */
-  waitFor(runtime: Runtime, stream: string): ((bounds: CallOptions) => Promise<Ending | undefined>) | undefined {
+  waitFor(
+    { runtime, closing }: StreamSource,
+    stream: string,
+  ): ((bounds: CallOptions) => Promise<Ending | undefined>) | undefined {
     const outcome = this.outcomes.get(stream);
     if (!outcome) return undefined;
     return async ({ signal }) => {
-      const json = await within(runtime, ownWorkMs, outcome, signal);
+      const json = await withinSignals(runtime, ownWorkMs, outcome, [signal, closing]);
       return json ? { state: 'done', ...JSON.parse(json) } : undefined;
     };
   }

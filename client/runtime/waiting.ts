@@ -86,6 +86,20 @@ export function within<R>(runtime: Runtime, ms: number, promise: Promise<R>, sig
   });
 }
 
+/** Like `within`, but any of the signals ends the wait. */
+export function withinSignals<R>(
+  runtime: Runtime,
+  ms: number,
+  promise: Promise<R>,
+  signals: readonly (Signal | undefined)[],
+): Promise<R | undefined> {
+  const stop = new Stop();
+  const subscriptions = signals.map((signal) => whenAborted(signal, () => stop.abort()));
+  return within(runtime, ms, promise, stop).finally(() => {
+    for (const unsubscribe of subscriptions) unsubscribe();
+  });
+}
+
 /** A timer that is this late has been held up by the program itself. */
 export const blockedAfterMs = 250;
 

@@ -62,7 +62,7 @@ async function followToEnd(
   // The steps that this process writes reach the history without a read.
   const endsHere = async (): Promise<boolean> => {
     while (!hasEnded(history)) {
-      const step = recent.nextStep(stream, history, bounds().signal);
+      const step = recent.nextStep(stream, history, [bounds().signal, source.closing]);
       if (!step) return false;
       await step;
     }

@@ -1,7 +1,7 @@
 /** Corner cases of the library's connection and workers, on simulated links and in virtual time. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { assign, createMachine } from 'xstate';
+import { assign, createMachine, fromPromise } from 'xstate';
 import { firstTryMs, handshakeWaitMs } from '../../../client/limits.ts';
 import type { Consumer, Log, WorkerOptions } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
@@ -59,7 +59,7 @@ Scenarios(
       faultEveryMs: 500,
     } as const;
     const run = () =>
-      runLibrary({ seed: 3, faults: [], adjust: (plan) => ({ ...plan, ...mixed, hasJointWrites: false, queue }) });
+      runLibrary({ seed: 4, faults: [], adjust: (plan) => ({ ...plan, ...mixed, hasJointWrites: false, queue }) });
     const first = await run();
     const { queueRuns, queueOldRuns, queueListed, addBatches, completionBatches } = first.counts;
     assert.equal(first.broken, []);
@@ -218,6 +218,34 @@ Scenarios('behind proxies that refuse batches, jobs are added and completed alth
       queue.work(() => {}, { onDone: () => void done++ });
     }, refusingProxy);
     await until('all jobs', () => done === 10);
+  }),
+);
+
+Scenarios('`close()` ends a `result()` that waits for work in its own process, and leaves no timer behind', () =>
+  play(async ({ own }) => {
+    const mails = own.log.queue('mails');
+    let isQuick = true;
+    const run = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
+      if (!isQuick) await new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+    };
+    const machine = createMachine({
+      initial: 'running',
+      states: { running: { invoke: { src: fromPromise(run), onDone: 'done' } }, done: { type: 'final' } },
+    });
+    const orders = workflows(own.log, 'orders', machine, { version: 'v1' });
+    mails.work(run);
+    orders.work();
+    // A worker takes its own process's work only once it has seen that such work is quick.
+    for (const n of numbers(20)) {
+      await (await mails.add(n)).result();
+      await orders.start(`quick-${n}`).then(() => orders.result(`quick-${n}`));
+    }
+    isQuick = false;
+    const [job] = await Promise.all([mails.add('ann'), orders.start('1')]);
+    const codes: string[] = [];
+    for (const result of [job.result(), orders.result('1')]) result.catch(({ code }) => codes.push(code));
+    await own.close(10);
+    assert.equal(codes, ['CLOSED', 'CLOSED']);
   }),
 );
 
