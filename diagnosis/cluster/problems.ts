@@ -98,6 +98,8 @@ const noMajority: Kind = (status, needs) => {
   return { code: 'NO_MAJORITY', nodes, hint: adviceForAbsent(view) };
 };
 
+const sickness: Kind = (status) => (isLeftBehind(status) ? null : sickNodes(status));
+
 /** How long a node that has just started waits for its peers to connect before it reports them as down. */
 const connectingSeconds = 10;
 const voterDown: Kind = (status, needs) => {
@@ -251,7 +253,7 @@ const kinds = (space: Situation): readonly Kind[] => [
   certificate,
   () => fullDisks(space),
   voterDown,
-  sickNodes,
+  sickness,
   disagreeingClocks,
   notReloaded,
   archive,
