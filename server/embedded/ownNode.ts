@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto';
 import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { FolderLocked, thisProcess } from '../../storage/folderLock.ts';
-import { type Config, readConfig } from '../config.ts';
 import { messageOf } from '../messageOf.ts';
 import { problemsOnStderr } from '../problemsOnStderr.ts';
 import { type StartedNode, startNode } from '../startNode.ts';
@@ -10,12 +9,7 @@ import { untilLeading, untilWritable } from '../writable.ts';
 import { type Access, writeAccess } from './access.ts';
 import { endLeasesOf } from './goneLeases.ts';
 import { forgetWorkers, goneWorkersIn } from './hostWorkers.ts';
-
-export interface Place {
-  /** An absolute path without links. */
-  readonly dir: string;
-  readonly port: number | undefined;
-}
+import { configOf, type Place } from './nodeConfig.ts';
 
 export interface Refusal {
   readonly code: 'FOLDER_IN_USE' | 'PORT_IN_USE' | 'NODE_FAILED';
@@ -46,14 +40,6 @@ export async function startOwnNode(place: Place, failed: (reason: string) => voi
     await node?.stop();
     return outcomeOf(error, place);
   }
-}
-
-function configOf({ dir, port = 0 }: Place, token: string | undefined): Config {
-  // These two ports only satisfy the checks.
-  const outcome = readConfig({ NODE_ID: '1', PORT: '1', PEERS: '1@127.0.0.1:2' }, () => '');
-  const { ok: defaults } = outcome as { readonly ok: Config };
-  const tokenFor = token === undefined ? 'writes' : 'all';
-  return { ...defaults, dataDir: dir, port, peerAddress: '', apiToken: token ?? null, tokenFor };
 }
 
 class PartOfCluster extends Error {}

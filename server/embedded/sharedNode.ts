@@ -13,7 +13,7 @@ import { packageFile } from '../packageFile.ts';
 import { Thread } from '../thread/thread.ts';
 import { type Access, accessFileIn } from './access.ts';
 import { addNote } from './hostWorkers.ts';
-import type { Place } from './ownNode.ts';
+import type { Place } from './nodeConfig.ts';
 import { onStopSignal } from './stopSignals.ts';
 import type { NodeCalls } from './threadMain.ts';
 

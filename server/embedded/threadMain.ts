@@ -11,7 +11,8 @@ import { thisProcess } from '../../storage/folderLock.ts';
 import { answerCalls, notify } from '../thread/answerCalls.ts';
 import { type Access, isReady, readAccess } from './access.ts';
 import { Loopback } from './loopback.ts';
-import { type Place, type Refusal, startOwnNode } from './ownNode.ts';
+import type { Place } from './nodeConfig.ts';
+import { type Refusal, startOwnNode } from './ownNode.ts';
 
 /** A stuck disk must not block `close()`. */
 const stopDeadlineMs = 10_000;

@@ -1,0 +1,16 @@
+/** The configuration of an embedded node. */
+import { type Config, readConfig } from '../config.ts';
+
+export interface Place {
+  /** An absolute path without links. */
+  readonly dir: string;
+  readonly port: number | undefined;
+}
+
+export function configOf({ dir, port = 0 }: Place, token: string | undefined): Config {
+  // These two ports only satisfy the checks.
+  const outcome = readConfig({ NODE_ID: '1', PORT: '1', PEERS: '1@127.0.0.1:2' }, () => '');
+  const { ok: defaults } = outcome as { readonly ok: Config };
+  const tokenFor = token === undefined ? 'writes' : 'all';
+  return { ...defaults, dataDir: dir, port, peerAddress: '', apiToken: token ?? null, tokenFor };
+}
