@@ -102,6 +102,7 @@ export const pipelineInput = (context: NodeContext) => ({
   clock: context.ports.clock,
   wallClock: context.agreedClock,
   failpoints: context.ports.failpoints,
+  leaseHolders: context.ports.leaseHolders,
   recovered: recoveredOf(context),
   tailBytes: context.tailBytes,
   streamSizes: context.streamSizes,

@@ -6,7 +6,9 @@
  * - A port calls the callback that it was given exactly once, and never before the call has returned.
  * - After a simulated crash, a node's ports still accept calls, but do nothing and never call back.
  */
+
 import type { NodeId } from './protocol/epoch.ts';
+import type { Lease } from './protocol/groups/rows.ts';
 
 /** Monotonic time. XState uses the same object as its clock, so `after` and delayed events follow it too. */
 export interface Clock {
@@ -205,6 +207,12 @@ export interface Past {
   recall(question: string, done: (answer: Buffer) => void): void;
 }
 
+/** What the host of an embedded node knows about its workers (R103). */
+export interface LeaseHolders {
+  /** How long the lease may outlast its deadline, because its holder is known to be alive and to have it. Otherwise 0. */
+  graceMsOf(lease: Lease): number;
+}
+
 export interface Ports {
   readonly clock: Clock;
   readonly wallClock: WallClock;
@@ -215,5 +223,6 @@ export interface Ports {
   readonly links: Links;
   /** Where the log is archived, if anywhere. */
   readonly archive?: ObjectStore | undefined;
+  readonly leaseHolders?: LeaseHolders | undefined;
   readonly log: LogLines;
 }

@@ -37,7 +37,7 @@ export const connectIn = (
   runtime: Runtime,
   workerName: () => string,
   watching = announcing,
-  reach?: Pick<Reach, 'locate' | 'send'>,
+  reach?: Pick<Reach, 'locate' | 'send' | 'maxPauseMs'>,
 ): Connect =>
   connectBy({
     runtime,

@@ -9,5 +9,5 @@ export { InstanceFailed, isRetryLater } from './handlerErrors.ts';
 export { nodeRuntime } from './runtime/nodeRuntime.ts';
 export type { Runtime } from './runtime/runtime.ts';
 export { sleep } from './runtime/waiting.ts';
-export { type GroupWork, isValidResult, type LeaseControl, type StartWorkers } from './workers/plan.ts';
+export { type GroupWork, isValidResult, type LeaseControl, type LeaseHost, type StartWorkers } from './workers/plan.ts';
 export { reasonOf } from './workers/reasons.ts';

@@ -13,7 +13,7 @@ import { basename, dirname, resolve } from 'node:path';
 import type { NodeFacade } from '../actors/facade.ts';
 import { createNode } from '../actors/node.ts';
 import { inspectActors } from '../actors/observer/inspection.ts';
-import type { Clock } from '../actors/ports.ts';
+import type { Clock, LeaseHolders } from '../actors/ports.ts';
 import { streamSizes } from '../actors/protocol/streams/limits.ts';
 import type { AgreedClock } from '../actors/runtime/agreedClock.ts';
 import { identityName } from '../actors/store/identityFile.ts';
@@ -65,6 +65,7 @@ export interface StartOptions {
   readonly clock?: Clock | undefined;
   /** Without a port for peers, no other node can join. Default: true. */
   readonly hasPeerPort?: boolean;
+  readonly leaseHolders?: LeaseHolders;
 }
 
 /**
@@ -75,7 +76,7 @@ export async function startNode(
   config: Config,
   logger: Logger,
   on: NodeListeners,
-  { clock = realClock, hasPeerPort = true }: StartOptions = {},
+  { clock = realClock, hasPeerPort = true, leaseHolders }: StartOptions = {},
 ): Promise<StartedNode> {
   const closers: (() => unknown)[] = [];
   /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
@@ -201,6 +202,7 @@ export async function startNode(
       disk: config.memory ? logInMemory(disk) : removal.guard(disk),
       links: hasPeerPort ? (cuttable ?? links) : noLinks,
       archive,
+      leaseHolders,
       log: incidentHistory.listening(logger),
     },
   });

@@ -26,9 +26,11 @@ export type FileLock =
   /** `holder` is the other process's description of itself. */
   | { readonly kind: 'refused'; readonly holder: string };
 
+export const lockFileIn = (folder: string): string => join(folder, '.lock');
+
 export function lockFile(folder: string, introduction: string): FileLock {
   const holderFile = join(folder, '.lock-holder');
-  const fd = openExclusive(join(folder, '.lock'));
+  const fd = openExclusive(lockFileIn(folder));
   if (fd === null) return { kind: 'refused', holder: textOf(holderFile) };
   writeFileSync(holderFile, introduction);
   return { kind: 'held', release: () => closeSync(fd) };

@@ -15,34 +15,41 @@
  * - The creator of g + 1 holds the lock only if it then finds no higher generation. A generation is removed only if a higher one
  *   exists, so the highest is never removed. A slow process that recreates a removed generation therefore sees the higher one and
  *   backs off, and there are never two holders.
- * - Anything but ECONNREFUSED counts as alive. A suspended holder (SIGSTOP) keeps the lock.
+ * - Anything but a refusal or a missing socket counts as alive. A suspended holder (SIGSTOP) keeps the lock.
+ * - A holder that releases the lock leaves a plain marker under its generation's name, because tools such as `fs.cp` refuse sockets.
  * - If a folder does not support sockets, that is true for every process, so they all fall back to a file lock (fileLock.ts).
  */
 import { randomBytes } from 'node:crypto';
-import { closeSync, constants, linkSync, openSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, linkSync, lstatSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createConnection, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { explainDiskError } from './diskErrors.ts';
-import { lockFile } from './fileLock.ts';
+import { lockFile, lockFileIn } from './fileLock.ts';
+import { SocketPaths } from './socketPaths.ts';
 
 const prefix = '.lock-';
 /** How long we wait for a holder to identify itself. A silent holder still counts as alive. */
 const introductionMs = 500;
-/** A socket path is limited to 107 bytes on Linux and 103 on macOS. Longer paths are silently truncated. */
-const socketPathBytes = 103;
 /** We give up after losing the race to other processes this many times. */
 const rounds = 100;
 
 export class FolderLocked extends Error {
   override readonly name = 'FolderLocked';
-  /** The holder's `thisProcess`, if it has said so. */
-  readonly holder: string | undefined;
+  /** Whether the lock belongs to another user. */
+  readonly isForeign: boolean;
 
-  constructor(message: string, holder?: string) {
+  constructor(message: string, isForeign = false) {
     super(message);
-    this.holder = holder;
+    this.isForeign = isForeign;
   }
+}
+
+export interface LockHolder {
+  /** Describes the holder to a user. */
+  readonly who: string;
+  /** The holder's `thisProcess`, if it has said so. */
+  readonly id: string | undefined;
 }
 
 /** Tells this process from all others, including those with the same pid in other containers. It is the same in every thread. */
@@ -52,12 +59,6 @@ export interface FolderLock {
   /** Releases the lock, so that another process can take it. */
   release(): void;
 }
-
-type Holder =
-  | { readonly kind: 'gone' }
-  | { readonly kind: 'alive'; readonly said: string }
-  /** The socket belongs to another user, so we cannot check whether its holder is alive. */
-  | { readonly kind: 'closed'; readonly error: Error };
 
 /** The errors of bind(2) and link(2) on a file system that does not support them. EPERM and ENOTSUP are the common ones. */
 const unsupported = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EINVAL']);
@@ -74,6 +75,27 @@ export async function lockFolder(folder: string): Promise<FolderLock> {
   }
 }
 
+/** Resolves with the process that holds the folder's lock, if any does. Rejects with `FolderLocked` if it is another user's. */
+export async function askHolder(folder: string): Promise<LockHolder | undefined> {
+  const full = resolve(folder);
+  const highest = process.platform === 'win32' ? undefined : generations(full).at(-1);
+  if (highest !== undefined) {
+    const paths = new SocketPaths(full);
+    try {
+      const said = await ask(paths, prefix + highest);
+      if (said !== undefined) return holderOf(said);
+    } finally {
+      paths.close();
+    }
+  }
+  if (!existsSync(lockFileIn(full))) return undefined;
+  // Only an attempt to take a file lock tells whether it is held.
+  const lock = lockFile(full, '');
+  if (lock.kind === 'refused') return holderOf(lock.holder);
+  lock.release();
+  return undefined;
+}
+
 export async function lockByFile(folder: string): Promise<FolderLock> {
   const full = resolve(folder);
   const lock = lockFile(full, introduction());
@@ -83,35 +105,22 @@ export async function lockByFile(folder: string): Promise<FolderLock> {
 
 /** `said` is the holder's introduction. */
 function inUse(folder: string, said: string): FolderLocked {
-  const { who, id } = holderOf(said);
+  const { who } = holderOf(said);
   const message = `${folder} is in use by another process (${who}); stop it, or give this node a folder of its own`;
-  return new FolderLocked(message, id);
+  return new FolderLocked(message);
 }
 
 export async function lockBySocket(folder: string): Promise<FolderLock> {
   const full = resolve(folder);
-  const directory = openSync(full, constants.O_RDONLY | (constants.O_DIRECTORY ?? 0));
-  const socketPath = (name: string): string => shortPath(full, directory, name);
+  const paths = new SocketPaths(full);
   const own = `${prefix}new-${randomBytes(8).toString('hex')}`;
   let server: Server | null = null;
-  const release = (): void => {
-    server?.close();
-    closeSync(directory);
-  };
   try {
-    server = await listen(socketPath(own));
+    server = await listen(paths.of(own));
     for (let round = 0; round < rounds; round++) {
       const highest = generations(full).at(-1) ?? 0;
-      if (highest > 0) {
-        const holder = await ask(socketPath(prefix + highest));
-        if (holder.kind === 'alive') throw inUse(full, holder.said);
-        if (holder.kind === 'closed') {
-          const error = Object.assign(holder.error, { path: join(full, prefix + highest) });
-          throw new FolderLocked(
-            `another user's process has locked ${full} and may still be running. ${explainDiskError(error, full)}`,
-          );
-        }
-      }
+      const said = highest > 0 ? await ask(paths, prefix + highest) : undefined;
+      if (said !== undefined) throw inUse(full, said);
       const mine = highest + 1;
       if (!take(join(full, own), join(full, prefix + mine))) continue;
       if (generations(full).at(-1) !== mine) {
@@ -119,22 +128,36 @@ export async function lockBySocket(folder: string): Promise<FolderLock> {
         continue;
       }
       removeOthers(full, mine);
-      return { release };
+      return heldLock(server, join(full, prefix + mine));
     }
     throw new FolderLocked(`${full} could not be locked because other processes keep opening it`);
   } catch (error) {
     rmSync(join(full, own), { force: true });
-    release();
+    server?.close();
     throw error;
+  } finally {
+    paths.close();
   }
 }
 
-/** The path itself if it fits into a socket address. Otherwise, on Linux, a shorter one through the folder's descriptor. */
-function shortPath(folder: string, directory: number, name: string): string {
-  const path = join(folder, name);
-  if (Buffer.byteLength(path) <= socketPathBytes) return path;
-  if (process.platform === 'linux') return `/proc/self/fd/${directory}/${name}`;
-  throw new Error(`the path of ${folder} is too long for a socket: the limit is ${socketPathBytes} bytes`);
+function heldLock(server: Server, path: string): FolderLock {
+  const { ino } = lstatSync(path, { bigint: true });
+  const release = (): void => {
+    const marker = join(dirname(path), `${prefix}new-${randomBytes(8).toString('hex')}`);
+    try {
+      // If the folder has been moved or deleted, the name may belong to the holder of another one.
+      if (lstatSync(path, { bigint: true }).ino !== ino) return;
+      // Elsewhere, connecting to a file fails with ENOTSOCK, which earlier releases take for a living holder.
+      if (process.platform === 'linux') writeFileSync(marker, '');
+      else symlinkSync('released', marker);
+      renameSync(marker, path);
+    } catch {
+      // The closed socket means the same.
+    } finally {
+      server.close();
+    }
+  };
+  return { release };
 }
 
 const generations = (folder: string): number[] =>
@@ -178,41 +201,43 @@ function listen(path: string): Promise<Server> {
   server.unref();
   return new Promise((resolved, rejected) => {
     server.once('error', rejected);
-    server.listen(path, () => resolved(server));
+    // Without `exclusive`, the primary process of `node:cluster` would hold the socket.
+    server.listen({ path, exclusive: true }, () => resolved(server));
   });
 }
 
-/** Connects to a lock socket to find out whether its holder is alive. */
-function ask(path: string): Promise<Holder> {
-  return new Promise((resolved) => {
-    const socket = createConnection(path);
+/** Connects to a lock socket. Resolves with what its holder has said, or with undefined if that is gone. */
+function ask(paths: SocketPaths, name: string): Promise<string | undefined> {
+  return new Promise((resolved, rejected) => {
+    const socket = createConnection(paths.of(name));
     let said = '';
-    const alive = (): void => {
-      socket.destroy();
-      resolved({ kind: 'alive', said });
-    };
-    const timer = setTimeout(alive, introductionMs);
+    const timer = setTimeout(() => socket.destroy(), introductionMs);
     socket.setEncoding('utf8');
     socket.on('data', (text: string) => {
       said += text;
     });
     socket.on('close', () => {
       clearTimeout(timer);
-      alive();
+      resolved(said);
     });
     socket.on('error', (error: NodeJS.ErrnoException) => {
       // ENOENT means that the holder of a higher generation has removed it. The next round finds that generation.
-      if (error.code === 'ECONNREFUSED' || error.code === 'ENOENT') resolved({ kind: 'gone' });
-      else if (error.code === 'EACCES') resolved({ kind: 'closed', error });
+      if (['ECONNREFUSED', 'ENOENT', 'ENOTSOCK'].includes(error.code ?? '')) resolved(undefined);
+      if (error.code !== 'EACCES') return;
+      const { folder } = paths;
+      const reason = explainDiskError(Object.assign(error, { path: join(folder, name) }), folder);
+      rejected(
+        new FolderLocked(`another user's process has locked ${folder} and may still be running. ${reason}`, true),
+      );
     });
   });
 }
 
-function holderOf(said: string): { readonly who: string; readonly id?: string | undefined } {
+function holderOf(said: string): LockHolder {
   try {
     const { pid, host, since, id } = JSON.parse(said) as Record<string, string>;
     return { who: `pid ${pid} on ${host}, since ${since}`, id };
   } catch {
-    return { who: 'it could not be identified' };
+    return { who: 'it could not be identified', id: undefined };
   }
 }

@@ -6,7 +6,7 @@
  * - The commit index never decreases. Other actors are notified of each committed batch once, in order (R11).
  */
 
-import type { Clock, Failpoints, RandomSource } from '../ports.ts';
+import type { Clock, Failpoints, LeaseHolders, RandomSource } from '../ports.ts';
 import { type ArchiveState, clusterOfTimeline, newestTimeline, type Timeline } from '../protocol/archive/state.ts';
 import { KeyAge } from '../protocol/dedup/keyAge.ts';
 import { KeyRateLimiter } from '../protocol/dedup/keyRoom.ts';
@@ -46,6 +46,7 @@ export interface CoreInput {
   readonly clock: Clock;
   readonly wallClock: AgreedClock;
   readonly failpoints: Failpoints;
+  readonly leaseHolders?: LeaseHolders | undefined;
   readonly streamSizes: StreamSizes;
   readonly streamLimits: StreamLimits;
   /** Names new timelines. Only a node with an archive has it. */
@@ -65,6 +66,7 @@ export class Core {
   readonly keyAge: KeyAge;
   streams: CommittedStreams;
   readonly leaseAges = new LeaseAges();
+  readonly leaseHolders: LeaseHolders | undefined;
   /** When this node last saw a reading of the stream clock committed (R47). */
   streamClockSeenAt: number;
   readonly streamSizes: StreamSizes;
@@ -112,6 +114,7 @@ export class Core {
     this.about = input.about;
     this.clock = input.clock;
     this.failpoints = input.failpoints;
+    this.leaseHolders = input.leaseHolders;
     this.log = log;
     this.keys = keys;
     this.streams = streams;

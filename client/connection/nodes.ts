@@ -94,10 +94,15 @@ interface Node {
 export interface Reach {
   readonly runtime: Runtime;
   readonly transport: Transport;
-  /** Returns the current address of a node that can move. It throws a LogError if the node is gone for good. */
-  readonly locate?: (url: string) => string;
+  /**
+   * Returns the current address of a node that can move. It throws a LogError if the node is gone for good. With `mustAnswer`, it also
+   * throws while the node is known not to answer, which fails that attempt.
+   */
+  readonly locate?: (url: string, mustAnswer?: true) => string;
   /** Replaces the runtime's `fetch`. Unlike the application's own, it leaves the WebSocket on. */
   readonly send?: Runtime['fetch'];
+  /** The longest pause between two attempts. */
+  readonly maxPauseMs?: number;
 }
 
 /** This is more than a first request's timing varies, and less than lies between two regions. */
@@ -118,7 +123,8 @@ export class Nodes {
   readonly #options: Options;
   readonly #transport: Transport;
   readonly #send: Runtime['fetch'] | undefined;
-  readonly #locate: (url: string) => string;
+  readonly #locate: NonNullable<Reach['locate']>;
+  readonly #maxPauseMs: number;
   readonly #sockets: Sockets | undefined;
   readonly #closed = new Stop();
   #keyPrefix: string | undefined;
@@ -132,7 +138,7 @@ export class Nodes {
   constructor(
     urls: readonly string[],
     options: Options,
-    { runtime, transport, locate = (url) => url, send }: Reach,
+    { runtime, transport, locate = (url) => url, send, maxPauseMs = pauseMsMax }: Reach,
     sockets?: Sockets,
   ) {
     this.runtime = runtime;
@@ -140,6 +146,7 @@ export class Nodes {
     this.#transport = transport;
     this.#send = options.fetch ?? send;
     this.#locate = locate;
+    this.#maxPauseMs = maxPauseMs;
     this.urls = [...new Set(urls.map(baseOf))];
     this.#nodes = this.urls.map((url) => ({ url, distanceMs: Infinity, failedAt: [] }));
     this.#sick = new SickNodes(runtime, this.urls);
@@ -192,8 +199,8 @@ export class Nodes {
       if (!known) this.#noteIfUnreached(node, result);
       tries.note(node.url, error);
       if (signal?.aborted) throw tries.aborted(signal.reason);
-      if (error.code === 'TOKEN_REQUIRED' && typeof this.#options.auth === 'function' && !isTokenNew) {
-        isTokenNew = true;
+      isTokenNew = error.code === 'TOKEN_REQUIRED' && typeof this.#options.auth === 'function' && !isTokenNew;
+      if (isTokenNew) {
         this.#token = undefined; // So the `auth` function is called again.
         continue;
       }
@@ -315,7 +322,7 @@ export class Nodes {
   }
   /** Jitter keeps clients from retrying in step. */
   #backoffMs(failures: number): number {
-    return Math.min(pauseMsMax, pauseMsMin * 2 ** failures) * (0.5 + this.runtime.random() / 2);
+    return Math.min(this.#maxPauseMs, pauseMsMin * 2 ** failures) * (0.5 + this.runtime.random() / 2);
   }
 
   #untilMet(ms: number, signal: Signal | undefined): Promise<void> {
@@ -385,7 +392,7 @@ export class Nodes {
     );
     let isAccepted = false;
     try {
-      const url = this.#locate(node.url);
+      const url = this.#locate(node.url, true);
       if (this.#token === undefined && this.#options.auth !== undefined) {
         await within(this.runtime, Infinity, this.headersFor(memory), stop.signal);
         stop.signal.throwIfAborted();

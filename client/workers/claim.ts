@@ -31,7 +31,12 @@ export class Claim implements LeaseClaim {
     this.receivedAt = context.runtime.monotonicNow();
     this.leaseMs = context.calls.leaseMsOf(first);
     this.#hurriedAt = this.receivedAt;
-    for (const lease of [first, ...(first.more ?? [])]) this.leases.add(new HeldLease(lease, this, context));
+    const leases = [first, ...(first.more ?? [])];
+    for (const lease of leases) this.leases.add(new HeldLease(lease, this, context));
+    context.host?.taken(
+      leases.map(({ receipt }) => receipt),
+      context.handlerMs,
+    );
   }
 
   /** Begins to renew the remaining leases once that is due. */

@@ -6,7 +6,7 @@ import type { Lease } from '../wire.ts';
 import type { Callbacks } from './callbacks.ts';
 import type { Completions } from './completions.ts';
 import type { GroupCalls } from './groupCalls.ts';
-import type { GroupWork } from './plan.ts';
+import type { GroupWork, LeaseHost } from './plan.ts';
 import type { Reporter } from './reporter.ts';
 import type { Settlement } from './settlement.ts';
 import type { Yielding } from './yielding.ts';
@@ -25,6 +25,7 @@ export interface LeaseContext {
   readonly yielding: Yielding;
   readonly reporter: Reporter;
   readonly callbacks: Callbacks;
+  readonly host: LeaseHost | undefined;
   /** Reserves a place for a lease that the results of this one are to take. */
   reserveAfter(held: Held): Reservation | undefined;
   /** Waits before an acknowledgement is repeated. */

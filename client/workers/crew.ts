@@ -18,8 +18,10 @@ export function startCrew(source: StreamSource, plan: WorkPlan, reporter: Report
   };
   const add = (work: GroupWork): (() => void) => {
     if (stopping.signal.aborted) return () => {};
-    const options = { ...work.options, worker: work.options.worker ?? nameOf() };
-    const worker = new Worker(source, { ...work, options }, reporter, crew, plan.isInTestKit);
+    const name = work.options.worker ?? nameOf();
+    // The nodes refuse a name that is no string.
+    const options = { ...work.options, worker: plan.host && typeof name === 'string' ? plan.host.nameOf(name) : name };
+    const worker = new Worker(source, { ...work, options }, reporter, crew, plan);
     const unsubscribe = onAbort(worker.stopping, drain);
     workers.set(work.group, worker);
     worker.idle.catch(drain);

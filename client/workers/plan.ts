@@ -20,6 +20,17 @@ export interface WorkPlan {
   readonly warnings?: readonly string[];
   /** The test kit shows the errors of handlers itself. And its node ends with the client, so no lease needs to be given back. */
   readonly isInTestKit?: boolean;
+  readonly host?: LeaseHost | undefined;
+}
+
+/** The host of an embedded node follows the leases of its workers, so that it can keep or end them without a renewal (R103). */
+export interface LeaseHost {
+  /** The name under which a worker claims. */
+  nameOf(worker: string): string;
+  /** It is called before any of their handlers begins. */
+  taken(receipts: readonly string[], handlerMs: number): void;
+  /** Unless the lease `hasEnded` in the log, the worker has given it up, and it must run out. */
+  settled(receipt: string, hasEnded: boolean): void;
 }
 
 export interface GroupWork {

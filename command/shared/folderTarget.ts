@@ -9,9 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { identityName } from '../../actors/store/identityFile.ts';
 import { LogError } from '../../client/node.ts';
 import { type Access, isReady, readAccess } from '../../server/embedded/access.ts';
+import { type Owner, ownerOf } from '../../server/embedded/owner.ts';
 import { folderAt, SharedNode } from '../../server/embedded/sharedNode.ts';
 import { writeVisibly } from '../../server/program/visible.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
+import { FolderLocked } from '../../storage/folderLock.ts';
 import type { Io } from './command.ts';
 import { ExitError } from './exitError.ts';
 import { askNode } from './nodes.ts';
@@ -50,8 +52,9 @@ async function reach(wanted: Wanted): Promise<Reached> {
     if (access) return { access };
     checkMayOpen(wanted);
     try {
-      const node = await SharedNode.join({ dir: folderAt(dir), port: undefined });
-      return { access: node.access, leave: () => node.leave() };
+      const member = {};
+      const node = await SharedNode.join({ dir: folderAt(dir), port: undefined, sharing: 'command' }, member);
+      return { access: node.access, leave: () => node.leave(member) };
     } catch (error) {
       if (!(error instanceof LogError)) throw error;
       if (error.code !== 'FOLDER_IN_USE') throw new ExitError('failed', error.message);
@@ -65,10 +68,12 @@ const silentHolder = (dir: string): string =>
   'If it is a node that `start` or `node` has started, give its address with --urls instead.';
 
 async function liveAccessTo(dir: string): Promise<Access | undefined> {
-  let access: ReturnType<typeof readAccess>;
+  let access: Owner['access'];
   try {
-    access = readAccess(dir);
+    // The file is read first, because its error says best why another user gets no access.
+    access = readAccess(dir) && (await ownerOf(dir))?.access;
   } catch (cause) {
+    if (cause instanceof FolderLocked) throw new ExitError('failed', cause.message);
     const error = cause as NodeJS.ErrnoException;
     const reason = error.code === 'EACCES' ? 'Run the command as the user who owns it.' : explainDiskError(error, dir);
     throw new ExitError('failed', `Cannot read the folder ${dir}. ${reason}`);

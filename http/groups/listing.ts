@@ -2,6 +2,7 @@
 
 import type { StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
+import { workerOf } from '../../actors/protocol/groups/holders.ts';
 import { covers, type Position } from '../../actors/protocol/groups/rows.ts';
 import { tenantWaitOf } from '../../actors/protocol/groups/waits.ts';
 import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
@@ -47,7 +48,7 @@ function positionOf(table: StreamsView['table'], group: Group, position: Positio
   return {
     stream: stream?.row.name as string, // A position is removed together with its stream.
     lag: stream ? group.lagOf(stream) : 0,
-    worker: lease?.worker ?? null,
+    worker: lease ? workerOf(lease) : null,
     failures,
     ...(stream &&
       hasRouting(stream.row.settings) && {

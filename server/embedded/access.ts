@@ -1,22 +1,37 @@
 /**
  * The file `access` in the folder of an embedded node. It says where the node listens and which token it wants, so the right to
- * read this file is the right to use the log. The node picks a new token at each start. The file stays when the node stops.
+ * read this file is the right to use the log. The node picks a new token at each start. The file stays when the node stops, and a
+ * copy of the folder has it too. So it counts only together with the folder's lock (owner.ts).
  */
 import { closeSync, constants, fchmodSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
-export interface Access {
+/** Whom the node lets in: the threads of its process, or all processes that say `shared`. These wait for the end of a command. */
+export type Sharing = 'threads' | 'processes' | 'command';
+
+/** A node that is still reading its log has said only this much. Release 0.11.0 writes only `host`. */
+export interface Starting {
   /** The `thisProcess` of the node's host. */
   readonly host: string;
+  readonly sharing?: Sharing;
+  /** The id of the opening that runs the node (presence.ts). */
+  readonly opening?: string;
+  /** The `folderIdOf` the folder. */
+  readonly folder?: string;
+}
+
+export interface Access extends Starting {
   readonly url: string;
   /** It is missing if the option `port` has opened the node to everyone on the machine. */
   readonly token?: string | undefined;
   /** It tells the node from whatever else may listen at `url` by now. */
   readonly logId: string | null;
 }
-/** A node that is still reading its log has only said whose it is. */
-export type Starting = Pick<Access, 'host'>;
 export const isReady = (access: Starting | undefined): access is Access => access !== undefined && 'url' in access;
+
+export const pidOf = ({ host }: Starting): string => `pid ${Number.parseInt(host, 10)}`;
+export const servesPort = ({ url, token }: Access, port: number): boolean =>
+  token === undefined && url === `http://127.0.0.1:${port}`;
 
 /** It holds JSON, but with that extension, watchers such as nodemon would restart the program each time that it is written. */
 export const accessFileIn = (dir: string): string => join(dir, 'access');

@@ -1,10 +1,12 @@
 /** The configuration of an embedded node. */
 import { type Config, readConfig } from '../config.ts';
+import type { Sharing } from './access.ts';
 
 export interface Place {
   /** An absolute path without links. */
   readonly dir: string;
   readonly port: number | undefined;
+  readonly sharing: Sharing;
 }
 
 export function configOf({ dir, port = 0 }: Place, token: string | undefined): Config {

@@ -2,15 +2,20 @@
 import { hostname } from 'node:os';
 import { connectIn, LogError, nodeRuntime, type StartWorkers } from '../../client/host.ts';
 import type { Codec, Log } from '../../client/node.ts';
+import { thisProcess } from '../../storage/folderLock.ts';
+import { type Access, pidOf, servesPort } from './access.ts';
 import { Loopback } from './loopback.ts';
 import { checkOptions, limitsOf, type OpenLogOptions } from './options.ts';
-import { folderAt, SharedNode } from './sharedNode.ts';
+import { folderAt, type Member, SharedNode } from './sharedNode.ts';
+
+/** An attempt costs nothing while the node moves to another process, and calls should go on as soon as it is there. */
+const maxPauseMs = 200;
 
 /**
  * Opens the log in a folder, and resolves with a client for it. The node runs in a worker thread of this process, and syncs every write
  * before it acknowledges it. All openings of a folder in one process share the node, which stops when the last of them is closed.
  *
- * It rejects with the code FOLDER_IN_USE if another process has the folder open.
+ * It rejects with the code FOLDER_IN_USE if another process has the folder open, unless both give the option `shared`.
  */
 export function openLog<T>(options: OpenLogOptions & { readonly codec: Codec<T> }): Promise<Log<T>>;
 export function openLog(options: OpenLogOptions): Promise<Log<string>>;
@@ -19,42 +24,55 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
   // Jest's fake timers hold back these callbacks too, so no call would ever end.
   if ('clock' in queueMicrotask)
     throw new TypeError('openLog does not work under fake timers. Use testLog from distributed-log/testing instead');
-  const { dir, port, keep, ...clientOptions } = options;
-  const node = await SharedNode.join({ dir: folderAt(dir), port });
+  const { dir, shared = false, port, keep, ...clientOptions } = options;
+  const member: Member = { notice: options.notice };
+  const node = await SharedNode.join({ dir: folderAt(dir), port, sharing: shared ? 'processes' : 'threads' }, member);
   try {
-    const { url, token } = node.access;
-    if (port !== undefined && (token !== undefined || url !== `http://127.0.0.1:${port}`)) throw otherPort(dir, port);
+    checkAgreement(node.access, options);
     const auth = (): string => node.access.token ?? '';
     const loopback = new Loopback();
-    const reach = { locate: () => node.locate(), send: loopback.fetch };
-    const connect = connectIn(nodeRuntime, workerName, (start) => notingWorkers(node, start), reach);
-    const log = connect(url, { ...clientOptions, auth });
+    const reach = {
+      locate: (_: string, mustAnswer?: true) => node.locate(mustAnswer),
+      send: loopback.fetch,
+      maxPauseMs,
+    };
+    const connect = connectIn(nodeRuntime, workerName, (start) => hostingWorkers(node, start), reach);
+    const log = connect(node.access.url, { ...clientOptions, auth });
     if (keep) await node.keep(limitsOf(keep));
     const close = log.close.bind(log);
     let leaving: Promise<void> | undefined;
-    log.close = (options) =>
-      close(options).finally(() => {
+    log.close = (options) => {
+      member.isClosing = true;
+      return close(options).finally(() => {
         loopback.close();
-        leaving ??= node.leave();
+        leaving ??= node.leave(member);
         return leaving;
       });
+    };
     return log;
   } catch (error) {
-    await node.leave();
+    await node.leave(member);
     throw error;
   }
 }
 
-const otherPort = (dir: string, port: number): LogError =>
-  new LogError('FOLDER_IN_USE', `this process has already opened the log in ${dir}, but not with port ${port}`, {
-    hint: 'Give the same port in every call of openLog(). After a hot reload, restart the program.',
-  });
+/** Throws if the node, which an earlier opening has started, is not as these options ask. */
+function checkAgreement(access: Access, { dir, shared = false, port }: OpenLogOptions): void {
+  const isOwn = access.host === thisProcess;
+  const refuse = (option: string, difference: string): never => {
+    const owner = isOwn ? 'this process' : `another process (${pidOf(access)})`;
+    const restart = isOwn ? 'After a hot reload, restart the program.' : 'Then stop all of its processes once.';
+    throw new LogError('FOLDER_IN_USE', `${owner} has already opened the log in ${dir}, but ${difference}`, {
+      hint: `Give the same ${option} in every call of openLog(). ${restart}`,
+    });
+  };
+  if (shared !== (access.sharing === 'processes')) refuse('`shared`', `${shared ? 'not ' : ''}with \`shared: true\``);
+  if (port !== undefined && !servesPort(access, port)) refuse('port', `not with port ${port}`);
+}
 
 const workerName = (): string => `${hostname()}:${process.pid}`;
 
-const notingWorkers =
+const hostingWorkers =
   (node: SharedNode, start: StartWorkers): StartWorkers =>
-  (source, plan) => {
-    for (const { options } of plan.groups) node.noteWorker(options.worker ?? workerName());
-    return start(source, plan);
-  };
+  (source, plan) =>
+    start(source, { ...plan, host: node.leaseHost() });

@@ -7,6 +7,11 @@ export interface OpenLogOptions extends Omit<Options, 'auth' | 'fetch'> {
   /** The folder of the log. It is created if it is missing. */
   readonly dir: string;
   /**
+   * Lets several processes on this machine use the folder, if each of them says so. One runs the node, and another takes it over when
+   * that one ends. Default: false, so that a second process gets FOLDER_IN_USE.
+   */
+  readonly shared?: boolean | undefined;
+  /**
    * Serves the API and the dashboard on this port of 127.0.0.1, to everyone on this machine. Without it, the node takes a free port,
    * and lets in only those who can read the token in its folder.
    */
@@ -18,7 +23,7 @@ export interface OpenLogOptions extends Omit<Options, 'auth' | 'fetch'> {
   readonly keep?: { readonly days?: number | undefined; readonly gb?: number | undefined } | undefined;
 }
 
-const names = ['dir', 'port', 'keep', 'codec', 'bookmark', 'timeoutMs', 'bufferBytes', 'notice'];
+const names = ['dir', 'shared', 'port', 'keep', 'codec', 'bookmark', 'timeoutMs', 'bufferBytes', 'notice'];
 /** The smallest size limit is a little above what the node accepts, and the largest values are those of the command. */
 const ranges = { days: [1, 100_000], gb: [0.27, 1_000_000] } as const;
 
@@ -29,9 +34,11 @@ const isObject = (value: unknown): value is object => typeof value === 'object' 
 export function checkOptions(options: OpenLogOptions): void {
   if (!isObject(options)) throw new TypeError("openLog takes its options as an object, such as { dir: 'data' }");
   checkNames('openLog', options, names);
-  const { dir, port, keep } = options;
+  const { dir, shared, port, keep } = options;
   if (typeof dir !== 'string' || dir.trim() === '')
     throw new TypeError(`dir must be the path of a folder, but it is ${shown(dir)}`);
+  if (shared !== undefined && typeof shared !== 'boolean')
+    throw new TypeError(`shared must be true or false, but it is ${shown(shared)}`);
   if (port !== undefined) checkPort(port);
   if (keep !== undefined) checkKeep(keep);
 }

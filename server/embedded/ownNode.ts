@@ -1,44 +1,53 @@
 /** Starts the node of a folder in the current thread. It is the only voter of its cluster, and has no port for peers. */
 import { randomBytes } from 'node:crypto';
 import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
+import { explainDiskError } from '../../storage/diskErrors.ts';
 import { FolderLocked, thisProcess } from '../../storage/folderLock.ts';
 import { messageOf } from '../messageOf.ts';
 import { problemsOnStderr } from '../problemsOnStderr.ts';
 import { type StartedNode, startNode } from '../startNode.ts';
 import { untilLeading, untilWritable } from '../writable.ts';
-import { type Access, writeAccess } from './access.ts';
-import { endLeasesOf } from './goneLeases.ts';
-import { forgetWorkers, goneWorkersIn } from './hostWorkers.ts';
+import { type Access, type Starting, writeAccess } from './access.ts';
+import { endLeasesOfOldHost } from './hostWorkers.ts';
+import type { LeaseKeeper } from './leaseKeeper.ts';
 import { configOf, type Place } from './nodeConfig.ts';
+import type { Obstacle } from './owner.ts';
+import { stoppingIn, withdrawStop } from './stopNotes.ts';
 
-export interface Refusal {
-  readonly code: 'FOLDER_IN_USE' | 'PORT_IN_USE' | 'NODE_FAILED';
-  readonly message: string;
-  readonly hint?: string;
+export interface OwnNode {
+  readonly access: Access;
+  stop(): Promise<void>;
 }
 
-export type StartOutcome =
-  | { readonly kind: 'started'; readonly access: Access; stop(): Promise<void> }
-  /** Another thread of this process has locked the folder. */
-  | { readonly kind: 'shared' }
-  | ({ readonly kind: 'refused' } & Refusal);
-
 const clusterHint = 'Start its node with `distributed-log node`, and use connect() instead of openLog().';
+/** Another opening has just won the lock, and the next look at the folder tells which. */
+const lostRaceMs = 5_000;
 
-/** `failed` is called if the node cannot go on, and must end the thread. */
-export async function startOwnNode(place: Place, failed: (reason: string) => void): Promise<StartOutcome> {
-  const token = place.port === undefined ? randomBytes(24).toString('base64url') : undefined;
-  let node: StartedNode | undefined;
+/** `failed` is called if the node cannot go on, and must end the thread. If it rejects, `obstacleOf` explains the error. */
+export async function startOwnNode(
+  place: Place,
+  ids: Required<Pick<Starting, 'opening' | 'folder'>>,
+  keeper: LeaseKeeper,
+  failed: (reason: string) => void,
+): Promise<OwnNode> {
+  const { dir, port, sharing } = place;
+  const token = port === undefined ? randomBytes(24).toString('base64url') : undefined;
+  const options = { hasPeerPort: false, leaseHolders: keeper };
+  const node = await startNode(configOf(place, token), problemsOnStderr, { failed }, options);
   try {
-    node = await startNode(configOf(place, token), problemsOnStderr, { failed }, { hasPeerPort: false });
-    writeAccess(place.dir, { host: thisProcess });
-    await prepare(node, place.dir);
-    const access = { host: thisProcess, url: `http://127.0.0.1:${node.port}`, token, logId: node.facade.logId() };
-    writeAccess(place.dir, access);
-    return { kind: 'started', access, stop: node.stop };
+    const starting = { host: thisProcess, sharing, ...ids };
+    writeAccess(dir, starting);
+    await prepare(node, dir);
+    await endLeasesOfOldHost(dir, thisProcess, node.facade.streams);
+    const stopping = stoppingIn(dir);
+    const holders = await keeper.start(node.facade.streams);
+    for (const opening of stopping) if (!holders.has(opening)) withdrawStop(dir, opening);
+    const access = { ...starting, url: `http://127.0.0.1:${node.port}`, token, logId: node.facade.logId() };
+    writeAccess(dir, access);
+    return { access, stop: node.stop };
   } catch (error) {
-    await node?.stop();
-    return outcomeOf(error, place);
+    await node.stop();
+    throw error;
   }
 }
 
@@ -56,32 +65,19 @@ async function prepare({ facade }: StartedNode, dir: string): Promise<void> {
   // Its calls say why. Reads work meanwhile, and so do the commands that make room on a full disk.
   if (outcome === 'refuses')
     problemsOnStderr.write('warn', 'not_writable', `the log takes no writes. See: distributed-log status --dir ${dir}`);
-  const gone = goneWorkersIn(dir, thisProcess);
-  if (!gone) return;
-  await endLeasesOf(gone, facade);
-  forgetWorkers(dir);
 }
 
-function outcomeOf(error: unknown, { dir, port }: Place): StartOutcome {
+export function obstacleOf(error: unknown, { dir, port }: Place): Obstacle {
   const causes = causesOf(error);
   const locked = causes.find((cause) => cause instanceof FolderLocked);
-  if (locked?.holder === thisProcess) return { kind: 'shared' };
-  if (locked) {
-    const hint =
-      'One process at a time can open a log. For several, give that one the option `port`, and connect() to it.';
-    return { kind: 'refused', code: 'FOLDER_IN_USE', message: locked.message, hint };
-  }
+  if (locked) return { code: 'FOLDER_IN_USE', message: locked.message, patienceMs: locked.isForeign ? 0 : lostRaceMs };
   if (causes.some((cause) => Object(cause).code === 'EADDRINUSE')) {
     const message = `port ${port} is taken: stop the process that uses it, or choose another \`port\``;
-    return { kind: 'refused', code: 'PORT_IN_USE', message };
+    return { code: 'PORT_IN_USE', message };
   }
-  const message = `the log in ${dir} cannot be opened: ${messageOf(error)}`;
-  return {
-    kind: 'refused',
-    code: 'NODE_FAILED',
-    message,
-    ...(error instanceof PartOfCluster && { hint: clusterHint }),
-  };
+  const reason = 'syscall' in Object(error) ? explainDiskError(error as NodeJS.ErrnoException, dir) : messageOf(error);
+  const message = `the log in ${dir} cannot be opened: ${reason}`;
+  return { code: 'NODE_FAILED', message, ...(error instanceof PartOfCluster && { hint: clusterHint }) };
 }
 
 const causesOf = (error: unknown): unknown[] => (error instanceof Error ? [error, ...causesOf(error.cause)] : []);

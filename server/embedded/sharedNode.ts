@@ -1,29 +1,43 @@
 /**
- * The application's side of an embedded node (threadMain.ts). All openings of a folder share one, and the last to leave stops it.
+ * The application's side of an opening (opening.ts). All calls of `openLog` that a thread makes for a folder share one, and the last
+ * client to leave ends it.
  *
- * They find each other through `globalThis`, which outlives a hot reload and is the same for every copy of this library.
+ * They find each other through `globalThis`, which outlives a hot reload and is the same for every copy of this release.
  */
 import { existsSync, mkdirSync, realpathSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import type { Keep } from '../../actors/protocol/membership/changes.ts';
+import { release } from '../../client/copies.ts';
+import { type LeaseHost, nodeRuntime } from '../../client/host.ts';
 import { LogError } from '../../client/node.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { folderRemoved } from '../../storage/removalGuard.ts';
 import { messageOf } from '../messageOf.ts';
 import { packageFile } from '../packageFile.ts';
+import { problemsOnStderr } from '../problemsOnStderr.ts';
 import { Thread } from '../thread/thread.ts';
-import { type Access, accessFileIn } from './access.ts';
-import { addNote } from './hostWorkers.ts';
+import { type Access, accessFileIn, servesPort } from './access.ts';
+import { LeaseReports } from './leaseReports.ts';
 import type { Place } from './nodeConfig.ts';
-import { onStopSignal } from './stopSignals.ts';
+import type { News } from './opening.ts';
+import { noteStop, noteStopSignals } from './stopNotes.ts';
 import type { NodeCalls } from './threadMain.ts';
 
-const registryKey = Symbol.for('distributed-log.embeddedNodes');
+/** A client that shares the opening. */
+export interface Member {
+  /** It gets the reports that go to stderr otherwise. */
+  readonly notice?: ((text: string, error: unknown) => void) | undefined;
+  isClosing?: boolean;
+}
+
+const registryKey = Symbol.for(`distributed-log.openings ${release}`);
 const registry = (): Map<string, SharedNode> => (Object(globalThis)[registryKey] ??= new Map());
 
-/** Creates the folder, and returns the one path that all its names lead to. */
+/** Creates the folder so that only this user can enter it, and returns the one path that all its names lead to. */
 export function folderAt(dir: string): string {
   try {
-    mkdirSync(dir, { recursive: true });
+    mkdirSync(dirname(resolve(dir)), { recursive: true });
+    mkdirSync(dir, { recursive: true, mode: 0o700 });
     return realpathSync.native(dir);
   } catch (cause) {
     const reason = explainDiskError(cause as NodeJS.ErrnoException, dir);
@@ -32,71 +46,75 @@ export function folderAt(dir: string): string {
 }
 
 export class SharedNode {
-  readonly #dir: string;
-  readonly #thread: Thread<NodeCalls, Access>;
-  readonly #opening: Promise<void>;
-  readonly #workers = new Set<string>();
-  #openings = 0;
+  readonly #place: Place;
+  readonly #thread: Thread<NodeCalls, News>;
+  readonly #opened: Promise<void>;
+  readonly #members = new Set<Member>();
+  #id = '';
   #access: Access | undefined;
+  /** Why the node does not answer for now. */
+  #absence: Error | undefined;
   #failure: LogError | undefined;
+  /** These two exist once the opening has had a worker. */
+  #reports: LeaseReports | undefined;
   #stopListening: (() => void) | undefined;
   /** It is set once the node begins to stop, and resolves when the folder is free. */
   #ending: Promise<void> | undefined;
 
   private constructor(place: Place) {
-    this.#dir = place.dir;
+    this.#place = place;
     this.#thread = new Thread(packageFile('dist/server/embedded/threadEntry.js'), {
-      onNotice: (access) => {
-        this.#access = access;
-      },
+      onNotice: (news) => this.#hear(news),
       onFailure: (error) => this.#fail(error),
     });
-    this.#opening = this.#open(place);
+    this.#opened = this.#open(place);
   }
 
-  /** Resolves with the folder's node, once that has read its log. The caller must `leave` it. */
-  static async join(place: Place): Promise<SharedNode> {
+  /** Resolves with the folder's node, once that has read its log. The member must `leave` it. */
+  static async join(place: Place, member: Member): Promise<SharedNode> {
     const nodes = registry();
     nodes.get(place.dir)?.checkFolder();
     while (nodes.get(place.dir)?.ending) await nodes.get(place.dir)?.ending;
     const node = nodes.get(place.dir) ?? new SharedNode(place);
     nodes.set(place.dir, node);
-    await node.enter();
+    await node.enter(member);
     return node;
   }
 
   get ending(): Promise<void> | undefined {
     return this.#ending;
   }
-  /** It changes if the node moves to another thread. */
+  /** It changes if the node moves to another opening. */
   get access(): Access {
     return this.#access as Access;
   }
 
-  /** Returns the node's address, or throws if the node has failed. */
-  locate(): string {
+  /** Returns the node's address, as `Reach` describes it. */
+  locate(mustAnswer = false): string {
     if (this.#failure) throw this.#failure;
+    if (mustAnswer && this.#absence) throw this.#absence;
     return this.access.url;
   }
 
   /** A node whose folder has been deleted must make way for a new one. */
   checkFolder(): void {
-    if (this.#access && !existsSync(accessFileIn(this.#dir))) this.#fail(new Error(folderRemoved));
+    if (this.#access && !existsSync(accessFileIn(this.#place.dir))) this.#fail(new Error(folderRemoved));
   }
 
-  async enter(): Promise<void> {
-    this.#openings++;
+  async enter(member: Member): Promise<void> {
+    this.#members.add(member);
     try {
-      await this.#opening;
+      await this.#opened;
     } catch (error) {
-      await this.leave();
+      await this.leave(member);
       throw error;
     }
   }
 
-  async leave(): Promise<void> {
-    if (--this.#openings > 0) return;
-    if (!this.#failure) this.#noteStop();
+  async leave(member: Member): Promise<void> {
+    this.#members.delete(member);
+    if (this.#members.size > 0) return;
+    if (this.#reports && !this.#failure) noteStop(this.#place.dir, this.#id);
     await this.#end();
   }
 
@@ -106,27 +124,52 @@ export class SharedNode {
     });
   }
 
-  /** Call this before a worker claims anything, so that the next process can end its leases. */
-  noteWorker(worker: string): void {
-    if (this.#workers.has(worker) || this.#ending) return;
-    this.#workers.add(worker);
-    addNote(this.#dir, { host: this.access.host, worker });
-    this.#stopListening ??= onStopSignal(() => this.#noteStop());
-  }
-
-  #noteStop(): void {
-    if (this.#workers.size > 0) addNote(this.#dir, { host: this.access.host, isStopping: true });
+  /** Call this when a worker starts. A node of release 0.11.0 knows nothing of openings. */
+  leaseHost(): LeaseHost | undefined {
+    if (this.#reports || this.#ending || this.access.opening === undefined) return this.#reports;
+    const isClosing = (): boolean => [...this.#members].some((member) => member.isClosing);
+    this.#stopListening = noteStopSignals(this.#place.dir, this.#id, isClosing);
+    this.#reports = new LeaseReports(this.#id, nodeRuntime, (report) => this.#thread.tell('report', report));
+    return this.#reports;
   }
 
   async #open(place: Place): Promise<void> {
     const outcome = await this.#thread.call('open', place).catch(() => Promise.reject(this.#failure));
     if ('code' in outcome) throw new LogError(outcome.code, outcome.message, { hint: outcome.hint });
-    this.#access = outcome;
+    this.#id = outcome.id;
+  }
+
+  #hear(news: News): void {
+    if (news.kind === 'waiting') {
+      // The client knows from this code that the node has not got its call.
+      this.#absence = Object.assign(new Error(news.reason), { code: 'ECONNREFUSED' });
+      if (news.isNotable) this.#warn(news.reason);
+      return;
+    }
+    const { port, dir } = this.#place;
+    const last = this.#access;
+    const { opening } = news.access;
+    this.#absence = undefined;
+    this.#access = news.access;
+    if (last === undefined || opening === undefined || opening === last.opening) return;
+    this.#reports?.noteMove(opening);
+    if (port !== undefined && !servesPort(news.access, port))
+      this.#warn(
+        `port ${port} is closed, because a process without it has taken over the log in ${dir}. Give each process the same \`port\``,
+      );
+  }
+
+  #warn(text: string): void {
+    const notices = new Set([...this.#members].map(({ notice }) => notice));
+    for (const notice of notices) {
+      if (notice) notice(text, new Error(text));
+      else problemsOnStderr.write('warn', 'folder_shared', text);
+    }
   }
 
   #fail(cause: unknown): void {
     const [reason] = messageOf(cause).split('\n');
-    this.#failure ??= new LogError('NODE_FAILED', `the node of the log in ${this.#dir} has failed: ${reason}`, {
+    this.#failure ??= new LogError('NODE_FAILED', `the node of the log in ${this.#place.dir} has failed: ${reason}`, {
       outcome: 'not_done',
       hint: 'Remove the cause, and then call openLog() again or restart the program.',
       cause,
@@ -139,7 +182,7 @@ export class SharedNode {
       this.#stopListening?.();
       if (!this.#failure) await this.#thread.call('stop').catch(() => {}); // It may still fail, and then ends all the same.
       await this.#thread.end();
-      registry().delete(this.#dir);
+      registry().delete(this.#place.dir);
     })();
     return this.#ending;
   }

@@ -9,15 +9,20 @@
 const signals: readonly NodeJS.Signals[] =
   process.platform === 'win32' ? ['SIGINT'] : ['SIGINT', 'SIGHUP', 'SIGTERM', 'SIGUSR2'];
 
+const relistenMs = 1_000;
+
 /** It marks our listeners, which need not go before each other. */
 const ownMark = Symbol.for('distributed-log.stopListener');
 
 /** `hear` must finish its work before it returns. Returns the function that stops listening. */
-export function onStopSignal(hear: () => void): () => void {
+export function onStopSignal(hear: (signal: NodeJS.Signals) => void): () => void {
+  let isListening = true;
   const listener = (signal: NodeJS.Signals): void => {
     process.off(signal, listener);
-    hear();
-    if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+    hear(signal);
+    if (process.listenerCount(signal) === 0) return void process.kill(process.pid, signal);
+    // The program may live on, and get the signal again. By then, a library that raises it again itself has done so.
+    setTimeout(() => isListening && process.prependListener(signal, listener), relistenMs).unref();
   };
   const goFirst = (signal: NodeJS.Signals): void => {
     if (process.listeners(signal).indexOf(listener) > 0)
@@ -33,6 +38,7 @@ export function onStopSignal(hear: () => void): () => void {
   for (const signal of signals) process.prependListener(signal, listener);
   process.on('newListener', stayFirst);
   return () => {
+    isListening = false;
     process.off('newListener', stayFirst);
     for (const signal of signals) process.off(signal, listener);
   };

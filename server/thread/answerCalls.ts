@@ -7,7 +7,9 @@ const post = (message: FromThread): void => port.postMessage(message);
 
 export function answerCalls(calls: Calls): void {
   port.on('message', ({ id, name, args }: ToThread) => {
-    Reflect.apply(calls[name] as Calls[string], undefined, args).then(
+    const result = Reflect.apply(calls[name] as Calls[string], undefined, args);
+    if (id === undefined) return;
+    result.then(
       (value: unknown) => post({ kind: 'done', id, value }),
       (error: unknown) => post({ kind: 'failed', id, error }),
     );

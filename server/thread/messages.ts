@@ -4,7 +4,8 @@
 export type Calls = Readonly<Record<string, (...args: never[]) => Promise<unknown>>>;
 
 export interface ToThread {
-  readonly id: number;
+  /** It is missing if nobody waits for the result. */
+  readonly id?: number;
   readonly name: string;
   readonly args: readonly unknown[];
 }

@@ -69,6 +69,11 @@ export class Thread<Offered extends Calls, Notice> {
     return () => this.#remove(id) !== undefined;
   }
 
+  /** Like `call`, but nobody hears the result. If the function rejects, the thread fails. */
+  tell<Name extends keyof Offered & string>(name: Name, ...args: Parameters<Offered[Name]>): void {
+    this.#worker.postMessage({ name, args } satisfies ToThread);
+  }
+
   /** Ends the thread at once, and resolves when its files and sockets are closed. */
   async end(): Promise<void> {
     this.#ending ??= { error: new Error('its thread has been stopped') };

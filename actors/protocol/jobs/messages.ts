@@ -1,6 +1,8 @@
 /** Reads and builds the messages in a queue's streams. Any client may have written them, so nothing here relies on their form. Pure. */
+
 import { crc32 } from 'node:zlib';
 import { membersIn, objectIn, objectText, oneLine } from '../formats/json.ts';
+import { workerOf } from '../groups/holders.ts';
 import { type Lease, noReason, type Point, type Position } from '../groups/rows.ts';
 import { offsetText, timeText } from '../streams/envelopes.ts';
 import type { StreamMessage } from '../streams/reading.ts';
@@ -85,7 +87,7 @@ export const outcomeFor = (result: string | undefined): Buffer =>
 /** `outcome` is what the worker's node has built. The try is part of it, so that a success needs no further write. */
 export function doneOutcome(outcome: Buffer, { worker, startedAt }: Lease, now: number): Buffer {
   if (worker !== lastTry.worker || startedAt !== lastTry.startedAt || now !== lastTry.now) {
-    const bytes = Buffer.from(`,"attempt":[${JSON.stringify(worker)},${startedAt ?? now},${now}]}`);
+    const bytes = Buffer.from(`,"attempt":[${JSON.stringify(workerOf({ worker }))},${startedAt ?? now},${now}]}`);
     lastTry = { worker, startedAt, now, bytes };
   }
   const length = Math.max(0, outcome.length - 1);
@@ -126,7 +128,7 @@ const attemptFields = (worker: string, startedAt: number, endedAt: number): stri
 
 /** `thrown` is the error as JSON. A lease that is older than its queue's declaration does not say when it began. */
 export const failedAttempt = ({ worker, startedAt }: Lease, now: number, thrown: string): Buffer =>
-  Buffer.from(`{${attemptFields(worker, startedAt ?? now, now)},"error":${thrown}}`);
+  Buffer.from(`{${attemptFields(workerOf({ worker }), startedAt ?? now, now)},"error":${thrown}}`);
 
 const isTime = (value: unknown): value is number => typeof value === 'number' && !Number.isNaN(+new Date(value));
 

@@ -1,5 +1,7 @@
 /** Gives a job's state and its reason, and counts and lists the jobs of a queue (R89). Nothing else decides what a job's state is. Pure. */
+
 import type { Group } from '../groups/group.ts';
+import { workerOf } from '../groups/holders.ts';
 import { deadLettersOf, type Point, type Position } from '../groups/rows.ts';
 import { type LimitCause, tenantWaitOf } from '../groups/waits.ts';
 import type { StreamLimits } from '../streams/limits.ts';
@@ -106,7 +108,8 @@ export function statusOf(table: Table, group: Group, row: StreamRow, clock: numb
   const error = position.error ?? undefined;
   const isPaused = group.row.isPaused || position.isPaused;
   if (state === 'dying') return { state: 'dead', failures, error };
-  if (state === 'running') return { state, worker: lease?.worker, startedAt: lease?.startedAt, failures };
+  if (state === 'running')
+    return { state, worker: lease ? workerOf(lease) : undefined, startedAt: lease?.startedAt, failures };
   if (state === 'retrying')
     return { state, until: backoff?.until, failures, error, waitsFor: isPaused ? 'pause' : undefined };
   if (isPaused) return { state, waitsFor: 'pause' };

@@ -1,0 +1,101 @@
+/** Finds out which process has a folder, and decides what a thread that wants to open it must do. */
+import { statSync } from 'node:fs';
+import { askHolder, type LockHolder, thisProcess } from '../../storage/folderLock.ts';
+import { type Access, isReady, pidOf, readAccess, type Sharing, type Starting } from './access.ts';
+
+/** It is the same by every path and in every container, and differs in a copy. */
+export function folderIdOf(dir: string): string {
+  const { dev, ino } = statSync(dir, { bigint: true });
+  return `${dev}:${ino}`;
+}
+
+export interface Owner extends LockHolder {
+  /** What the owner has written into the folder. It is missing until then, and if the owner is no embedded node. */
+  readonly access: Access | Starting | undefined;
+}
+
+/** Resolves with undefined if the folder is free. */
+export async function ownerOf(dir: string): Promise<Owner | undefined> {
+  const holder = await askHolder(dir);
+  if (!holder) return undefined;
+  const written = readAccess(dir);
+  const folder = folderIdOf(dir);
+  const isOfFolder = written !== undefined && (written.folder ?? folder) === folder;
+  // A stopped process cannot introduce itself, but it is probably the one that has written the file last.
+  if (holder.id === undefined)
+    return { who: isOfFolder ? pidOf(written) : holder.who, id: undefined, access: undefined };
+  return { ...holder, access: isOfFolder && written.host === holder.id ? written : undefined };
+}
+
+/** Why a thread can neither run the node nor use it for now. */
+export interface Obstacle {
+  readonly code: 'FOLDER_IN_USE' | 'PORT_IN_USE' | 'NODE_FAILED';
+  readonly message: string;
+  readonly hint?: string;
+  /** How long `openLog` waits for it to pass. Default: 0. */
+  readonly patienceMs?: number;
+  /** Whether it passes by itself, so that nobody needs to hear of it. */
+  readonly isRoutine?: boolean;
+}
+
+/** An embedded node writes its access file just after it has taken the lock. */
+const announcingMs = 5_000;
+const silenceMs = 30_000;
+/** An owner that is just ending refuses connections too, but it then releases the lock. */
+const unreachableMs = 3_000;
+
+const inUse = (message: string, rest: Omit<Obstacle, 'code' | 'message'>): Obstacle => ({
+  code: 'FOLDER_IN_USE',
+  message,
+  ...rest,
+});
+
+export const silentOwner = (dir: string, who: string): Obstacle =>
+  inUse(`the process that has the log in ${dir} (${who}) does not answer, because it is stopped or hangs`, {
+    hint: 'Resume that process, or end it. Another one then takes the log over.',
+    patienceMs: silenceMs,
+  });
+
+export const unreachableOwner = (dir: string, who: string): Obstacle =>
+  inUse(
+    `the process that has the log in ${dir} (${who}) cannot be reached at 127.0.0.1, so it is probably in another container`,
+    {
+      hint: 'Containers can share a folder only if they also share their network, as those of one pod do. Otherwise run a node with `distributed-log node`, and connect() to it.',
+      patienceMs: unreachableMs,
+    },
+  );
+
+/** Returns the access to the owner's node, if a thread with this `sharing` may use it now. Pure. */
+export function admissionBy({ who, id, access }: Owner, dir: string, sharing: Sharing): Access | Obstacle {
+  const isOwn = id === thisProcess;
+  const taken = `${dir} is in use by another process (${who})`;
+  if (!isOwn && sharing !== 'processes') return inUse(taken, { hint: sharingHint(access?.sharing) });
+  if (id === undefined) return silentOwner(dir, who);
+  if (!access) {
+    const node = isOwn
+      ? 'this process has started with serve()'
+      : `another process (${who}) has started without openLog()`;
+    return inUse(`${dir} is in use by a node that ${node}`, {
+      hint: 'Use connect() for that node.',
+      patienceMs: announcingMs,
+    });
+  }
+  if (!isOwn && access.sharing === 'command')
+    return inUse(`a command (${who}) has opened ${dir}, so this program waits until it has ended`, {
+      patienceMs: Infinity,
+    });
+  if (!isOwn && access.sharing !== 'processes')
+    return inUse(`${taken}, which does not share it`, {
+      hint: 'Give openLog() the option `shared: true` in that process too, and restart it.',
+    });
+  if (isReady(access)) return access;
+  return inUse(`another process (${who}) is reading the log in ${dir}`, { patienceMs: Infinity, isRoutine: true });
+}
+
+function sharingHint(owners: Sharing | undefined): string {
+  if (owners === 'processes')
+    return 'That process shares the folder, so give openLog() the option `shared: true` here too.';
+  if (owners === 'command')
+    return 'That process is a command. With the option `shared: true`, openLog() waits for its end.';
+  return 'To let several processes use the folder, give openLog() the option `shared: true` in each of them.';
+}

@@ -1,0 +1,65 @@
+/** A guest's connection to the opening that runs the node. It tells when that one has ended, and when it has fallen silent. */
+import { connect } from 'node:net';
+import type { Access } from './access.ts';
+import { beatMs, type Presence } from './presence.ts';
+
+/** It hears nothing unless the owner has greeted the guest. */
+export interface VisitListener {
+  silent(): void;
+  /** The owner is not silent any more. */
+  answering(): void;
+  gone(): void;
+}
+
+const greetingMs = 1_000;
+const silenceMs = 2 * beatMs;
+/** This process may have been stopped itself, as all are while a laptop sleeps. So it listens for a moment more before it complains. */
+const confirmMs = 1_000;
+
+export function visit(
+  presence: Presence,
+  access: Access,
+  listener: VisitListener,
+): Promise<'greeted' | 'silent' | 'absent'> {
+  const { opening } = access;
+  if (opening === undefined) return visitOldOwner(access, listener);
+  return new Promise((resolve) => {
+    let state: 'calling' | 'answered' | 'silent' = 'calling';
+    let timer = setTimeout(() => {
+      hangUp();
+      resolve('silent');
+    }, greetingMs);
+    const complain = (): void => {
+      state = 'silent';
+      listener.silent();
+    };
+    const hangUp = presence.watch(opening, 'guest', {
+      hear: () => {
+        if (state === 'silent') listener.answering();
+        state = 'answered';
+        clearTimeout(timer);
+        timer = setTimeout(() => (timer = setTimeout(complain, confirmMs)), silenceMs);
+        resolve('greeted');
+      },
+      gone: () => {
+        clearTimeout(timer);
+        if (state === 'calling') resolve('absent');
+        else listener.gone();
+      },
+    });
+  });
+}
+
+/**
+ * The owner is a copy of release 0.11.0 in this process. An idle connection to its node ends when that stops. The node also closes it
+ * from time to time, which only costs us another look.
+ */
+function visitOldOwner({ url }: Access, { gone }: VisitListener): Promise<'greeted' | 'absent'> {
+  return new Promise((resolve) => {
+    const socket = connect(Number(new URL(url).port), '127.0.0.1', () => {
+      socket.on('close', gone);
+      resolve('greeted');
+    });
+    socket.on('error', () => resolve('absent')).resume();
+  });
+}
