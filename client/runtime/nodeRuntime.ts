@@ -1,5 +1,6 @@
 /** The runtime on Node. Its WebSockets come from the `ws` package and can carry headers. */
 import { socketOpener } from './nodeSocket.ts';
+import { noteWorkerStart } from './reloads.ts';
 import { bufferedRandom, type Runtime, standardRuntime } from './runtime.ts';
 import type { OpenSocket } from './webSocket.ts';
 
@@ -10,4 +11,5 @@ export const nodeRuntime: Runtime = {
   ...standardRuntime,
   random: bufferedRandom,
   openSocket: 'Bun' in globalThis ? openBunSocket : socketOpener(),
+  noteWorkerStart,
 };

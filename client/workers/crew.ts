@@ -42,6 +42,8 @@ export function startCrew(source: StreamSource, plan: WorkPlan, reporter: Report
     },
   };
   for (const work of plan.groups) add(work);
+  const reloadWarning = source.runtime.noteWorkerStart?.(plan.title, source.runtime.now(), stopping.signal);
+  if (reloadWarning) reporter.warn(reloadWarning);
 
   const done = (async (): Promise<void> => {
     // This loop also visits the workers that are added while it waits.
