@@ -81,9 +81,7 @@ the cluster can never read it again. First restart all nodes without ARCHIVE_URL
 
 /** The leader checks only itself, but any node that still has `ARCHIVE_URL` would open a new archive once it leads. */
 async function checkNoneArchives({ target }: CommandContext): Promise<void> {
-  const nodes = (await askNodes(target.urls)).filter(
-    (node) => knowsLeader(node) && !reports(node, 'ARCHIVE_URL_MISSING'),
-  );
+  const nodes = (await askNodes(target)).filter((node) => knowsLeader(node) && !reports(node, 'ARCHIVE_URL_MISSING'));
   const ids = nodes.flatMap(({ health }) => health?.node_id ?? []);
   if (ids.length > 0)
     throw unchanged(

@@ -5,10 +5,11 @@
  * restore of the file would not reuse an id. After a failure the file is still a valid backup of an earlier moment.
  */
 import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
-import { connect, type Log, LogError, type ReadOptions } from '../../client/node.ts';
+import { type Log, LogError, type ReadOptions } from '../../client/node.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
+import { clientFor } from '../shared/clientFor.ts';
 import { clusterSeenBy } from '../shared/clusterCalls.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { fileError } from '../shared/inputs.ts';
@@ -139,7 +140,7 @@ async function copyMessages(file: BackupFile, job: BackupJob): Promise<number> {
 }
 
 async function hasRetention({ target }: BackupJob): Promise<boolean> {
-  const seen = await clusterSeenBy(await askNodes(target.urls), target);
+  const seen = await clusterSeenBy(await askNodes(target), target);
   return seen !== undefined && 'view' in seen && seen.view.keep.bytes + seen.view.keep.seconds > 0;
 }
 
@@ -165,11 +166,8 @@ async function confirmByBookmark(file: BackupFile, log: Log<string>, options: Re
 }
 
 /** Returns a client for the one node that has committed the most messages. Throws if no node can be read. */
-async function connectToFullestNode({
-  target: { urls, timeoutMs, auth },
-  signal,
-}: CommandContext): Promise<Log<string>> {
-  const logs = urls.map((url) => connect([url], { timeoutMs, ...(auth && { auth }) }));
+async function connectToFullestNode({ target, signal }: CommandContext): Promise<Log<string>> {
+  const logs = target.urls.map((url) => clientFor({ ...target, urls: [url] }));
   const answers = await Promise.allSettled(logs.map((log) => lastIdIn(log, { signal })));
   const lastIds = answers.map((answer) => (answer.status === 'fulfilled' ? answer.value : -1));
   const newestId = Math.max(...lastIds);
@@ -181,7 +179,7 @@ async function connectToFullestNode({
 }
 
 async function suggestStale({ target, warn }: CommandContext): Promise<void> {
-  const nodes = await askNodes(target.urls);
+  const nodes = await askNodes(target);
   if (hasLeader(nodes) || nodes.every(({ health }) => health === undefined)) return;
   warn(`A backup needs a majority. To save what the remaining nodes have: ${called} backup --stale FILE\n`);
 }

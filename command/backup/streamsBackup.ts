@@ -163,7 +163,7 @@ async function listAfter(
 /** Chooses the nodes to read from. Returns undefined if the cluster is too old to have streams. */
 async function findStreams(job: BackupJob): Promise<Source | undefined> {
   const { target, isStale } = job;
-  const nodes = await askNodes(target.urls);
+  const nodes = await askNodes(target);
   // Below this format a listing waits for the leader, or for an empty log to be upgraded.
   const seen = await clusterSeenBy(nodes, target);
   if (seen && ('view' in seen ? seen.view.format.agreed < formatOfStreams : seen.isTooOld)) return undefined;

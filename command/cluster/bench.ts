@@ -5,7 +5,7 @@ import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { ClosedLoop, type LoopClient } from '../shared/closedLoop.ts';
 import { firstLocalId } from '../shared/clusterCalls.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { askNode, askNodes } from '../shared/nodes.ts';
+import { askNodes } from '../shared/nodes.ts';
 import { aligned } from '../shared/table.ts';
 
 /** The duration of each measurement, except for writes, which run to a count. */
@@ -84,9 +84,9 @@ async function measured(
     return 1;
   };
   await readLast(log); // Fail early if there is no leader.
-  for (const { url, health } of await askNodes(target.urls)) {
+  for (const { url, health } of await askNodes(target)) {
     if (health === undefined) warn(`${url} does not answer\n`);
-    else await measure(`round trip to ${health.node_id}`, () => roundTrip(url));
+    else await measure(`round trip to ${health.node_id}`, () => roundTrip(url, target));
   }
   if (lastId > 0) {
     let firstId = await firstLocalId(target);
@@ -122,8 +122,8 @@ async function measured(
   return rows;
 }
 
-async function roundTrip(url: string): Promise<number> {
-  const { health, reason } = await askNode(url);
+async function roundTrip(url: string, { fetch }: CommandContext['target']): Promise<number> {
+  const { health, reason } = (await askNodes({ urls: [url], ...(fetch && { fetch }) }))[0] ?? {};
   if (health === undefined) throw new ExitError('failed', `${url} failed while it was measured: ${reason}`);
   return 1;
 }

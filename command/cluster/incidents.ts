@@ -56,14 +56,16 @@ function queryOf(given: Arguments): string {
 }
 
 /** A node without a leader may be cut off from the others, so it is asked last. The first answer will do. */
-async function ask({ urls, auth, timeoutMs }: CommandContext['target'], query: string): Promise<IncidentsView> {
-  const nodes = await askNodes(urls);
+async function ask(target: CommandContext['target'], query: string): Promise<IncidentsView> {
+  const { auth, fetch, timeoutMs } = target;
+  const nodes = await askNodes(target);
   const running = nodes.filter(({ health }) => health !== undefined);
   let failure: string | undefined;
   for (const { url } of running.sort((a, b) => +knowsLeader(b) - +knowsLeader(a))) {
     const reply = await callNode<IncidentsView>(url, {
       path: query === '' ? '/incidents' : `/incidents?${query}`,
       auth,
+      fetch,
       timeoutMs: timeoutMs + recallMs,
       isResult: (body, status) => status === 200 && [body.incidents, body.leaders, body.nodes].every(Array.isArray),
     });

@@ -22,9 +22,9 @@ const confirmations = 4;
 const timeoutsWithoutProgress = 3;
 
 /** Undefined if the call fails, as it does at nodes before 0.11.0. */
-export async function spaceAt({ url }: Seen, { auth, timeoutMs }: Target): Promise<SpaceView | undefined> {
+export async function spaceAt({ url }: Seen, { auth, timeoutMs, fetch }: Target): Promise<SpaceView | undefined> {
   const isResult = (body: SpaceView, status: number): boolean => status === 200 && Array.isArray(body.full_nodes);
-  const reply = await callNode<SpaceView>(url, { path: '/cluster/space', auth, timeoutMs, isResult });
+  const reply = await callNode<SpaceView>(url, { path: '/cluster/space', auth, fetch, timeoutMs, isResult });
   return reply.kind === 'result' ? reply.body : undefined;
 }
 
@@ -47,8 +47,8 @@ async function disksAt(seen: Seen, target: Target): Promise<Disks> {
 }
 
 /** A node refuses writes until it has heard that its peers have room, so the opinion of each one counts. */
-async function fullNodesOf({ urls }: Target): Promise<readonly number[] | undefined> {
-  const answers = (await askNodes(urls)).filter(knowsLeader);
+async function fullNodesOf(target: Target): Promise<readonly number[] | undefined> {
+  const answers = (await askNodes(target)).filter(knowsLeader);
   const ids = answers.flatMap(({ health }) => health?.troubles?.find(({ code }) => code === 'DISK_FULL')?.nodes ?? []);
   return answers.length > 0 ? [...new Set(ids)].sort((a, b) => a - b) : undefined;
 }

@@ -28,7 +28,7 @@ for example without the right token.
   values: [],
   plan: () => async (context) => {
     const { target, isJson, out } = context;
-    const nodes = await askNodes(target.urls);
+    const nodes = await askNodes(target);
     const mixed = mixedLogs(nodes);
     const found = mixed === undefined ? await clusterSeenBy(nodes, target) : { isTooOld: false, words: mixed };
     const [seen, unseen] = found && 'view' in found ? [found] : [undefined, found];
@@ -81,9 +81,18 @@ function wordsOfErasure(nodes: readonly NodeAnswer[]): string {
 }
 
 /** Undefined if the call fails. */
-async function archiveProgress({ url }: Seen, { auth, timeoutMs }: Target): Promise<ArchiveProgressView | undefined> {
+async function archiveProgress(
+  { url }: Seen,
+  { auth, timeoutMs, fetch }: Target,
+): Promise<ArchiveProgressView | undefined> {
   const isResult = (body: ArchiveProgressView, status: number): boolean => status === 200 && 'lag_seconds' in body;
-  const reply = await callNode<ArchiveProgressView>(url, { path: '/cluster/archive', auth, timeoutMs, isResult });
+  const reply = await callNode<ArchiveProgressView>(url, {
+    path: '/cluster/archive',
+    auth,
+    fetch,
+    timeoutMs,
+    isResult,
+  });
   return reply.kind === 'result' ? reply.body : undefined;
 }
 

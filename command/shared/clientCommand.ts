@@ -5,14 +5,15 @@
  * - However a command ends, it leaves nothing that keeps the process alive.
  */
 
-import { connect, type Log, LogError } from '../../client/node.ts';
+import { type Log, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import { type Accepted, Arguments, reportFaults } from '../../server/program/arguments.ts';
 import { writeVisibly } from '../../server/program/visible.ts';
 import { textIn } from '../../server/textFile.ts';
 import { called } from './called.ts';
+import { clientFor } from './clientFor.ts';
 import type { Command, Io } from './command.ts';
-import { fetchKeepingDigits, withDigits } from './digits.ts';
+import { keepingDigits, withDigits } from './digits.ts';
 import { ExitError, exitCodes } from './exitError.ts';
 import { InputFault } from './lines.ts';
 import { askNodes, hasLeader, withoutLeader } from './nodes.ts';
@@ -92,13 +93,10 @@ async function run(
     progress.clear();
     writeVisibly(io.stderr, text);
   };
-  const { urls, timeoutMs, auth, isOwnNode } = target;
-  if (isOwnNode) acceptOwnCertificate();
-  const log = connect(urls, {
-    timeoutMs,
+  if (target.isOwnNode) acceptOwnCertificate();
+  const log = clientFor(target, {
     notice: (text) => progress.tell(() => text),
-    ...(auth && { auth }),
-    ...(keepsDigits && { fetch: fetchKeepingDigits }),
+    ...(keepsDigits && { fetch: keepingDigits(target.fetch) }),
   });
   let exit: ExitError | undefined;
   try {
@@ -126,12 +124,12 @@ function acceptOwnCertificate(): void {
 }
 
 /** Turns an expected error into an `ExitError`. Anything else is a bug, and is rethrown. */
-async function toExitError(error: unknown, signal: AbortSignal, { urls }: Target): Promise<ExitError> {
+async function toExitError(error: unknown, signal: AbortSignal, target: Target): Promise<ExitError> {
   if (error instanceof ExitError) return error;
   if (signal.aborted && signal.reason instanceof ExitError) return signal.reason;
   if (error instanceof InputFault) return new ExitError('failed', error.message);
   if (!(error instanceof LogError)) throw error;
-  const nodes = await askNodes(urls);
+  const nodes = await askNodes(target);
   return hasLeader(nodes) ? new ExitError('failed', wordsOf(error)) : withoutLeader(nodes);
 }
 

@@ -36,12 +36,12 @@ export interface Unseen {
  * because it may have been cut off long ago. Undefined if no node answers.
  */
 export async function clusterSeenBy(nodes: readonly NodeAnswer[], target: Target): Promise<Seen | Unseen | undefined> {
-  const { auth, timeoutMs } = target;
+  const { auth, timeoutMs, fetch } = target;
   const seen: Seen[] = [];
   const failures: (Failure & { readonly url: string })[] = [];
   const ask = async ({ url, health }: NodeAnswer): Promise<void> => {
     if (health === undefined) return;
-    const reply = await callNode<ClusterView>(url, { path: '/cluster', auth, timeoutMs, isResult: isView });
+    const reply = await callNode<ClusterView>(url, { path: '/cluster', auth, fetch, timeoutMs, isResult: isView });
     if (reply.kind === 'result')
       seen.push({ url, nodeId: health.node_id, isLeader: health.is_leader, view: reply.body });
     else failures.push({ ...reply, url });
@@ -62,25 +62,25 @@ const isView = ({ revision, format, nodes }: Partial<ClusterView>, status: numbe
   status === 200 && Number.isSafeInteger(revision) && typeof format?.agreed === 'number' && Array.isArray(nodes);
 
 /** Returns when the oldest message on the disks was written, in Unix seconds, or null if there is none or the call fails. */
-export async function oldestAt({ url, view }: Seen, { auth, timeoutMs }: Target): Promise<number | null> {
+export async function oldestAt({ url, view }: Seen, { auth, timeoutMs, fetch }: Target): Promise<number | null> {
   const path = `/messages?limit=1${view.archive ? `&after=${view.first_id - 1}` : ''}`;
-  const reply = await callNode<readonly WireMessage[]>(url, { path, auth, timeoutMs, isResult: Array.isArray });
+  const reply = await callNode<readonly WireMessage[]>(url, { path, auth, fetch, timeoutMs, isResult: Array.isArray });
   return (reply.kind === 'result' ? reply.body[0]?.physical_timestamp : null) ?? null;
 }
 
 /** The first id that can be read without the archive, whose requests are slow and cost money. Without an archive, this is 1. */
 export async function firstLocalId(target: Target): Promise<number> {
-  const seen = await clusterSeenBy(await askNodes(target.urls), target);
+  const seen = await clusterSeenBy(await askNodes(target), target);
   return seen && 'view' in seen && seen.view.archive ? seen.view.first_id : 1;
 }
 
 /** For commands that change the cluster. They need a leader, so this waits for an election, up to `--timeout`. */
 export async function clusterNow({ target, signal }: Caller): Promise<Seen> {
   const giveUpAt = performance.now() + target.timeoutMs;
-  let nodes = await askNodes(target.urls);
+  let nodes = await askNodes(target);
   while (!hasLeader(nodes) && nodes.some(({ health }) => health !== undefined) && performance.now() < giveUpAt) {
     await pause(askAgainMs, undefined, { signal });
-    nodes = await askNodes(target.urls);
+    nodes = await askNodes(target);
   }
   signal.throwIfAborted();
   const mixed = mixedLogs(nodes);
@@ -125,10 +125,11 @@ const unsure = 'The change may or may not take effect. Check with status; it is 
 /** `revision` is the one that the user saw. The leader refuses the change if the cluster has changed since. */
 export async function changeCluster(
   { url, revision, change }: { readonly url: string; readonly revision: number; readonly change: Change },
-  { target: { auth }, signal }: Caller,
+  { target: { auth, fetch }, signal }: Caller,
 ): Promise<ChangeResult> {
   const reply = await callNode<AnswerOf<typeof patchCluster>>(url, {
     path: '/cluster',
+    fetch,
     patch: { body: change, ifMatch: `"${revision}"` },
     auth,
     timeoutMs: changeMs,

@@ -9,11 +9,13 @@ import { replaceLongNumbers } from '../../client/stored.ts';
 const mark = randomUUID();
 const marked = new RegExp(`"${mark}([^"]+)"`, 'g');
 
-export const fetchKeepingDigits: typeof fetch = async (url, init) => {
-  const response = await fetch(url, init);
-  const json = async () => JSON.parse(replaceLongNumbers(await response.text(), (digits) => `"${mark}${digits}"`));
-  return Object.assign(response, { json });
-};
+export const keepingDigits =
+  (send = fetch): typeof fetch =>
+  async (url, init) => {
+    const response = await send(url, init);
+    const json = async () => JSON.parse(replaceLongNumbers(await response.text(), (digits) => `"${mark}${digits}"`));
+    return Object.assign(response, { json });
+  };
 
 /** Restores the numbers in a text that contains JSON. */
 export const withDigits = (text: string): string => text.replace(marked, '$1');

@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { identityName } from '../../actors/store/identityFile.ts';
 import { LogError } from '../../client/node.ts';
 import { type Access, isReady, readAccess } from '../../server/embedded/access.ts';
+import { Loopback } from '../../server/embedded/loopback.ts';
 import { type Owner, ownerOf } from '../../server/embedded/owner.ts';
 import { folderAt, SharedNode } from '../../server/embedded/sharedNode.ts';
 import { writeVisibly } from '../../server/program/visible.ts';
@@ -40,7 +41,12 @@ export async function runInFolder(wanted: Wanted, io: Io, run: (target: Target) 
     return error.code;
   }
   const { url, token } = reached.access;
-  const target = { urls: [url], timeoutMs: wanted.timeoutMs, ...(token !== undefined && { auth: () => token }) };
+  const target = {
+    urls: [url],
+    timeoutMs: wanted.timeoutMs,
+    fetch: new Loopback().fetch,
+    ...(token !== undefined && { auth: () => token }),
+  };
   return run(target).finally(reached.leave);
 }
 

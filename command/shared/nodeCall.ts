@@ -12,6 +12,7 @@ import type { Target } from './target.ts';
 export interface NodeCall<T> {
   readonly path: string;
   readonly auth?: Target['auth'];
+  readonly fetch: Target['fetch'];
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
   /** Makes the call a PATCH. */
@@ -54,7 +55,7 @@ export async function callNode<T>(url: string, call: NodeCall<T>): Promise<Reply
         ...(token !== undefined && { Authorization: `Bearer ${token}` }),
         ...(patch && { 'Content-Type': 'application/json', 'If-Match': patch.ifMatch }),
       };
-      const answer = await fetch(at, { ...change, headers, redirect: 'manual', signal });
+      const answer = await (call.fetch ?? fetch)(at, { ...change, headers, redirect: 'manual', signal });
       const body = objectIn(await answer.text());
       const location = answer.status >= 300 && answer.status < 400 ? answer.headers.get('Location') : null;
       if (location === null) {

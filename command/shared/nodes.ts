@@ -13,9 +13,11 @@ import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { fitnessCodes } from '../../diagnosis/cluster/fitnessProblems.ts';
 import type { AnswerOf } from '../../http/api/call.ts';
 import type { getHealth } from '../../http/api/health.ts';
+import { Loopback } from '../../server/embedded/loopback.ts';
 import { called } from './called.ts';
 import { ExitError } from './exitError.ts';
 import { callNode } from './nodeCall.ts';
+import type { Target } from './target.ts';
 
 export type Health = AnswerOf<typeof getHealth>;
 export interface NodeAnswer {
@@ -30,11 +32,19 @@ export interface NodeAnswer {
 const healthTimeoutMs = 3_000;
 
 /** Asks all nodes in parallel. The answers are in the order of `urls`. */
-export const askNodes = (urls: readonly string[]): Promise<readonly NodeAnswer[]> => Promise.all(urls.map(askNode));
+export const askNodes = ({ urls, fetch }: Pick<Target, 'urls' | 'fetch'>): Promise<readonly NodeAnswer[]> =>
+  Promise.all(urls.map((url) => answerOf(url, fetch)));
 
-export async function askNode(url: string): Promise<NodeAnswer> {
+/** Asks the embedded node of a folder. A proxy could not reach it, so the call goes directly. */
+export function askNode(url: string): Promise<NodeAnswer> {
+  const loopback = new Loopback();
+  return answerOf(url, loopback.fetch).finally(() => loopback.close());
+}
+
+async function answerOf(url: string, fetch: Target['fetch']): Promise<NodeAnswer> {
   const reply = await callNode<Health>(url, {
     path: '/health',
+    fetch,
     timeoutMs: healthTimeoutMs,
     isResult: ({ node_id, leader_id }) => typeof node_id === 'number' && leader_id !== undefined,
   });

@@ -112,10 +112,17 @@ export class StreamCalls {
   readonly #caller: Caller;
 
   constructor(caller: Caller, { isStale = false, touches = true, logId = null as string | null } = {}) {
-    const { urls, timeoutMs, auth } = caller.target;
+    const { urls, timeoutMs, auth, fetch } = caller.target;
     const notice = (text: string): void => caller.progress.tell(() => text);
     const mode = { isStale, touches, parse: parseWithStoredValues };
-    this.source = rawSource(urls, { ...mode, timeoutMs, notice, bookmark: `${logId ?? ''}@0`, ...(auth && { auth }) });
+    this.source = rawSource(urls, {
+      ...mode,
+      timeoutMs,
+      notice,
+      bookmark: `${logId ?? ''}@0`,
+      ...(auth && { auth }),
+      ...(fetch && { fetch }),
+    });
     this.#caller = caller;
   }
 

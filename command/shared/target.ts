@@ -10,6 +10,8 @@ export interface Target {
   readonly timeoutMs: number;
   /** Reads the token on every call, because its file may have changed. Absent if there is no token. */
   readonly auth?: () => string;
+  /** Replaces the global `fetch`, which may be set to use a proxy. */
+  readonly fetch?: typeof fetch;
   /** Set if the only address is that of the node in this container. */
   readonly isOwnNode?: true;
 }

@@ -211,4 +211,30 @@ test('commands reach an open log, open a closed one, and restore into a new one'
   assert.is((await command(['status', '--urls', 'http://127.0.0.1:1'])).code, 2);
 });
 
+test('commands reach the node directly, even if the global fetch goes through a proxy', async ({
+  open,
+  command,
+  parent,
+}) => {
+  await (await open()).queue('q').add(1, { id: 'a' });
+  const { fetch } = globalThis;
+  globalThis.fetch = () => Promise.reject(new Error('the proxy refuses this address'));
+  try {
+    const backup = ['backup', join(parent, 'backup.ndjson')];
+    for (const words of [
+      ['status'],
+      ['incidents'],
+      ['jobs', 'q', 'a'],
+      ['streams'],
+      ['keep', '--days', '9', '--yes'],
+      backup,
+    ]) {
+      const { code, err } = await command(words);
+      assert.is(code, 0, `${words}: ${err}`);
+    }
+  } finally {
+    globalThis.fetch = fetch;
+  }
+});
+
 test.run();

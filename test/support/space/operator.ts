@@ -43,7 +43,7 @@ export async function followHints(terminal: Terminal, permissions: Permissions =
   let wasWell = false;
   let text = '';
   for (let round = 0; round < maxRounds && commandCount < maxCommands; round++, await terminal.sleep(roundMs)) {
-    const nodes = await askNodes(terminal.urls);
+    const nodes = await askNodes(terminal);
     const isFull = nodes.some(({ health }) => health?.troubles?.some(({ code }) => code === 'DISK_FULL'));
     const isWell = !isFull && nodes.every(knowsLeader);
     if (isWell && wasWell) return;
