@@ -1,7 +1,8 @@
 /** Finds the files of the installed package, also when this code runs inside an application's bundle. */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import Module from 'node:module';
 import { dirname, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { release } from '../client/copies.ts';
 
 /** Bundlers rewrite the calls of `createRequire` that they recognize, but these must happen at run time. */
@@ -35,11 +36,36 @@ export function packageFile(relativePath: string): string {
   }
   throw new Error(
     `distributed-log ${release} needs its file ${relativePath} to run a node, but ${problem}. A bundle cannot contain a node. ` +
-      'Install the whole package where the program runs, and mark it as external: `--external:distributed-log` in esbuild, ' +
-      "`externals` in webpack, or `serverExternalPackages: ['distributed-log']` in Next.js. " +
-      "A build that copies only some files of a package, such as Next's `output: 'standalone'`, cannot run a node.",
+      'Install the package where the program runs, or mark it as external in a build that copies what the program needs: ' +
+      "`traceDeps: ['distributed-log']` in Nitro 3, or `serverExternalPackages: ['distributed-log']` in Next.js. " +
+      'Other bundlers copy nothing, even with `--external:distributed-log` in esbuild or `externals` in webpack.',
   );
 }
+
+/**
+ * Nothing calls this. A tracer reads it, to learn which files a deployment needs. It follows only paths that are written out, and
+ * they start at `dist/library`, where the build puts this code.
+ *
+ * `new URL(path, import.meta.url)` would not do, because bundlers move such a file away from the others.
+ */
+function filesForTracers(): unknown[] {
+  return [
+    // @vercel/nft, which Nitro and Next.js with webpack use, understands these, also in webpack's output.
+    readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../server/embedded/threadEntry.js')),
+    readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../library/serveNode.cjs')),
+    readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../ui')),
+    readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../../package.json')),
+    // This keeps the link by which the program finds the package, if pnpm has installed it.
+    readFileSync(join(process.cwd(), 'node_modules/distributed-log/package.json')),
+    // Turbopack understands only these.
+    readFileSync(join(__dirname, '../server/embedded/threadEntry.js')),
+    readFileSync(join(__dirname, '../library/serveNode.cjs')),
+    readFileSync(join(__dirname, '../ui')),
+    readFileSync(join(__dirname, '../../package.json')),
+  ];
+}
+// Without a reference to the function, a bundler would remove it before the tracer runs.
+Object.assign(packageFile, { filesForTracers });
 
 /** Loads a CommonJS file of the installed package. No bundler follows this call. */
 export function requirePackageFile(relativePath: string): unknown {

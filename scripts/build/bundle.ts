@@ -5,14 +5,17 @@
  * Node.js spends about a millisecond on each ES module that it loads, and a node has several hundred. The bundle halves the time
  * that a restarted node is away.
  *
- * - Dependencies stay outside, so that updating one in an installation takes effect.
+ * - The dependencies of the node's own program stay outside, so that updating one in an installation takes effect.
+ * - The nodes of `openLog()` and `serve()` contain theirs, because an application's build may copy these files without reading them
+ *   (server/packageFile.ts).
  * - Nothing is minified, so stack traces are readable without the source map.
  */
 import { readFile } from 'node:fs/promises';
-import { dirname, relative, sep } from 'node:path';
+import { dirname, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
-import { buildLibrary, ownUrlInCommonJs } from './library.ts';
+import { buildLibrary, ownUrlInCommonJs, withoutAddons } from './library.ts';
+import { writeLicences } from './licences.ts';
 
 const built = (path: string): string => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
@@ -33,9 +36,12 @@ const requiredPackages: Plugin = {
   name: 'required packages',
   setup: ({ onResolve, onLoad }) => {
     onResolve({ filter: /^[@a-z][^:]*$/ }, ({ path, kind }) =>
-      kind === 'import-statement' ? { path, namespace: 'package' } : { external: true },
+      kind === 'import-statement' ? { path, namespace: 'package' } : undefined,
     );
-    onLoad({ filter: /./, namespace: 'package' }, ({ path }) => ({ contents: `module.exports = require('${path}');` }));
+    onLoad({ filter: /./, namespace: 'package' }, ({ path }) => ({
+      contents: `module.exports = require('${path}');`,
+      resolveDir: built('..'),
+    }));
   },
 };
 
@@ -45,25 +51,32 @@ const asModule: BuildOptions = {
 };
 const asCommonJs: BuildOptions = { format: 'cjs', ...ownUrlInCommonJs };
 
-const bundle = (entry: string, outfile: string) =>
-  build({
+/** Resolves with the files that the bundle contains. */
+async function bundle(entry: string, outfile: string, packages: 'bundle' | 'external'): Promise<string[]> {
+  const format = outfile.endsWith('.cjs') ? asCommonJs : asModule;
+  const { metafile } = await build({
     entryPoints: [entry],
     outfile,
     absWorkingDir: built('..'),
     bundle: true,
-    packages: 'external',
+    packages,
     platform: 'node',
-    ...(outfile.endsWith('.cjs') ? asCommonJs : asModule),
+    ...format,
+    define: { ...format.define, ...withoutAddons },
     sourcemap: true,
     sourcesContent: false,
+    metafile: true,
     plugins: [requiredPackages, ownUrls(outfile)],
     logLevel: 'warning',
   });
+  return Object.keys(metafile.inputs).map((path) => posix.join('dist', path));
+}
 
-await buildLibrary();
-await Promise.all([
-  bundle(built('../server/serveNode.js'), built('../library/serveNode.cjs')),
-  bundle(built('../server/main.js'), built('serve.js')),
-  bundle(built('../server/embedded/threadMain.js'), built('../server/embedded/threadEntry.js')),
-  bundle(built('../testing/threadMain.js'), built('../testing/threadEntry.js')),
+const inLibrary = await buildLibrary();
+const inNodes = await Promise.all([
+  bundle(built('../server/serveNode.js'), built('../library/serveNode.cjs'), 'bundle'),
+  bundle(built('../server/embedded/threadMain.js'), built('../server/embedded/threadEntry.js'), 'bundle'),
+  bundle(built('../server/main.js'), built('serve.js'), 'external'),
+  bundle(built('../testing/threadMain.js'), built('../testing/threadEntry.js'), 'external'),
 ]);
+await writeLicences(built('../..'), [...inLibrary, ...inNodes.flat()]);

@@ -26,6 +26,9 @@ const entries = {
 };
 const bundledPackages = ['devalue', 'ws'];
 
+/** Removes the optional addons of `ws` from a bundle. */
+export const withoutAddons = { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' };
+
 export const ownUrlInCommonJs = {
   define: { 'import.meta.url': 'importMetaUrl' },
   banner: { js: "'use strict';\nconst importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
@@ -64,8 +67,8 @@ async function commonJsOf(code: string): Promise<string> {
   return converted.code;
 }
 
-async function writeCode(): Promise<void> {
-  const { outputFiles } = await build({
+async function writeCode(): Promise<string[]> {
+  const { outputFiles, metafile } = await build({
     entryPoints: Object.entries(entries).map(([out, module]) => ({ in: join(dist, `${module}.js`), out })),
     outdir: library,
     outExtension: { '.js': '.mjs' },
@@ -74,15 +77,17 @@ async function writeCode(): Promise<void> {
     splitting: true,
     platform: 'node',
     format: 'esm',
-    define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
+    define: withoutAddons,
     plugins: [dependencies],
     write: false,
+    metafile: true,
     logLevel: 'warning',
   });
   for (const { path, text } of outputFiles) {
     await writeFile(path, text);
     await writeFile(path.replace(/\.mjs$/, '.cjs'), await commonJsOf(text));
   }
+  return Object.keys(metafile.inputs);
 }
 
 /** TypeScript takes a declaration's module system from its extension, so CommonJS needs a copy of all that the entry points reach. */
@@ -98,16 +103,10 @@ async function writeTypes(): Promise<void> {
   }
 }
 
-async function writeLicences(): Promise<void> {
-  const notices = bundledPackages.map(async (name) => {
-    const licence = await readFile(join(dist, '..', 'node_modules', name, 'LICENSE'), 'utf8');
-    return `The files in this folder contain the package ${name}, under this licence:\n\n${licence}`;
-  });
-  await writeFile(join(library, 'LICENSES.txt'), (await Promise.all(notices)).join('\n\n'));
-}
-
-export async function buildLibrary(): Promise<void> {
+/** Resolves with the files that the exports contain. */
+export async function buildLibrary(): Promise<string[]> {
   await rm(library, { recursive: true, force: true }); // The names of chunks change with their contents.
   await mkdir(library);
-  await Promise.all([writeCode(), writeTypes(), writeLicences()]);
+  const [contained] = await Promise.all([writeCode(), writeTypes()]);
+  return contained;
 }

@@ -1,7 +1,7 @@
 /** The package's contents and exports. installed.slow.test.ts installs it. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { createRequire, isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
@@ -59,7 +59,8 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
   });
   const imports = Object.values(metafile.inputs).flatMap((input) => input.imports);
   const packages = imports
-    .filter(({ path, external }) => external && !path.startsWith('node:'))
+    // The bundled package `debug` tries to load supports-color, and does without it.
+    .filter(({ path, external }) => external && !isBuiltin(path) && path !== 'supports-color')
     .map(({ path }) => path);
   return { code: Object.keys(metafile.inputs), packages: [...new Set(packages)] };
 }

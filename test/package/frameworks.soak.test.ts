@@ -1,6 +1,6 @@
-/** Builds and runs the recipes for NestJS and Next.js (docs/guides/recipes.md) in real projects, which install the tarball. */
+/** Builds and runs the recipes for NestJS, Next.js and Nitro (docs/guides/recipes.md) in real projects, which install the tarball. */
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,10 +9,11 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { testLog } from '../../testing/index.ts';
 import { filesIn } from '../support/manual.ts';
+import { freePort } from '../support/ports.ts';
 import { until, untilTrue } from '../support/waiting.ts';
-import { nestFiles, nextFiles } from './frameworks/ownFiles.ts';
+import { nestFiles, nextFiles, nitroFiles } from './frameworks/ownFiles.ts';
 import { Project, type Server, type ServerOptions } from './frameworks/project.ts';
-import { packInto } from './project.ts';
+import { packInto, root } from './project.ts';
 
 const guide = 'docs/guides/recipes.md';
 const scratch = new Project(mkdtempSync(join(tmpdir(), 'frameworks-')));
@@ -55,6 +56,25 @@ async function assertRunsAgainAfter(signal: NodeJS.Signals, project: Project, op
     assert.is((await server.post('/api/outcome', { id })).state, 'done');
     await server.says(new RegExp(`sending to ${signal}`));
   });
+}
+
+const deployedProgram = readFileSync(join(root, 'test/package/project/deployed.mjs'), 'utf8');
+
+/** Copies a build's output to an empty folder, and serves from there. The project is moved away, because a build may remember its path. */
+async function servingDeployed(project: Project, output: string, main: string, use: (server: Server) => Promise<void>) {
+  const deployed = new Project(mkdtempSync(join(scratch.folder, 'deployed-')));
+  cpSync(join(project.folder, output), deployed.folder, { recursive: true, verbatimSymlinks: true });
+  renameSync(project.folder, `${project.folder}.away`);
+  try {
+    await deployed.serving({ args: [main], env: { HOST: '127.0.0.1', HOSTNAME: '127.0.0.1' } }, async (server) => {
+      const ports = [await freePort(), await freePort()];
+      assert.is((await server.post('/api/deployed', { ports })).result, 'sent to ann@example.com');
+      await use(server);
+      assertIsQuiet(server.text());
+    });
+  } finally {
+    renameSync(`${project.folder}.away`, project.folder);
+  }
 }
 
 const Frameworks = suite('frameworks');
@@ -166,6 +186,21 @@ for (const bundler of ['--webpack', '--turbopack']) {
     await next.serving(nextServer('start'), (server) => runJob(server, 'ann'));
   });
 
+  Frameworks(`Next.js ${bundler}: runs from its standalone output alone`, async () => {
+    resetNext();
+    next.write({
+      'next.config.ts': "export default { output: 'standalone' };",
+      'lib/deployed.mjs': deployedProgram,
+      'app/api/deployed/route.js': `
+        import { run } from '../../../lib/deployed.mjs';
+        export const POST = async (request) => Response.json({ result: await run((await request.json()).ports) });`,
+    });
+    assertIsQuiet(await next.run(process.execPath, nextCommand, 'build', bundler));
+    rmSync(join(next.folder, 'app/api/deployed'), { recursive: true });
+    assert.not.ok(existsSync(join(next.folder, '.next/standalone/lib')), 'the whole project was traced');
+    await servingDeployed(next, '.next/standalone', 'server.js', (server) => runJob(server, 'ann'));
+  });
+
   Frameworks(`Next.js ${bundler}: keeps its client and its worker across a hot reload`, async () => {
     resetNext();
     await next.serving(nextServer('dev', bundler), async (server) => {
@@ -210,5 +245,17 @@ for (const bundler of ['--webpack', '--turbopack']) {
     }
   });
 }
+
+// ----------------------------------------------------------------------------------------------------------- Nitro
+
+Frameworks('Nitro: the recipe runs from its output alone', async () => {
+  const nitro = new Project(join(scratch.folder, 'nitro'));
+  nitro.write({ 'package.json': '{ "private": true, "type": "module" }', 'deployed.mjs': deployedProgram });
+  nitro.write({ ...nitroFiles, ...filesIn(guide, 'Nuxt and Nitro') });
+  await nitro.run('npm', 'install', tarball, 'nitropack@2');
+  await nitro.run('npx', 'nitro', 'build');
+  assert.not.ok(existsSync(join(nitro.folder, 'data')));
+  await servingDeployed(nitro, '.output', 'server/index.mjs', (server) => runJob(server, 'ann'));
+});
 
 Frameworks.run();

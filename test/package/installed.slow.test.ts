@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import { captureOutput, freePort } from '../support/clusterScript.ts';
 import { call } from '../support/httpCall.ts';
 import { heavy } from '../support/seeds.ts';
+import { testBuildTools } from './buildTools.ts';
 import { testModuleSystems } from './moduleSystems.ts';
 import { emptyFolder, env, install, root, said, setUpProject } from './project.ts';
 
@@ -71,6 +72,7 @@ Installed('lets a command finish after Ctrl-C, even through npx and its shell', 
 });
 
 testModuleSystems(Installed, folder, () => tarball);
+testBuildTools(Installed, folder);
 
 const nodeProgram = `
 import { type Config, type Logger, openLog, readConfig, type Serving, serve } from 'distributed-log';

@@ -66,10 +66,15 @@ export function setUpProject(folder: string): string {
   return tarball;
 }
 
-/** Installs Jest, TypeScript 5.9 and the package linters in a new folder. Returns a function that gives the path of each command. */
+let toolsFolder: string | undefined;
+
+/** Installs Jest, TypeScript 5.9, a tracer and the package linters, once. Returns a function that gives the path of each command. */
 export function installTools(): (command: string) => string {
-  const folder = emptyFolder();
-  cpSync(join(root, 'test/package/tools'), folder, { recursive: true });
-  said(folder, 'npm', 'ci', '--ignore-scripts', '--prefer-offline');
+  const folder = toolsFolder ?? emptyFolder();
+  if (toolsFolder === undefined) {
+    cpSync(join(root, 'test/package/tools'), folder, { recursive: true });
+    said(folder, 'npm', 'ci', '--ignore-scripts', '--prefer-offline');
+    toolsFolder = folder;
+  }
   return (command) => join(folder, 'node_modules', '.bin', command);
 }

@@ -123,3 +123,22 @@ export async function POST() {
   return Response.json({ clients: seen.size, exports: Object.keys(logModule) });
 }`,
 };
+
+export const nitroFiles: Readonly<Record<string, string>> = {
+  // Nuxt has this layout.
+  'nitro.config.ts': "export default { srcDir: 'server', compatibilityDate: '2026-01-01' };",
+
+  'server/utils/mail.ts': "export const sendMail = async (to: string) => console.log('mailer: sending to', to);",
+
+  'server/api/outcome.post.ts': `
+export default defineEventHandler(async (event) => {
+  const job = (await getWelcomes()).job((await readBody(event)).id);
+  await job.result();
+  return job.status();
+});`,
+
+  'server/api/deployed.post.ts': `
+import { run } from '../../deployed.mjs';
+
+export default defineEventHandler(async (event) => ({ result: await run((await readBody(event)).ports) }));`,
+};

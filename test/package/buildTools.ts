@@ -1,0 +1,39 @@
+/** The tests of a tracer and of a development server. They are part of installed.slow.test.ts, to share its installation. */
+import { cpSync, existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import type { Test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { isSoak } from '../support/seeds.ts';
+import { emptyFolder, installTools, root, runProgram } from './project.ts';
+
+/** Tracing these two takes seconds. They must need no other file, so CI hides their contents, as Turbopack does too. */
+const nodeBundle = /(?:threadEntry\.js|serveNode\.cjs)$/;
+
+export function testBuildTools(test: Test, folder: string): void {
+  test('runs a job and both kinds of node from only the files that a tracer finds', async () => {
+    const program = "import { run } from './deployed.mjs'; console.log(await run(process.env.FREE_PORTS.split(' ')));";
+    writeFileSync(join(folder, 'traced.mjs'), program);
+    const { nodeFileTrace } = createRequire(installTools()('nft'))('@vercel/nft');
+    const readFile = async (path: string) =>
+      nodeBundle.test(path) ? '' : existsSync(path) ? readFileSync(path) : null;
+    const options = { base: folder, processCwd: folder, ...(!isSoak && { readFile }) };
+    const files: string[] = [...(await nodeFileTrace([join(folder, 'traced.mjs')], options)).fileList];
+    const ownFiles = files.filter((file) => !/^(?:node_modules\/|package\.json)/.test(file));
+    assert.equal(ownFiles.sort(), ['deployed.mjs', 'traced.mjs']);
+
+    const deployed = emptyFolder();
+    for (const file of files) cpSync(join(folder, file), join(deployed, file));
+    const output = await runProgram(deployed, process.execPath, 'traced.mjs');
+    assert.equal(output, { stdout: 'sent to ann@example.com\n', stderr: '' });
+  });
+
+  test('says once that a hot reload has left a worker behind, but not of workers that were started on purpose', async () => {
+    symlinkSync(join(root, 'node_modules/vite'), join(folder, 'node_modules/vite'));
+    const { stdout } = await runProgram(folder, process.execPath, 'reloading.mjs');
+    assert.equal(stdout.replace(/(?<=a hot reload).*globalThis\.worker\?\.stop\(\).*/, '').split('\n'), [
+      ...['a loop', 'a second module', 'a log that was closed', 'the advice'],
+      ...['a group', 'group d: a hot reload', 'once more', ''],
+    ]);
+  });
+}
