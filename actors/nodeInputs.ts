@@ -23,6 +23,8 @@ export interface NodeOptions {
   readonly timing?: TimingConfig;
   /** The size of a segment file. Default: 32 MiB. */
   readonly segmentBytes?: number;
+  /** If set, a new log starts with a segment of this size, and later ones grow to `segmentBytes`. */
+  readonly firstSegmentBytes?: number | undefined;
   /** How much of the log's tail is kept in memory. Default: 8 MiB. */
   readonly tailBytes?: number;
   /** The capacity of the idempotency key table. It must be the same on all nodes. */

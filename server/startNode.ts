@@ -42,6 +42,12 @@ import { noFailpoints, noLinks, realClock, realRandom, realWallClock } from './r
 import { release } from './release.ts';
 import { StartFault } from './startFault.ts';
 
+/**
+ * The log of a node without peers starts this small. A node with peers may have to go back to an older release, which cannot go on from
+ * a first segment that is too small for the first batch that it is sent.
+ */
+const firstSegmentBytes = 512 * 1024;
+
 export interface Serving {
   readonly facade: NodeFacade;
   /** Drains the clients, transfers leadership and closes everything. Never rejects. Call it only once. */
@@ -188,6 +194,7 @@ export async function startNode(
     priority: config.priority,
     timing: config.timing,
     segmentBytes: config.segmentBytes,
+    firstSegmentBytes: config.peers.length === 0 ? firstSegmentBytes : undefined,
     streamLimits: config.streamLimits,
     streamSizes: { ...streamSizes, hashSeed: randomInt(2 ** 32) },
     memory: config.memory,

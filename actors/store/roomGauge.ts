@@ -13,8 +13,8 @@ const lowSegments = 8;
 export class RoomGauge {
   table: TableSize;
   readonly #segments: SegmentedLog;
-  /** The number of the last segment that fits on the disk. */
-  #lastFitting = Number.POSITIVE_INFINITY;
+  /** What the log's `createdBytes` will be when no further segment fits on the disk. */
+  #maxCreatedBytes = Number.POSITIVE_INFINITY;
   #reserve = 0;
 
   constructor(segments: SegmentedLog, table: TableSize) {
@@ -23,10 +23,11 @@ export class RoomGauge {
   }
 
   measured(freeBytes: number): void {
-    const { newestSegment, segmentBytes, isCreatingSegment } = this.#segments;
-    const lastFitting = newestSegment + Math.floor(freeBytes / segmentBytes);
+    const { createdBytes, segmentBytes, isCreatingSegment } = this.#segments;
+    const max = createdBytes + Math.floor(freeBytes / segmentBytes) * segmentBytes;
     // A segment that is being created may have taken its space already.
-    this.#lastFitting = isCreatingSegment && this.#lastFitting > lastFitting ? lastFitting + 1 : lastFitting;
+    const mayBeTaken = isCreatingSegment && this.#maxCreatedBytes > max;
+    this.#maxCreatedBytes = mayBeTaken ? Math.min(this.#maxCreatedBytes, max + segmentBytes) : max;
     this.#updateReserve();
   }
 
@@ -45,8 +46,8 @@ export class RoomGauge {
   }
 
   get #bytes(): number {
-    const { unusedBytes, newestSegment, segmentBytes } = this.#segments;
-    return unusedBytes + Math.max(0, this.#lastFitting - newestSegment) * segmentBytes;
+    const { unusedBytes, createdBytes } = this.#segments;
+    return unusedBytes + Math.max(0, this.#maxCreatedBytes - createdBytes);
   }
   /** This flushes the table's cache, which is too slow for every write on a disk with plenty of room. */
   #updateReserve(): void {

@@ -27,9 +27,10 @@ import { IdentityFile } from './identityFile.ts';
 import { TableRecovery } from './image/tableRecovery.ts';
 import { endRescue } from './rescue.ts';
 import { type Recovered as RecoveredSegments, SegmentedLog } from './segments/segments.ts';
+import type { SegmentSizes } from './segments/segmentSizes.ts';
 import { WriteQueue } from './writeQueue.ts';
 
-export interface RecoveryInput {
+export interface RecoveryInput extends SegmentSizes {
   readonly nodeId: NodeId;
   readonly voters: readonly NodeId[];
   readonly disk: Disk;
@@ -38,7 +39,6 @@ export interface RecoveryInput {
   readonly wallClock?: WallClock | undefined;
   readonly log: LogLines;
   readonly failpoints: Failpoints;
-  readonly segmentBytes: number;
   readonly tailBytes: number;
   readonly streamSizes?: StreamSizes;
   readonly keyMemory: KeyMemory;
@@ -132,11 +132,12 @@ function recoverLog(
   done: (outcome: StartOutcome) => void,
 ): void {
   const fail = (reason: string): void => done({ kind: 'failed', reason });
-  const { segmentBytes, tailBytes, log } = input;
+  const { segmentBytes, firstSegmentBytes, tailBytes, log } = input;
   const seed = seedOf(identity);
   const stamp = stampOf(seed, input.keyMemory);
   const segments = new SegmentedLog(input.disk, {
     segmentBytes,
+    firstSegmentBytes,
     cacheBytes: tailBytes,
     recentStreamBytes: input.streamSizes?.recentBytes ?? 0,
     // A rescue takes the log as it is, and may quarantine a part of it before the identity is saved.

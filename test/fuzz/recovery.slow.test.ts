@@ -16,6 +16,7 @@ import {
   BatchGenerator,
   call,
   type DiskWorld,
+  growingSegments,
   namesOf,
   openLog,
   readAll,
@@ -74,12 +75,13 @@ const blow: fc.Arbitrary<DiskFault> = fc.oneof(
 
 interface Story extends DiskWorld {
   readonly author: BatchGenerator;
+  readonly sizes: typeof smallSegments;
 }
 
-function written(steps: readonly Step[]): Story {
+function written(steps: readonly Step[], sizes = smallSegments): Story {
   const world = aDiskWorld();
   const author = new BatchGenerator();
-  const { log } = openLog(world.clock, world.platter.restart());
+  const { log } = openLog(world.clock, world.platter.restart(), sizes);
   let commit = 0;
   for (const { batches, bytes, replaced, isMarker } of steps) {
     if (isMarker && author.end.index > commit) {
@@ -94,7 +96,7 @@ function written(steps: readonly Step[]): Story {
     commit = Math.max(commit, author.items[before - 2]?.batch.endIndex ?? 0);
   }
   world.clock.advance(200); // The next segment may be on its way.
-  return { ...world, author };
+  return { ...world, author, sizes };
 }
 
 interface Kept {
@@ -162,8 +164,8 @@ function strike(story: Story, blows: readonly DiskFault[], frames: readonly Kept
       case 'swapped': {
         const other = names[Math.floor(blow.other * names.length)] as string;
         const theirs = platter.content(other);
-        platter.overwrite(other, 0, content);
-        platter.overwrite(name, 0, theirs);
+        platter.put(other, Buffer.from(content));
+        platter.put(name, Buffer.from(theirs));
       }
     }
   }
@@ -240,8 +242,9 @@ Logs('are recovered up to the first corruption, which counts as damage if a late
     fc.property(
       fc.array(step, { minLength: 1, maxLength: 25 }),
       fc.array(blow, { minLength: 1, maxLength: 3 }),
-      (steps, blows) => {
-        const story = written(steps);
+      fc.constantFrom(smallSegments, growingSegments),
+      (steps, blows, sizes) => {
+        const story = written(steps, sizes);
         const frames = framesOn(story);
         const headers = new Map(
           [...new Set(frames.map(({ segment }) => segment))].map((segment) => [
@@ -253,7 +256,7 @@ Logs('are recovered up to the first corruption, which counts as damage if a late
         strike(story, blows, frames);
         const { items, isProven } = judge(story, frames, headers);
 
-        const { recovered, reported, log } = openLog(story.clock, story.platter.restart());
+        const { recovered, reported, log } = openLog(story.clock, story.platter.restart(), sizes);
         assert.equal(namesOf(reported), namesOf(batchesOf(items)));
         assert.is(recovered.verdict.kind === 'damaged', isProven, recovered.verdict.kind);
         if (recovered.verdict.kind === 'damaged') {
@@ -299,13 +302,13 @@ Logs('with a blank segment are damaged, even if only the header of the next segm
 
 /** Checks that the log accepts writes again, and still has all of them after the next restart. */
 function goesOn(story: Story, items: readonly LogItem[], last: Position): void {
-  const { clock, platter, author } = story;
+  const { clock, platter, author, sizes } = story;
   author.items = [...items];
   author.resume(last);
-  const { log } = openLog(clock, platter.restart());
+  const { log } = openLog(clock, platter.restart(), sizes);
   for (let i = 0; i < 3; i++) assert.is(writeGroup(clock, log, author.group(2, 900), last.index).kind, 'written');
   assert.equal(namesOf(readAll(clock, log, 0, 20_000)), namesOf(author.batches));
-  const { recovered, reported } = openLog(clock, platter.restart());
+  const { recovered, reported } = openLog(clock, platter.restart(), sizes);
   assert.is(recovered.verdict.kind, 'clean');
   assert.equal(namesOf(reported), namesOf(author.batches));
 }

@@ -136,6 +136,7 @@ export class BatchGenerator {
 }
 
 export const smallSegments = { segmentBytes: 16 * 1024, cacheBytes: 4 * 1024 };
+export const growingSegments = { ...smallSegments, firstSegmentBytes: 1024 };
 
 export interface OpenedLog {
   readonly log: SegmentedLog;

@@ -359,6 +359,8 @@ export class SimulatedCluster {
       priority: priorities?.get(id) ?? 0,
       timing: this.#options.timings?.get(id) ?? this.#options.timing ?? defaultTiming,
       segmentBytes: segmentBytes ?? 1024 * 1024,
+      // As in production, the log of a node without peers starts small.
+      firstSegmentBytes: peers.length === 1 ? (segmentBytes ?? 1024 * 1024) / 64 : undefined,
       tailBytes: tailBytes ?? 256 * 1024,
       ...(keyMemory && { keyMemory }),
       streamSizes: {

@@ -2,10 +2,11 @@
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../../ports.ts';
 import type { Place } from '../../protocol/formats/record.ts';
 import { copyFile, endOfData, freeQuarantine, segmentName, segmentsAmong } from './segmentFiles.ts';
+import { createSegment, type SegmentSizes, segmentSizeFor } from './segmentSizes.ts';
 
 export class OpenSegments {
   readonly #disk: Disk;
-  readonly #segmentBytes: number;
+  readonly #sizes: SegmentSizes;
   readonly #failed: (error: DiskError) => void;
   readonly #files = new Map<number, DiskFile>();
   /** Cached scans, by segment. A scan that started at `from` found only zeros after `end`. */
@@ -15,9 +16,9 @@ export class OpenSegments {
   /** The segment numbers, in ascending order. */
   numbers: readonly number[] = [];
 
-  constructor(disk: Disk, segmentBytes: number, failed: (error: DiskError) => void) {
+  constructor(disk: Disk, sizes: SegmentSizes, failed: (error: DiskError) => void) {
     this.#disk = disk;
-    this.#segmentBytes = segmentBytes;
+    this.#sizes = sizes;
     this.#failed = failed;
   }
 
@@ -52,9 +53,11 @@ export class OpenSegments {
       then(file);
     };
     if (this.has(segment)) return this.#disk.open(segmentName(segment), this.or(take));
-    this.#disk.create(
-      segmentName(segment),
-      this.#segmentBytes,
+    createSegment(
+      this.#disk,
+      segment,
+      segment === 1 ? segmentSizeFor(0, this.#sizes) : this.#sizes.segmentBytes,
+      this.#sizes,
       this.or((file) => {
         this.numbers = [...this.numbers, segment].sort((a, b) => a - b);
         take(file);
@@ -107,7 +110,7 @@ export class OpenSegments {
       this.numbers = this.numbers.slice(0, -1);
       this.#disk.remove(segmentName(newest), this.or(removeNewest));
     };
-    this.open(segment, (file) => (file.bytes < this.#segmentBytes ? removeNewest() : then()));
+    this.open(segment, (file) => (file.bytes < this.#sizes.segmentBytes ? removeNewest() : then()));
   }
 
   /** Quarantines everything after `at`: renames the later segments and copies the one that is cut. Nothing is deleted. */

@@ -39,6 +39,7 @@ import { walkFrames } from './frames.ts';
 import { OpenSegments } from './openSegments.ts';
 import type { Replay } from './replay.ts';
 import { segmentName } from './segmentFiles.ts';
+import type { SegmentSizes } from './segmentSizes.ts';
 import { settle } from './settling.ts';
 import { findShortfall } from './shortfall.ts';
 import { KeysAhead, type KnownSegment, type Summaries } from './summaries.ts';
@@ -111,13 +112,13 @@ export class Recovery {
 
   constructor(
     disk: Disk,
-    segmentBytes: number,
+    sizes: SegmentSizes,
     replay: Replay,
     summaries: Summaries | null,
     extent: Extent | undefined,
   ) {
     this.#extent = extent;
-    this.#segments = new OpenSegments(disk, segmentBytes, (error) => this.#done({ kind: 'failed', error }));
+    this.#segments = new OpenSegments(disk, sizes, (error) => this.#done({ kind: 'failed', error }));
     this.#summaries = summaries;
     this.#replay = replay;
   }
@@ -202,7 +203,7 @@ export class Recovery {
     const isLowest = segment === this.#lowest;
     if (isLowest && segment > 1) {
       this.#chain = previousCrc;
-      this.#missingTo = begin.position.index;
+      this.#missingTo = Math.max(1, begin.position.index); // The missing files may have held only a marker.
       this.#replay.beginWith(begin);
     }
     const fits = previousCrc === this.#chain && begin.position.index === this.#replay.end.position.index;

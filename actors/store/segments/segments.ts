@@ -15,6 +15,7 @@
  *   than the writes. It needs no more disk space later. A full disk therefore stops writes only here, and is detected (`hasRoom`)
  *   while half a segment is still left for writes in flight. The end of that segment is reserved for markers, because no file
  *   can be deleted without one.
+ * - Segments may start small and grow (segmentSizes.ts). A write that is too large for the next one waits for a larger one.
  * - A segment that holds an erasure is closed before it is full, and shortened, so that it can be deleted in time (R-D5).
  * - The log's extent is saved after the first write to a segment and before that is reported, and also before a segment is
  *   shortened. So it names the newest segment with acknowledged entries, and never claims more than the disk holds.
@@ -39,6 +40,7 @@ import { type ReadOutcome, SegmentReader } from './reader.ts';
 import { Recovery, type ScanOutcome, type Verdict, type WriterState } from './recovery.ts';
 import { type RecoveryReader, Replay } from './replay.ts';
 import { segmentName } from './segmentFiles.ts';
+import { type SegmentSizes, segmentSizeFor } from './segmentSizes.ts';
 import { Summaries } from './summaries.ts';
 import { type Pace, survey } from './survey.ts';
 import { Surveys } from './surveys.ts';
@@ -48,9 +50,7 @@ export type { ReadOutcome } from './reader.ts';
 export type { Verdict } from './recovery.ts';
 export type { RecoveryReader } from './replay.ts';
 
-export interface SegmentedLogOptions {
-  /** The size of a segment file. It must hold the largest group that is ever written; see `maxGroupBytes`. */
-  readonly segmentBytes: number;
+export interface SegmentedLogOptions extends SegmentSizes {
   /** How many bytes of committed batches recovery returns, in addition to all uncommitted ones. */
   readonly cacheBytes: number;
   /** How much of the newest stream batches stays in memory. Default: none. */
@@ -91,11 +91,17 @@ export interface ExtentKeeper {
   saveExtent(extent: Extent, done: (error: DiskError | null) => void): void;
 }
 
+const marker: FrameItem = { previous: start, batch: null };
+
 /** The space at the end of a segment that is reserved for markers while the disk is full. */
 const roomForMarkers = 16 * frameBytes(0);
 
 /** A segment is shortened to whole pages, so that the file system need not rewrite one that holds frames. */
 const pageBytes = 4096;
+
+/** The size of a new segment that these items fill. */
+const bytesToHold = (items: readonly FrameItem[]): number =>
+  items.reduce((sum, item) => sum + itemBytes(item), segmentHeaderBytes);
 
 const fullSpeed: Pace = { rest: (goOn) => goOn(), isStopped: false };
 
@@ -134,7 +140,7 @@ export class SegmentedLog {
   constructor(disk: Disk, options: Partial<SegmentedLogOptions> = {}) {
     this.#disk = disk;
     this.#options = { ...defaultSegments, ...options };
-    this.#next = new NextSegment(disk, this.#options.segmentBytes);
+    this.#next = new NextSegment(disk, this.#options);
     this.#reader = new SegmentReader(disk);
     this.#summaries = options.stamp === undefined ? null : new Summaries(disk, options.stamp);
     const isTrimmed = (segment: number): boolean => segment < this.#firstKept;
@@ -196,9 +202,9 @@ export class SegmentedLog {
   get segmentBytes(): number {
     return this.#options.segmentBytes;
   }
-  /** The newest segment that exists, which may still be empty. */
-  get newestSegment(): number {
-    return this.#segment + (this.#next.file ? 1 : 0);
+  /** The space that new segments have taken since startup, including one that is still empty. */
+  get createdBytes(): number {
+    return this.#next.createdBytes;
   }
   get isCreatingSegment(): boolean {
     return this.#next.isUnderWay && this.hasRoom;
@@ -232,7 +238,7 @@ export class SegmentedLog {
     const replay = new Replay(reader, this.#options.cacheBytes);
     const recovery = new Recovery(
       this.#disk,
-      this.#options.segmentBytes,
+      this.#options,
       replay,
       this.#summaries,
       this.#options.extent,
@@ -304,7 +310,7 @@ export class SegmentedLog {
 
   /** Writes a marker: a frame without a batch, which records the commit index when there is no batch to carry it. */
   mark(commit: Index, done: (outcome: WriteOutcome) => void): void {
-    this.#begin([{ previous: start, batch: null }], commit, done);
+    this.#begin([marker], commit, done);
   }
 
   /** Whether `drop` would find a file to delete. */
@@ -319,6 +325,8 @@ export class SegmentedLog {
   drop(first: Index, commit: Index, done: (outcome: WriteOutcome) => void): void {
     invariant(first <= this.#locations.commit + 1, 'R35', `entries before ${first} are not all committed`);
     const sparseIndex = this.#locations.beginningBefore(first);
+    // A first segment with only a marker stays until a record can say that entries were trimmed.
+    if (sparseIndex?.before.index === 0) return done({ kind: 'written' });
     const finish = (outcome: WriteOutcome): void => {
       if (outcome.kind === 'written' && sparseIndex && sparseIndex.segment > this.#firstKept) {
         this.#locations.beginWith(sparseIndex);
@@ -374,7 +382,7 @@ export class SegmentedLog {
       this.#put(items, 0, commit, finish);
       return;
     }
-    this.#prepare((outcome) => (outcome.kind === 'written' ? this.#put(items, 0, commit, finish) : finish(outcome)));
+    this.#prepare(items, (outcome) => (outcome.kind === 'written' ? this.#put(items, 0, commit, finish) : finish(outcome)));
   }
 
   #currentFile(): DiskFile {
@@ -390,7 +398,8 @@ export class SegmentedLog {
   /** Writes the items starting at `from`: those that fit go into this segment, the rest into the next, which is ready by then. */
   #put(items: readonly FrameItem[], from: number, commit: Index, done: (outcome: WriteOutcome) => void): void {
     const file = this.#currentFile();
-    if (this.#closing === this.#segment && this.#next.file && this.#fileEnd > 0 && items[from]?.batch) {
+    const isClosing = this.#closing === this.#segment && this.#fileEnd > 0 && items[from]?.batch;
+    if (isClosing && bytesToHold(items.slice(from)) <= (this.#next.file?.bytes ?? 0)) {
       const fileBytes = Math.min(file.bytes, Math.ceil(this.#fileEnd / pageBytes) * pageBytes);
       return this.#saveExtent({ ...this.extent, fileBytes }, done, () =>
         // Recovery accepts either length, so an error here costs only space.
@@ -407,8 +416,14 @@ export class SegmentedLog {
       if (after > file.bytes) break;
       end = after;
     }
+    if (to === from && this.#fileEnd === 0 && items[from]?.batch) {
+      // The first segment is too small for the log's first batch. It gets a marker, because recovery ends at a blank segment.
+      return this.#put([marker], 0, this.#locations.commit, (outcome) =>
+        outcome.kind === 'written' ? this.#put(items, from, commit, done) : done(outcome),
+      );
+    }
     if (to === from) {
-      this.#prepare((outcome) => {
+      this.#prepare(items.slice(from), (outcome) => {
         if (outcome.kind !== 'written') {
           done(from === 0 ? outcome : { kind: 'failed', error: outcome.error });
           return;
@@ -505,24 +520,30 @@ export class SegmentedLog {
     const newest = this.#locations.beginningBefore(Number.POSITIVE_INFINITY);
     if (!newest || newest.firstLamport > at || freeBytes < 2 * this.#options.segmentBytes) return;
     this.#closing = this.#segment;
-    this.#next.make(this.#segment + 1);
+    // This segment has not filled up, so the next one need not be larger.
+    this.#next.make(this.#segment + 1, segmentSizeFor(this.#currentFile().bytes, this.#options));
   }
 
   /** Retries creating the next segment after the disk was full. */
   seekRoom(): void {
-    if (!this.hasRoom) this.#next.make(this.#segment + 1);
+    if (!this.hasRoom) this.#next.make(this.#segment + 1, this.#nextBytes());
   }
 
   /** Preallocates the next segment, once per segment. If the disk is full, the caller must retry with `seekRoom`. */
   #prepareEarly(): void {
     if (this.#preparedFor === this.#segment || this.#fileEnd < this.#currentFile().bytes / 2) return;
     this.#preparedFor = this.#segment;
-    this.#next.make(this.#segment + 1);
+    this.#next.make(this.#segment + 1, this.#nextBytes());
   }
 
-  /** Calls back when the next segment exists. */
-  #prepare(done: (outcome: WriteOutcome) => void): void {
-    this.#next.make(this.#segment + 1, (error) => {
+  #nextBytes(neededBytes = 0): number {
+    return segmentSizeFor(Math.max(neededBytes, 2 * this.#currentFile().bytes), this.#options);
+  }
+
+  /** Calls back when the next segment exists, and can hold these items. */
+  #prepare(items: readonly FrameItem[], done: (outcome: WriteOutcome) => void): void {
+    const neededBytes = bytesToHold(items);
+    this.#next.makeToHold(neededBytes, this.#segment + 1, this.#nextBytes(neededBytes), (error) => {
       if (error) done({ kind: error.kind === 'full' ? 'full' : 'failed', error });
       else done({ kind: 'written' });
     });

@@ -7,6 +7,7 @@ import {
   aDiskWorld,
   BatchGenerator,
   call,
+  growingSegments,
   namesOf,
   openLog,
   readAll,
@@ -17,10 +18,10 @@ import { isFull } from '../../support/seeds.ts';
 
 const Histories = suite('random histories of a log');
 
-const options = { ...smallSegments, stamp: 7 };
 const pace = { rest: (goOn: () => void) => goOn(), isStopped: false };
 
 function play(seed: number): void {
+  const options = { ...(seed % 2 === 0 ? growingSegments : smallSegments), stamp: 7 };
   const { clock, random, platter } = aDiskWorld(seed);
   const author = new BatchGenerator(); // Each batch is one entry, so indexes count batches.
   let { log } = openLog(clock, platter.disk, options);

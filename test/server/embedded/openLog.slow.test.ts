@@ -1,6 +1,6 @@
 /** Opening, sharing and closing a log in this process, and the commands that reach it with `--dir`. */
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -30,6 +30,18 @@ test('keeps its data, and lets in only those who can read its token', async ({ o
   assert.is.not(accessIn(dir).token, token);
   third.queue('q').work(({ value }) => value);
   assert.equal([await third.queue('q').job('a').result(), (await third.get(1))?.value], ['kept', '{"n":1}']);
+});
+
+test('its folder takes at most 2 MiB after ten jobs', async ({ open, dir }) => {
+  const log = await open({ keep: { days: 1 } });
+  const queue = log.queue('q');
+  queue.work(({ value }) => value);
+  for (let i = 0; i < 10; i++) await (await queue.add(`job ${i}`)).result();
+  await log.close();
+  await (await open()).close();
+  const files = readdirSync(dir).map((name) => lstatSync(join(dir, name)));
+  const bytes = files.reduce((sum, { size, blocks }) => sum + Math.max(size, 512 * blocks), 0);
+  assert.ok(bytes <= 2 * 1024 * 1024, `${bytes} bytes`);
 });
 
 test('openings share a node under any name of the folder, until the last is closed', async (world) => {

@@ -1,0 +1,44 @@
+/**
+ * Chooses the size of a new segment file (R-D1).
+ *
+ * A log may start with a small segment. Each later one is then twice as large as its predecessor, and large enough for the write
+ * that waits for it, until the full size is reached.
+ *
+ * On a disk with little free space, every new segment has the full size. The reserve (R38) is counted in whole segments, and a small
+ * one could leave a remainder that the log cannot use.
+ */
+import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
+import { segmentName } from './segmentFiles.ts';
+
+export interface SegmentSizes {
+  /** The full size of a segment file. It must hold the largest group that is ever written; see `maxGroupBytes`. */
+  readonly segmentBytes: number;
+  /** The size of a new log's first segment. Default: all segments have the full size. */
+  readonly firstSegmentBytes?: number | undefined;
+}
+
+/** A disk needs room for this many full segments to get a small one. That is more than the reserve of a log that is still small. */
+const minFreeSegments = 8;
+
+/** The size of the smallest segment that holds `bytes`. */
+export function segmentSizeFor(bytes: number, { segmentBytes, firstSegmentBytes }: SegmentSizes): number {
+  let size = firstSegmentBytes ?? segmentBytes;
+  while (size < bytes) size *= 2;
+  return Math.min(size, segmentBytes);
+}
+
+/** Creates a segment of the size `bytes`, or of the full size if the disk has little free space. */
+export function createSegment(
+  disk: Disk,
+  segment: number,
+  bytes: number,
+  { segmentBytes }: SegmentSizes,
+  done: DiskCallback<DiskFile>,
+): void {
+  const name = segmentName(segment);
+  if (bytes === segmentBytes) return disk.create(name, bytes, done);
+  disk.space((space) => {
+    const isTight = space.ok && space.value.totalBytes > 0 && space.value.freeBytes < minFreeSegments * segmentBytes;
+    disk.create(name, isTight ? segmentBytes : bytes, done);
+  });
+}
