@@ -5,6 +5,7 @@ import type { LogLines } from '../actors/ports.ts';
 import type { HealthNeeds } from '../diagnosis/cluster/problems.ts';
 import type { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import type { AnswerRoom } from './answer/answerRoom.ts';
+import type { ClientWarning } from './answer/clientWarning.ts';
 import type { FixedAnswer } from './answer/fixedAnswer.ts';
 import type { LimitedReads } from './answer/limitedReads.ts';
 import type { LiveCalls } from './answer/liveCalls.ts';
@@ -62,6 +63,7 @@ export interface Edge extends HealthNeeds {
   readonly longReads: LimitedReads;
   readonly liveCalls: LiveCalls;
   readonly sickness: Sickness;
+  readonly clientWarning: ClientWarning;
   readonly webSockets: WebSockets;
   /** The open append streams, which are ended on shutdown. */
   readonly streams: Set<{ end(): void; endWithin(ms: number): void }>;

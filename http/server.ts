@@ -18,6 +18,7 @@ import type { LogLines } from '../actors/ports.ts';
 import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { eventStreamType, jsonType, retryEventOf } from './answer/answer.ts';
 import { AnswerRoom } from './answer/answerRoom.ts';
+import { ClientWarning } from './answer/clientWarning.ts';
 import { type ErrorCode, HttpError } from './answer/errors.ts';
 import { LimitedReads } from './answer/limitedReads.ts';
 import { LiveCalls } from './answer/liveCalls.ts';
@@ -80,6 +81,8 @@ export interface HttpOptions extends AccessOptions {
   readonly chaos?: Chaos;
   /** Whether the dashboard may request the state of the actors. */
   readonly showsActors?: boolean;
+  /** Whether `openLog` has started the node. Advice then names its options instead of commands. */
+  readonly isEmbedded?: boolean;
   /** Exposes every actor event, including its contents. Set only if inspection is enabled. */
   readonly inspect?: Inspect;
   /** The peers that recently failed the handshake because their secret differs. /health reports them. */
@@ -152,6 +155,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     longReads,
     liveCalls: new LiveCalls(),
     sickness: new Sickness(options.node),
+    clientWarning: new ClientWarning(options.node, options.log, options.isEmbedded ?? false),
     webSockets: createWebSockets({ maxFrameBytes: maxBodyBytes, stallMs: limits.stallMs }),
     streams: new Set(),
     callSockets: new Set(),

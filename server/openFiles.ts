@@ -4,6 +4,8 @@
  * The most that the log, the peers and the process itself can need is reserved, so clients are refused before any of those runs
  * out of file descriptors.
  */
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 
 /** Reserved for the process, the replicated log, its readers and the log file, with some headroom. */
 const ownFiles = 80;
@@ -32,11 +34,19 @@ export function roomForClients(wanted: number, peers: number, filesMax: number =
   return { maxConnections: Math.min(wanted, room - maxSurplus), maxSurplus };
 }
 
-/** Node has already raised the soft limit as far as it can. Returns Infinity if there is no limit, as on Windows. */
+/**
+ * Node has already raised the soft limit as far as it can. Returns Infinity if there is no limit, as on Windows, or if it is unknown.
+ * `process.report` has the limit too, but it blocks on a reverse DNS look-up for each end of each open socket.
+ */
 function openFilesMax(): number {
-  const { userLimits } = process.report.getReport() as {
-    readonly userLimits?: { readonly open_files?: { readonly soft: number | string } };
-  };
-  const soft = userLimits?.open_files?.soft;
-  return typeof soft === 'number' ? soft : Number.POSITIVE_INFINITY;
+  if (process.platform === 'win32') return Number.POSITIVE_INFINITY;
+  try {
+    const limit =
+      process.platform === 'linux'
+        ? /^Max open files +(\S+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
+        : spawnSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8', env: {} }).stdout;
+    return Number(limit) || Number.POSITIVE_INFINITY;
+  } catch {
+    return Number.POSITIVE_INFINITY; // A sandbox may hide /proc, or forbid child processes.
+  }
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
 import type { Logger } from './logger.ts';
 import { requirePackageFile } from './packageFile.ts';
-import { problemsOnStderr } from './problemsOnStderr.ts';
+import { problemsOnStderr, withoutPeers } from './problemsOnStderr.ts';
 import type { serveNode } from './serveNode.ts';
 import type { NodeListeners, Serving } from './startNode.ts';
 
@@ -18,7 +18,7 @@ import type { NodeListeners, Serving } from './startNode.ts';
  */
 export async function serve(
   config: Config,
-  logger: Logger = problemsOnStderr,
+  logger: Logger = problemsOnStderr(config.peers.length === 0 ? withoutPeers : {}),
   on: NodeListeners = {},
   clock?: Clock,
 ): Promise<Serving> {

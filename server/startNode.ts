@@ -69,7 +69,7 @@ export interface NodeListeners {
 
 export interface StartOptions {
   readonly clock?: Clock | undefined;
-  /** Without a port for peers, no other node can join. Default: true. */
+  /** Without a port for peers, no other node can join, as with `openLog`. Default: true. */
   readonly hasPeerPort?: boolean;
   readonly leaseHolders?: LeaseHolders;
 }
@@ -239,6 +239,7 @@ export async function startNode(
     sessionSecret: config.clusterSecret?.split(' ').sort()[0],
     certificate: credentials.certificate,
     ...(chaos && { kill, chaos }),
+    isEmbedded: !hasPeerPort,
     showsActors: config.inspect !== 'off',
     ...(config.inspect === 'all' && { inspect: (take) => inspectActors(node.root, take) }),
   });

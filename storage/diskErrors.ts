@@ -25,7 +25,7 @@ const tooMany = 'too many files are open: raise the limit of this process (ulimi
 const advice: Readonly<Record<string, string>> = {
   EIO:
     'the device is failing; see the kernel log (dmesg) for details. If a plain copy of the folder to another disk succeeds, ' +
-    'set DATA_DIR to the copy. Otherwise this node cannot be recovered, and the others continue without it',
+    'set DATA_DIR to the copy, or the dir of openLog. Otherwise only other nodes or a backup still have the data',
   EROFS:
     'the file system is read-only, often because its device failed; see the kernel log (dmesg) for details. ' +
     'Otherwise choose another folder',

@@ -26,8 +26,8 @@ import type { Recovered, Violation } from '../runtime/events.ts';
 import { IdentityFile } from './identityFile.ts';
 import { TableRecovery } from './image/tableRecovery.ts';
 import { endRescue } from './rescue.ts';
-import { type Recovered as RecoveredSegments, SegmentedLog } from './segments/segments.ts';
 import type { SegmentSizes } from './segments/segmentSizes.ts';
+import { type Recovered as RecoveredSegments, SegmentedLog } from './segments/segments.ts';
 import { WriteQueue } from './writeQueue.ts';
 
 export interface RecoveryInput extends SegmentSizes {

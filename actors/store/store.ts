@@ -44,6 +44,8 @@ type Events =
 
 export interface StoreContext extends StoreInput {
   readonly nearlyFull: boolean;
+  /** Whether the disk is nearly full, and what is left is also little in absolute terms. */
+  readonly isSpaceLow: boolean;
   readonly closing: (() => void) | null;
   readonly space: Wake;
 }
@@ -59,6 +61,7 @@ const spaceEveryMs = 2000;
 const lowSpaceEveryMs = 100;
 const nearlyFullAt = 0.9;
 const spaceAgainAt = 0.88;
+const lowSpaceBytes = 1e9;
 
 export const store = setup({
   types: { input: {} as StoreInput, context: {} as StoreContext, events: {} as Events },
@@ -126,6 +129,15 @@ export const store = setup({
       tell({ self, system }, 'metrics', { type: 'disk.measured', usedRatio });
       tell({ self, system }, 'writer', { type: 'space.measured', freeBytes });
     },
+    checkLowSpace: enqueueActions(({ context, event, enqueue }) => {
+      if (event.type !== 'space.known') return;
+      const { freeBytes } = event;
+      const isSpaceLow = context.nearlyFull && freeBytes < (context.isSpaceLow ? 2 : 1) * lowSpaceBytes;
+      if (isSpaceLow === context.isSpaceLow) return;
+      enqueue.assign({ isSpaceLow });
+      const message = `the disk has ${Math.round(freeBytes / 1e6)} MB left`;
+      if (isSpaceLow) enqueue(() => context.log.write('info', 'disk_space_low', message, { free_bytes: freeBytes }));
+    }),
     noteNearlyFull: assign({ nearlyFull: true }),
     noteEnoughRoom: assign({ nearlyFull: false }),
     warnNearlyFull: ({ context, event }) => {
@@ -155,6 +167,7 @@ export const store = setup({
   context: ({ input, self }) => ({
     ...input,
     nearlyFull: false,
+    isSpaceLow: false,
     closing: null,
     space: new Wake(input.clock, () => self.send({ type: 'space.due' })),
   }),
@@ -196,9 +209,9 @@ export const store = setup({
         'space.due': { actions: 'askSpace' },
         'room.low': { actions: 'askSpaceSoon' },
         'space.known': [
-          { guard: 'getsFull', actions: ['noteSpace', 'noteNearlyFull', 'warnNearlyFull'] },
-          { guard: 'getsRoom', actions: ['noteSpace', 'noteEnoughRoom'] },
-          { actions: 'noteSpace' },
+          { guard: 'getsFull', actions: ['noteSpace', 'noteNearlyFull', 'warnNearlyFull', 'checkLowSpace'] },
+          { guard: 'getsRoom', actions: ['noteSpace', 'noteEnoughRoom', 'checkLowSpace'] },
+          { actions: ['noteSpace', 'checkLowSpace'] },
         ],
       },
       states: {

@@ -6,6 +6,7 @@
 import { LogError } from '../errors.ts';
 import { roundedIntegerIn } from '../longNumbers.ts';
 import type { StreamSource } from '../streams/calls.ts';
+import { warnUser } from '../streams/warning.ts';
 import type { WorkPlan } from './plan.ts';
 import { originOf, reasonOf, stackOf } from './reasons.ts';
 
@@ -19,6 +20,9 @@ interface Kind {
   counted: number;
   newest: string;
 }
+
+/** The clients that have passed on a node's warning. */
+const warned = /* @__PURE__ */ new WeakSet<object>();
 
 const hintOf = (error: unknown): string => (error instanceof LogError && error.hint ? `\n${error.hint}` : '');
 
@@ -73,6 +77,14 @@ export class Reporter {
       `a value has the number ${digits.slice(0, 100)}, but the handler gets ${+digits}, because JavaScript rounds integers beyond ` +
         `${Number.MAX_SAFE_INTEGER}. Make the producer send such numbers as strings. This is reported only once`,
     );
+  }
+
+  /** Passes on a node's warning about the whole log. A client does that once, however many workers it has. */
+  relayWarning(text: string): void {
+    const { nodes } = this.#source;
+    if (warned.has(nodes)) return;
+    warned.add(nodes);
+    warnUser(this.#source, text);
   }
 
   printFailure(text: string, stream: string, cause: unknown): void {

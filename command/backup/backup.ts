@@ -44,12 +44,15 @@ FILE.streams, which every run writes anew. restore reads both files.
       await checkStreamsFile(job);
       const { file, added } = await saveLog(job);
       const { count, bytes } = file;
-      if (!isJson) await out.say(`${count} messages, ${sizeOf(bytes)}: ${added} new\n`);
+      const plainLine = `${count} messages, ${sizeOf(bytes)}: ${added} new\n`;
+      if (!isJson && count > 0) await out.say(plainLine);
       const saved = await saveStreams({ ...job, plain: { fingerprint: fingerprintOf(file), last_id: file.lastId } });
       await saveBookmark(file, log.bookmark, await checksumsOf(path, count, job)).catch((error: Error) =>
         context.warn(`Warning: ${error.message}\n`),
       );
       const streams = saved?.totals;
+      // A log of jobs has no plain messages, and a line of zeros would look as if nothing was saved.
+      if (!isJson && count === 0 && !streams?.streams) await out.say(plainLine);
       if (isJson)
         await out.say(`${JSON.stringify({ count, new: added, bytes, ...(isStale && { stale: true }), streams })}\n`);
       else if (streams) await out.say(`${wordsOfTotals(streams)}, ${sizeOf(streams.bytes)}: ${streamsPathOf(path)}\n`);

@@ -52,7 +52,8 @@ streams get new, higher offsets. The groups are paused until all is restored, an
       warn(
         `No named streams were restored from ${nameOf(path)}. If the backup has FILE.streams, run: ${called} restore FILE\n`,
       );
-    const words = `${count} messages restored\n${streams ? `${wordsOfTotals(streams)} restored\n` : ''}`;
+    const plainLine = count === 0 && streams?.streams ? '' : `${count} messages restored\n`;
+    const words = `${plainLine}${streams ? `${wordsOfTotals(streams)} restored\n` : ''}`;
     await out.say(isJson ? `${JSON.stringify({ count, streams })}\n` : words);
   },
 });

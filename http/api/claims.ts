@@ -141,8 +141,15 @@ export const claimMessages = call({
   needs: needsToUse,
   waits: true,
   answers: [
-    jsonAnswer(200, 'The lease is committed.', shape.named('Lease', lease), 'Lamport-Time', 'Log-Format'),
-    emptyAnswer('No stream became ready in time.', 'Log-Format'),
+    jsonAnswer(
+      200,
+      'The lease is committed.',
+      shape.named('Lease', lease),
+      'Lamport-Time',
+      'Log-Format',
+      'Log-Warning',
+    ),
+    emptyAnswer('No stream became ready in time.', 'Log-Format', 'Log-Warning'),
   ],
   errors: [...appendErrors, 'GROUP_NOT_FOUND', 'ARCHIVE_UNAVAILABLE', 'TOO_MANY_TAILS'],
   examples: [

@@ -41,7 +41,7 @@ const kept = view<space.KeptAdvice>()('The kept data is too large for the size l
   largest: list('', prefix),
 });
 
-const deleted = view<space.DeletedAdvice>()('Most of a log of over 1 GiB is deleted data, and no limit is set.', {
+const deleted = view<space.DeletedAdvice>()('Most of a large log is deleted data, and no limit is set.', {
   bytes: integer('A low estimate of the deleted data.'),
   log_bytes: integer('The size of the log.'),
   limit,

@@ -53,8 +53,8 @@ export const claimJob = call({
   body: jsonBody(shape.named('JobClaim', jobClaim)),
   waits: true,
   answers: [
-    jsonAnswer(200, 'The lease is committed.', shape.named('ClaimedJob', claimedJob), 'Lamport-Time'),
-    emptyAnswer('No job became ready in time.'),
+    jsonAnswer(200, 'The lease is committed.', shape.named('ClaimedJob', claimedJob), 'Lamport-Time', 'Log-Warning'),
+    emptyAnswer('No job became ready in time.', 'Log-Warning'),
   ],
   errors: [...jobErrors, 'GROUP_DIFFERS', 'GROUP_LIMIT', 'GROUP_NOT_FOUND', 'TOO_MANY_TAILS', 'STREAM_FULL'],
   examples: [

@@ -25,7 +25,7 @@ import type { ClaimPorts } from './claimPorts.ts';
 import { giveBackOf } from './leases.ts';
 import { writeTo } from './writes.ts';
 
-type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls'>;
+type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls' | 'clientWarning'>;
 
 /** The options of each read and write on a claim's way. */
 const step = { timeoutMs: defaultTimeoutMs, lamportTime: undefined };
@@ -139,7 +139,7 @@ export async function runClaim(
   });
   if (isSupervised && typeof answer === 'string' && ctx.req instanceof ClientRequest)
     ctx.req.takeBack = givingBack(edge, claim.delivered);
-  setHeaders(ctx, { 'Lamport-Time': token });
+  setHeaders(ctx, { 'Lamport-Time': token, 'Log-Warning': edge.clientWarning.text });
   sayFormat(edge, ctx);
   return answer === null ? undefined : new JsonText(orThrow(answer));
 }

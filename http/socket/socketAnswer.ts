@@ -9,6 +9,7 @@ const sentHeaders: ReadonlyMap<string, string> = new Map(
     'Lamport-Time',
     'Log-Format',
     'Log-Id',
+    'Log-Warning',
     'Max-Parts',
     'Node-Sick',
     'Stream-Id',

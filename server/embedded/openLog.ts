@@ -5,6 +5,7 @@ import type { Codec, Log } from '../../client/node.ts';
 import { thisProcess } from '../../storage/folderLock.ts';
 import { type Access, pidOf, servesPort } from './access.ts';
 import { Loopback } from './loopback.ts';
+import { withoutRetries } from './notices.ts';
 import { checkOptions, limitsOf, type OpenLogOptions } from './options.ts';
 import { folderAt, type Member, SharedNode } from './sharedNode.ts';
 
@@ -37,7 +38,9 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
       maxPauseMs,
     };
     const connect = connectIn(nodeRuntime, workerName, (start) => hostingWorkers(node, start), reach);
-    const log = connect(node.access.url, { ...clientOptions, auth });
+    const { url } = node.access;
+    const notice = options.notice && withoutRetries(options.notice, url);
+    const log = connect(url, { ...clientOptions, auth, ...(notice && { notice }) });
     if (keep) await node.keep(limitsOf(keep));
     const close = log.close.bind(log);
     let leaving: Promise<void> | undefined;

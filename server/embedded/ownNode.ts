@@ -4,7 +4,6 @@ import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { FolderLocked, thisProcess } from '../../storage/folderLock.ts';
 import { messageOf } from '../messageOf.ts';
-import { problemsOnStderr } from '../problemsOnStderr.ts';
 import { type StartedNode, startNode } from '../startNode.ts';
 import { untilLeading, untilWritable } from '../writable.ts';
 import { type Access, type Starting, writeAccess } from './access.ts';
@@ -13,6 +12,7 @@ import type { LeaseKeeper } from './leaseKeeper.ts';
 import { configOf, type Place } from './nodeConfig.ts';
 import type { Obstacle } from './owner.ts';
 import { stoppingIn, withdrawStop } from './stopNotes.ts';
+import { warningsOf } from './warnings.ts';
 
 export interface OwnNode {
   readonly access: Access;
@@ -33,7 +33,7 @@ export async function startOwnNode(
   const { dir, port, sharing } = place;
   const token = port === undefined ? randomBytes(24).toString('base64url') : undefined;
   const options = { hasPeerPort: false, leaseHolders: keeper };
-  const node = await startNode(configOf(place, token), problemsOnStderr, { failed }, options);
+  const node = await startNode(configOf(place, token), warningsOf(place.dir), { failed }, options);
   try {
     const starting = { host: thisProcess, sharing, ...ids };
     writeAccess(dir, starting);
@@ -64,7 +64,7 @@ async function prepare({ facade }: StartedNode, dir: string): Promise<void> {
   if (outcome === 'late') throw new Error('the node did not become writable in time. Check the disk');
   // Its calls say why. Reads work meanwhile, and so do the commands that make room on a full disk.
   if (outcome === 'refuses')
-    problemsOnStderr.write('warn', 'not_writable', `the log takes no writes. See: distributed-log status --dir ${dir}`);
+    warningsOf(dir).write('warn', 'not_writable', `the log takes no writes. See: distributed-log status --dir ${dir}`);
 }
 
 export function obstacleOf(error: unknown, { dir, port }: Place): Obstacle {

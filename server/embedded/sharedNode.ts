@@ -163,7 +163,7 @@ export class SharedNode {
     const notices = new Set([...this.#members].map(({ notice }) => notice));
     for (const notice of notices) {
       if (notice) notice(text, new Error(text));
-      else problemsOnStderr.write('warn', 'folder_shared', text);
+      else problemsOnStderr().write('warn', 'folder_shared', text);
     }
   }
 

@@ -7,6 +7,7 @@ import type { NodeFacade } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
 import { connect } from '../../client/node.ts';
 import { type Config, type Logger, readConfig, StartFault, serve } from '../../server/index.ts';
+import { roomForClients } from '../../server/openFiles.ts';
 import { realClock } from '../../server/realPorts.ts';
 import { startNode } from '../../server/startNode.ts';
 import { untilWritable } from '../../server/writable.ts';
@@ -63,6 +64,24 @@ for (const [what, [method, path, body]] of Object.entries(firstWrites).slice(isS
       }
     }
   });
+
+Serve('finds the limit on open files without a report, which would look up names in the DNS', async (folder) => {
+  const { platform, report } = process;
+  const { getReport } = report;
+  const { soft } = Object(report.getReport()).userLimits.open_files;
+  report.getReport = () => assert.unreachable() as never;
+  try {
+    await (await serve(await configFor(folder), silent)).stop();
+    for (const value of [platform, 'darwin', 'win32']) {
+      Object.defineProperty(process, 'platform', { value });
+      const limit = (value !== 'win32' && Number(soft)) || Number.POSITIVE_INFINITY;
+      assert.equal(roomForClients(1e12, 0), roomForClients(1e12, 0, limit), value);
+    }
+  } finally {
+    Object.defineProperty(process, 'platform', { value: platform });
+    report.getReport = getReport;
+  }
+});
 
 Serve('a changed id leaves the old folder as it is, and names it when it starts an empty log', async (folder) => {
   const config = await configFor(join(folder, '1'));

@@ -85,6 +85,18 @@ Disks('stops a node at the first failed fsync, and never acknowledges that write
     }
 });
 
+Disks('says once that little space is left, which a large disk at 90 % does not mean', () => {
+  const reports: unknown[] = [];
+  const scenario = Scenario.up({ totalBytes: 1e12 });
+  const { cluster } = scenario;
+  for (const freeBytes of [5e10, 9e8, 8e8]) {
+    cluster.disk(1).faults.freeBytes = freeBytes;
+    cluster.run(5_000);
+    reports.push(scenario.lines('disk_space_low').length);
+  }
+  assert.equal(reports, [0, 1, 1]);
+});
+
 Disks('refuses writes but serves reads while all disks are full, and recovers when there is room (R-D2)', () => {
   const scenario = Scenario.up({ segmentBytes: 16 * 1024, tailBytes: 4096, totalBytes: 10_000_000 });
   const { cluster } = scenario;

@@ -92,6 +92,7 @@ export class OpenApiValidator {
     // Whether these are sent depends on the request: a prefix has no id, and a 204 may not be for a producer. A node is rarely sick.
     const isOptional = (name: string): boolean =>
       name === 'Node-Sick' ||
+      name === 'Log-Warning' ||
       name === 'Stream-Id' ||
       (status === 204 && name.startsWith('Producer-')) ||
       (isTail && name === 'Last-Id');

@@ -66,9 +66,9 @@ export class PlatterAudit {
     this.#begins = [];
   }
 
-  /** Whether a node that starts from this platter would look for this file. */
+  /** Whether a node that starts from this platter would look for this file. It does not look for one that the log has yet to reach. */
   needs(name: string): boolean {
-    return isSegment(name) && numberOf(name) >= this.#first;
+    return isSegment(name) && numberOf(name) >= this.#first && numberOf(name) <= Math.max(1, this.#segment);
   }
 
   /** Whether any segment of the log is rotten, hidden by a summary or not. */

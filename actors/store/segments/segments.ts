@@ -236,13 +236,7 @@ export class SegmentedLog {
   }
   #scan(reader: RecoveryReader, done: (outcome: RecoverOutcome) => void): void {
     const replay = new Replay(reader, this.#options.cacheBytes);
-    const recovery = new Recovery(
-      this.#disk,
-      this.#options,
-      replay,
-      this.#summaries,
-      this.#options.extent,
-    );
+    const recovery = new Recovery(this.#disk, this.#options, replay, this.#summaries, this.#options.extent);
     this.#recovery = recovery;
     const finish = (outcome: ScanOutcome): void => {
       if (outcome.kind === 'failed') {
@@ -382,7 +376,9 @@ export class SegmentedLog {
       this.#put(items, 0, commit, finish);
       return;
     }
-    this.#prepare(items, (outcome) => (outcome.kind === 'written' ? this.#put(items, 0, commit, finish) : finish(outcome)));
+    this.#prepare(items, (outcome) =>
+      outcome.kind === 'written' ? this.#put(items, 0, commit, finish) : finish(outcome),
+    );
   }
 
   #currentFile(): DiskFile {

@@ -27,7 +27,7 @@ export interface SpaceFacts {
 }
 
 export const nearlyFullShare = 0.9;
-/** In a smaller log, deleted data is not worth an operator's attention. */
+/** In a smaller log, deleted data is not worth an operator's attention, unless the disk is small too. */
 const largeLogBytes = 1024 ** 3;
 /** The limit that we suggest for a log of which little is in use. */
 const modestLimitBytes = 5e8;
@@ -125,10 +125,14 @@ function keptAdviceOf({ cluster, streams, mayRead }: SpaceFacts, isShort: boolea
   };
 }
 
-export const isLargeAndUnlimited = ({ status, cluster: { keep } }: SpaceFacts): boolean =>
-  (status.logBytes ?? 0) > largeLogBytes && keep.bytes + keep.seconds === 0;
+/** On a small disk, a log is large once it takes half of the space that it can have, provided that a limit would shrink it. */
+export function isLargeAndUnlimited({ status, cluster }: SpaceFacts): boolean {
+  if (cluster.keep.bytes + cluster.keep.seconds > 0) return false;
+  const halfDisk = Math.min(...voterDisksOf(cluster).map(({ bytes }) => bytes / 2));
+  return (status.logBytes ?? 0) > Math.min(largeLogBytes, Math.max(halfDisk, minLimitOf(cluster)));
+}
 
-function deletedAdviceOf(facts: SpaceFacts): DeletedAdvice | null {
+export function deletedAdviceOf(facts: SpaceFacts): DeletedAdvice | null {
   const { deletedBytes = 0, status } = facts;
   const logBytes = status.logBytes ?? 0;
   if (!isLargeAndUnlimited(facts) || 2 * deletedBytes <= logBytes) return null;

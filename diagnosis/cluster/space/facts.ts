@@ -2,10 +2,17 @@
 import { isError, type NodeFacade } from '../../../actors/facade.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
 import { viewOf } from '../clusterView.ts';
-import { insteadOfTrim, isLargeAndUnlimited, plainMessagesOf, type SpaceFacts, spaceAdviceOf } from './advice.ts';
+import {
+  deletedAdviceOf,
+  insteadOfTrim,
+  isLargeAndUnlimited,
+  plainMessagesOf,
+  type SpaceFacts,
+  spaceAdviceOf,
+} from './advice.ts';
 import { estimateDeletedBytes } from './deletedBytes.ts';
 import type { MayRead } from './keptPrefixes.ts';
-import type { SpaceView } from './spaceView.ts';
+import type { DeletedAdvice, SpaceView } from './spaceView.ts';
 import { surveyOf } from './survey.ts';
 
 export function spaceFactsOf(status: NodeStatus, node: NodeFacade, mayRead: MayRead): SpaceFacts {
@@ -17,15 +24,24 @@ export function spaceFactsOf(status: NodeStatus, node: NodeFacade, mayRead: MayR
   return { ...facts, streams: { table, commitIndex, localStartIndex, survey } };
 }
 
+async function withDeletedBytes(facts: SpaceFacts, node: NodeFacade): Promise<SpaceFacts> {
+  if (!isLargeAndUnlimited(facts)) return facts;
+  const deletedBytes = await estimateDeletedBytes(node.streams, facts.status.logBytes ?? 0, plainMessagesOf(facts) > 0);
+  return { ...facts, deletedBytes };
+}
+
+/** Only the advice about deleted data, which names no stream. Unlike the full advice, it is also given while the disk is nearly full. */
+export async function deletedAdviceAt(node: NodeFacade): Promise<DeletedAdvice | null> {
+  const facts = spaceFactsOf(node.status(), node, () => false);
+  return deletedAdviceOf(await withDeletedBytes(facts, node));
+}
+
 /** The full advice, which also estimates how much of the log is deleted data. That is too much work for a health check. */
 export async function spaceViewOf(node: NodeFacade, mayRead: MayRead): Promise<SpaceView> {
   const status = node.status();
   const facts = spaceFactsOf(status, node, mayRead);
-  const deletedBytes = isLargeAndUnlimited(facts)
-    ? await estimateDeletedBytes(node.streams, status.logBytes ?? 0, plainMessagesOf(facts) > 0)
-    : 0;
   return {
-    ...spaceAdviceOf({ ...facts, deletedBytes }),
+    ...spaceAdviceOf(await withDeletedBytes(facts, node)),
     instead_of_trim: insteadOfTrim(facts),
     start_index: facts.streams?.localStartIndex ?? 0,
     commit_index: status.commitIndex,

@@ -88,7 +88,7 @@ Streams(
     await user.call('PUT', 'brief', json, '[1,2]');
     assert.match(
       (await user.succeeds(['backup', file])).out,
-      /\n1 stream with 2 messages, \d+ bytes: .*backup\.streams\n$/,
+      /^1 stream with 2 messages, \d+ bytes: .*backup\.streams\n$/,
     );
     assert.is((await user.succeeds(['streams', '--delete', 'brief'])).out, 'The stream brief is deleted.\n');
     assert.is((await user.succeeds(['streams', '--delete', 'brief'])).out, 'There is no stream brief.\n');

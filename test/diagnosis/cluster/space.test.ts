@@ -1,6 +1,7 @@
 /** The advice about disk space, for real streams on disks whose sizes are made up. */
 import * as assert from 'uvu/assert';
 import { minRetainedBytesOf } from '../../../actors/protocol/membership/changes.ts';
+import { connect } from '../../../client/node.ts';
 import { estimateDeletedBytes } from '../../../diagnosis/cluster/space/deletedBytes.ts';
 import type { SpaceView } from '../../../diagnosis/cluster/space/spaceView.ts';
 import { makeToken, tokensIn } from '../../../http/auth/tokenFile.ts';
@@ -103,6 +104,51 @@ Space('takes neither live messages nor their overhead for deleted data', async (
   assert.not.ok(await isMostlyDeleted(world));
   await post(world, '/v1/delete', { prefix: 'gone/' });
   assert.ok(await isMostlyDeleted(world));
+});
+
+/** Runs jobs on two queues of a new client, and returns what its `notice` has heard. */
+async function noticesOfWorkers({ url }: HttpWorld): Promise<string[]> {
+  const heard: string[] = [];
+  const log = connect(url, { notice: (text) => heard.push(text) });
+  try {
+    for (const name of ['a', 'b']) {
+      const queue = log.queue(name);
+      const jobs = [await queue.add('1'), await queue.add('2'), await queue.add('3')];
+      queue.work(({ value }) => value);
+      for (const job of jobs) await job.result();
+      await (await queue.add('4')).result();
+    }
+  } finally {
+    await log.close();
+  }
+  return heard;
+}
+
+async function deleteMostOf(world: HttpWorld, log: number, free: number): Promise<void> {
+  const { node } = world;
+  await write(world, ['gone/0'], 1);
+  await post(world, '/v1/delete', { prefix: 'gone/' });
+  node.statusPatch = { logBytes: log, diskUsed: log / (log + free) };
+  node.clusterPatch = { nodes: node.cluster().nodes.map((each) => ({ ...each, space: { log, free } })) };
+}
+
+Space('a client with workers is told once that deleted data fills the disk, until a limit is set', async (world) => {
+  await deleteMostOf(world, 2e9, 1e8);
+  const [warning, ...others] = await noticesOfWorkers(world);
+  assert.match(warning ?? '', /is deleted data.* run: distributed-log keep --gb 0.5\. .* removes only deleted data/);
+  assert.equal(others, []);
+  world.node.clusterPatch = { keep: { bytes: 5e8, seconds: 0 } };
+  assert.equal(await noticesOfWorkers(world), []);
+});
+
+Space('a program with openLog is told its option, and sooner on a small disk', { isEmbedded: true }, async (world) => {
+  await deleteMostOf(world, 6e8, 4e8);
+  assert.match((await noticesOfWorkers(world)).join(), 'add this option to openLog(): keep: { gb: 0.5 }.');
+});
+
+Space('nobody is told of deleted data in a log that is small for its disk', async (world) => {
+  await deleteMostOf(world, 6e8, 1e10);
+  assert.equal(await noticesOfWorkers(world), []);
 });
 
 Space.run();

@@ -1,6 +1,17 @@
 /** Opening, sharing and closing a log in this process, and the commands that reach it with `--dir`. */
 import { once } from 'node:events';
-import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -203,7 +214,9 @@ test('commands reach an open log, open a closed one, and restore into a new one'
   const file = join(parent, 'backup.ndjson');
   const log = await open();
   await log.queue('q').add(1, { id: 'a' });
-  assert.is((await command(['backup', file])).code, 0);
+  const saved = await command(['backup', file]);
+  assert.is(saved.code, 0);
+  assert.not.match(saved.out, /^0 messages/);
   await log.close();
 
   // Something else listens at the old address by now.

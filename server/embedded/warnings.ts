@@ -1,0 +1,29 @@
+/** What a program that uses `openLog` hears from its node. It has no environment variables to set, and no other node to turn to. */
+import { sayMs } from '../../actors/protocol/election/fitnessWords.ts';
+import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
+import type { Logger } from '../logger.ts';
+import { problemsOnStderr, withoutPeers } from '../problemsOnStderr.ts';
+
+export function warningsOf(dir: string): Logger {
+  const makeRoom = `Delete other files, or see how to shrink the log: distributed-log status --dir ${dir}`;
+  return problemsOnStderr({
+    ...withoutPeers,
+    // A program opens far fewer connections than any limit allows.
+    connections_limited: null,
+    // This is about the folders of a local cluster, which are named after their nodes.
+    other_data_found: null,
+    // No job or message depends on the incident history.
+    diary_put_aside: null,
+    diary_failed: null,
+    // A laptop's disk can be 90 % full for years, so the free space decides.
+    disk_nearly_full: null,
+    disk_space_low: (_, { free_bytes }) =>
+      `the disk of ${dir} has only ${sizeOf(Number(free_bytes))} left, and writes are refused once it is full. ${makeRoom}`,
+    disk_full: () => `the disk of ${dir} is full, so writes are refused until there is room. ${makeRoom}`,
+    disk_may_forget: (message) => `${message}. If the data must survive that, choose a dir on a local disk`,
+    node_sick: (_, { cause, ms }) =>
+      cause === 'hungDisk'
+        ? `the disk has not finished a write for ${sayMs(Number(ms))}, so calls must wait. If this recurs, move ${dir} to another disk`
+        : null,
+  });
+}
