@@ -37,7 +37,7 @@ export const connectIn = (
   runtime: Runtime,
   workerName: () => string,
   watching = announcing,
-  reach?: Pick<Reach, 'locate' | 'send' | 'maxPauseMs'>,
+  reach?: Pick<Reach, 'locate' | 'send' | 'maxPauseMs' | 'isEmbedded'>,
 ): Connect =>
   connectBy({
     runtime,

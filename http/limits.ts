@@ -51,6 +51,8 @@ export interface HttpLimits {
   readonly maxUrlBytes: number;
   /** Time limit for receiving all headers. */
   readonly headersTimeoutMs: number;
+  /** How often the connections are checked for headers that are late. */
+  readonly checkMs: number;
   /** How long a client may stall while it sends a body or reads a response. */
   readonly stallMs: number;
   readonly keepAliveMs: number;
@@ -91,6 +93,7 @@ export const defaultLimits: HttpLimits = {
   maxHeaderCount: 100,
   maxUrlBytes,
   headersTimeoutMs: 10_000,
+  checkMs: 1_000,
   stallMs: 30_000,
   keepAliveMs: 65_000, // Longer than the 60 s of common load balancers, so they close first and no request is lost.
   heartbeatMs: 15_000,

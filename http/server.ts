@@ -15,6 +15,7 @@ import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } 
 import { type AddressInfo, Server as NetServer, type Socket } from 'node:net';
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
+import { msUntilPulse } from '../actors/protocol/pulse.ts';
 import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { eventStreamType, jsonType, retryEventOf } from './answer/answer.ts';
 import { AnswerRoom } from './answer/answerRoom.ts';
@@ -110,6 +111,7 @@ export interface HttpServer {
 
 export function createHttpServer(options: HttpOptions): HttpServer {
   const limits: HttpLimits = { ...defaultLimits, ...options.limits };
+  const checkMs = Math.min(limits.checkMs, limits.headersTimeoutMs);
   const connections = new Connections();
   const chaos = options.kill && options.chaos;
   const incidentHistory =
@@ -196,7 +198,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     headersTimeout: limits.headersTimeoutMs,
     // There is no overall timeout: a large body may take as long as it keeps making progress (request/body.ts).
     requestTimeout: 0,
-    connectionsCheckingInterval: Math.min(1000, limits.headersTimeoutMs),
+    connectionsCheckingInterval: checkMs,
     keepAliveTimeout: limits.keepAliveMs,
     requireHostHeader: true,
   };
@@ -217,6 +219,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const plainPosts = new PlainPosts({
     keepAliveMs: limits.keepAliveMs,
     silentMs: limits.headersTimeoutMs,
+    checkMs,
     maxHeaderBytes: limits.maxHeaderBytes,
     take: () => !connections.isLeaving && admission.enter(),
     routeOf: directRouteOf,
@@ -260,15 +263,25 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     answerAfterPending((isPlain && listener.plainSocketOf(socket)) || socket, codeOf(error));
   });
 
+  let pulseTimer: NodeJS.Timeout | undefined;
+  const awaitPulse = (): void => {
+    pulseTimer = setTimeout(pulse, msUntilPulse(performance.now())).unref();
+  };
+  const pulse = (): void => {
+    awaitPulse();
+    edge.eventLoop.mayRest = edge.node.status().peers.length === 0;
+    incidentHistory.pulse();
+    groupMonitor.pulse();
+    edge.feed.pulse();
+  };
+
   const listen = (): Promise<AddressInfo> =>
     new Promise((resolve, reject) => {
       server.once('error', reject);
       server.listen({ port: options.port, host: options.host ?? '127.0.0.1', backlog: 1024 }, () => {
         server.removeListener('error', reject);
         edge.eventLoop.watch((ms) => incidentHistory.paused(ms));
-        incidentHistory.start();
-        groupMonitor.start();
-        edge.feed.start();
+        awaitPulse();
         resolve(server.address() as AddressInfo);
       });
     });
@@ -299,6 +312,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   };
   const stop = (): Promise<void> =>
     new Promise((resolve) => {
+      clearTimeout(pulseTimer);
       edge.eventLoop.stop();
       incidentHistory.stop();
       groupMonitor.stop();

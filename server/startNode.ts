@@ -67,6 +67,9 @@ export interface NodeListeners {
   failed?(reason: string): void;
 }
 
+/** Only programs on the same machine reach an embedded node, so slow clients are not worth a wake-up every second. */
+const rareChecks = { checkMs: 10_000 };
+
 export interface StartOptions {
   readonly clock?: Clock | undefined;
   /** Without a port for peers, no other node can join, as with `openLog`. Default: true. */
@@ -185,7 +188,7 @@ export async function startNode(
   const chaos =
     cuttable && new NodeChaos({ nodeId: config.nodeId, links: cuttable, logger: logger.module('chaos'), flushLog });
   const disk = fileDisk(dataDir, fileSystem);
-  const removal = new RemovalGuard(dataDir, identityName);
+  const removal = new RemovalGuard(dataDir, identityName, hasPeerPort ? undefined : on.failed);
   closers.push(() => removal.close());
   const node = createNode({
     nodeId: config.nodeId,
@@ -229,7 +232,12 @@ export async function startNode(
     allowedHosts: config.allowedHosts ?? [],
     nodeUrls: config.nodeUrls,
     wrongSecretWith: () => links.wrongSecretWith,
-    limits: { ...room, keepAliveMs: config.keepAliveMs, longPollMs: config.longPollMs },
+    limits: {
+      ...room,
+      keepAliveMs: config.keepAliveMs,
+      longPollMs: config.longPollMs,
+      ...(!hasPeerPort && rareChecks),
+    },
     incidentHistory,
     apiToken: config.apiToken ?? undefined,
     tokens: credentials.tokens,

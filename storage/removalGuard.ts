@@ -3,6 +3,7 @@
  * lost when it stops.
  *
  * - After a deletion, every write fails, which stops the node (R-D2). The check costs one fstat for each write to the disk.
+ * - An idle node writes nothing. So a listener can hear of the deletion too, when the node next measures the free space.
  * - After a move, the open files are still the log's, so writes to them succeed.
  * - In both cases no file is created or changed by name, because another log may now live at the same path.
  */
@@ -18,11 +19,13 @@ type Failure = ReturnType<typeof failure>;
 export class RemovalGuard {
   readonly #folder: string;
   readonly #watchedName: string;
+  readonly #onDeleted: ((reason: string) => void) | undefined;
   #fd: number | undefined;
   #mayWatch = true;
 
   /** The watched file stands for the folder once the disk has opened it. It must never be replaced. */
-  constructor(folder: string, watchedName: string) {
+  constructor(folder: string, watchedName: string, onDeleted?: (reason: string) => void) {
+    this.#onDeleted = onDeleted;
     this.#folder = folder;
     this.#watchedName = watchedName;
   }
@@ -41,6 +44,12 @@ export class RemovalGuard {
       rename: (from, to, done) => this.#ifInPlace(done, () => disk.rename(from, to, done)),
       remove: (name, done) => this.#ifInPlace(done, () => disk.remove(name, done)),
       shorten: (name, bytes, done) => this.#ifInPlace(done, () => disk.shorten(name, bytes, done)),
+      space: (done) =>
+        disk.space((outcome) => {
+          const fault = this.#onDeleted && this.#check(() => this.#deletion());
+          if (fault) this.#onDeleted?.(fault.error.message);
+          else done(outcome);
+        }),
     };
   }
 

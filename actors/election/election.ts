@@ -41,6 +41,7 @@ import {
   type ElectionInput,
   type Events,
   endLeadership,
+  endRest,
   follows,
   halt,
   holdAppend,
@@ -136,6 +137,7 @@ const chart = setup({
   actions: {
     // ----------------------------------------------------------------------------------------------- any role
     armHeartbeat,
+    endRest,
     /**
      * Checks whether the leader has gone silent and rearms the timer. `considerProbe` then decides whether to start a pre-vote.
      */
@@ -153,11 +155,13 @@ const chart = setup({
       if ('frame' in event && 'seenEpoch' in event.frame) ballot.see(event.frame.seenEpoch);
       if ('frame' in event && 'epoch' in event.frame) ballot.see(event.frame.epoch);
     },
-    noteLog: ({ context: { ballot, writes } }, { position, fsyncMs, quickestMs, waitingSince }: LogReported) => {
+    noteLog: ({ context, self, system }, { position, fsyncMs, quickestMs, waitingSince }: LogReported) => {
+      const { ballot, writes } = context;
       ballot.position = position;
       ballot.noteFsync(fsyncMs);
       writes.quickestMs = quickestMs;
       writes.batchSince = waitingSince;
+      if (waitingSince !== null) endRest({ context, self, system });
     },
     noteReceiving: ({ context }, peer: NodeId) => context.ballot.receiving(peer, now({ context })),
     noteNear: ({ context }, { peer, near }: { peer: NodeId; near: boolean }) =>
@@ -234,7 +238,7 @@ const chart = setup({
     wake: new Wake(input.clock, () => self.send({ type: 'wake.due' })),
     held: [],
     fitnessLog: new FitnessLog(input.log),
-    timers: { heartbeatAt: 0 },
+    timers: { heartbeatAt: 0, intervalMs: 0, isResting: false },
     writes: { quickestMs: null, batchSince: null, promiseSince: null, wokeAt: Number.NEGATIVE_INFINITY },
     leadership: { drainingFor: null, handoverSent: false, vacancy: null },
     full: { gateway: false, pipeline: false },
@@ -263,7 +267,7 @@ const chart = setup({
     'promise.received': { actions: 'noteEpochs' },
     'nack.received': { actions: 'noteEpochs' },
     'peer.connected': {
-      actions: { type: 'noteConnected', params: ({ event }) => event },
+      actions: [{ type: 'noteConnected', params: ({ event }) => event }, 'endRest'],
     },
     'peer.disconnected': {
       actions: [{ type: 'noteDisconnected', params: ({ event }) => event }, 'lookAround', 'considerProbe'],
@@ -276,7 +280,9 @@ const chart = setup({
     'node.bound': {
       actions: [{ type: 'noteBound', params: ({ event }) => event.roster }, 'lookAround', 'considerProbe'],
     },
-    'configuration.changed': { actions: { type: 'noteConfiguration', params: ({ event }) => event.configuration } },
+    'configuration.changed': {
+      actions: [{ type: 'noteConfiguration', params: ({ event }) => event.configuration }, 'endRest'],
+    },
     'damage.cleared': { actions: 'noteHealed' },
     'node.leave': { actions: ['noteLeaving', 'announceLeft'] },
   },
@@ -348,6 +354,7 @@ const chart = setup({
     // The leader role.
     inOffice: {
       entry: 'lead',
+      exit: 'endRest',
       initial: 'establishing',
       on: {
         'heartbeat.due': { actions: ['noteLate', { type: 'ping', params: true }, 'armHeartbeat', 'checkOffice'] },
@@ -395,8 +402,8 @@ const chart = setup({
           target: 'follower',
           actions: [{ type: 'stepDown', params: ({ event }) => ({ why: 'stuck', reason: event.reason }) }, 'turnGrey'],
         },
-        'disk.filled': { actions: [{ type: 'noteDisk', params: true }, 'checkOffice'] },
-        'node.leave': { actions: ['noteLeaving', 'checkOffice'] },
+        'disk.filled': { actions: [{ type: 'noteDisk', params: true }, 'endRest', 'checkOffice'] },
+        'node.leave': { actions: ['noteLeaving', 'endRest', 'checkOffice'] },
       },
       states: {
         establishing: { on: { 'barrier.committed': { guard: 'isMine', target: 'leading', actions: 'established' } } },

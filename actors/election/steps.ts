@@ -9,6 +9,7 @@ import type { Clock, Failpoints, LogLines, RandomSource, WallClock } from '../po
 import type { BallotInput, Standing } from '../protocol/election/ballot.ts';
 import { type Epoch, type NodeId, ownerOf } from '../protocol/epoch.ts';
 import type { HandoverToken } from '../protocol/formats/frames.ts';
+import { msUntilPulse } from '../protocol/pulse.ts';
 import type { AgreedClock } from '../runtime/agreedClock.ts';
 import type { ElectionEvent, FrameReceived } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
@@ -36,6 +37,8 @@ export type Events =
 
 export interface ElectionContext extends ElectionInput, VitalsContext {
   readonly wake: Wake;
+  /** When the next heartbeat is due, how long that is after the last one, and its timer. */
+  readonly timers: { heartbeatAt: number; intervalMs: number; isResting: boolean; heartbeat?: unknown };
   /** APPENDs that are waiting for the promise to their epoch to become durable. */
   readonly held: FrameReceived<'append'>[];
   readonly leadership: { drainingFor: NodeId | null; handoverSent: boolean; vacancy: Vacancy | null };
@@ -108,11 +111,42 @@ export function halt({ context, self, system }: Args, isNew = false): void {
   });
 }
 
-export function armHeartbeat({ context, self }: Args): void {
-  const { clock, timers, ballot } = context;
+/**
+ * A leader without peers has nobody to ping, so it *rests*: its heartbeats only do the housekeeping, once a second (R104). It does not
+ * rest while its disk is full or has a write to finish, because the heartbeats watch over both.
+ */
+const mayRest = ({ ballot, writes }: ElectionContext): boolean =>
+  ballot.ledAt !== Number.POSITIVE_INFINITY &&
+  ballot.table.peers.length === 0 &&
+  !ballot.leaving &&
+  !ballot.diskFull &&
+  writes.batchSince === null;
+
+function setHeartbeat({ context: { clock, timers }, self }: Args, at: number, ms: number): void {
   const election = self as ActorRef<AnyMachineSnapshot, Events>;
-  timers.heartbeatAt = clock.now() + ballot.timing.heartbeatMs;
-  clock.setTimeout(() => election.send({ type: 'heartbeat.due' }), ballot.timing.heartbeatMs);
+  timers.heartbeatAt = at + ms;
+  timers.heartbeat = clock.setTimeout(() => election.send({ type: 'heartbeat.due' }), ms);
+}
+export function armHeartbeat(args: Args): void {
+  const { timers, ballot } = args.context;
+  const { heartbeatMs } = ballot.timing;
+  const at = now(args);
+  timers.intervalMs = mayRest(args.context) ? Math.max(heartbeatMs, msUntilPulse(at)) : heartbeatMs;
+  timers.isResting = timers.intervalMs > heartbeatMs;
+  setHeartbeat(args, at, timers.intervalMs);
+}
+/** Brings the next heartbeat of a resting leader forward. That one decides whether the rest goes on. */
+export function endRest(args: Args): void {
+  const { timers, ballot, clock } = args.context;
+  if (!timers.isResting) return;
+  const { heartbeatMs } = ballot.timing;
+  const at = now(args);
+  const savedMs = timers.heartbeatAt - (at + heartbeatMs);
+  if (savedMs <= 0) return;
+  timers.isResting = false;
+  timers.intervalMs -= savedMs;
+  clock.clearTimeout(timers.heartbeat);
+  setHeartbeat(args, at, heartbeatMs);
 }
 /**
  * Checks whether the heartbeat fired late, which means that this process was paused (R20), and updates the timeouts. The zero
@@ -201,6 +235,7 @@ export function ping({ context, self, system }: Acting, leading: boolean): void 
   tell({ self, system }, 'pipeline', {
     type: 'ping.fill',
     timing: ballot.timing,
+    intervalMs: context.timers.intervalMs,
     quorumConnected: ballot.quorumConnected(at),
     hasLeader: ballot.leaderAlive(at),
     ping: {

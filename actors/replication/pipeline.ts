@@ -69,7 +69,7 @@ export class Pipeline {
       case 'ping.fill':
         // Each heartbeat counts for its interval, so a pause of this node ages no lease.
         if (event.hasLeader && role.kind !== 'halted' && !core.diskFull)
-          core.leaseAges.count(event.timing.heartbeatMs, core.streams.table.groups);
+          core.leaseAges.count(event.intervalMs, core.streams.table.groups);
         break;
       case 'ping.noted':
         core.hearStart(event.ping.start);

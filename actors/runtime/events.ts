@@ -289,6 +289,8 @@ export type PipelineEvent =
       readonly type: 'ping.fill';
       readonly ping: Ping;
       readonly timing: Timing;
+      /** How long after the last heartbeat this one was due. */
+      readonly intervalMs: number;
       readonly quorumConnected: boolean;
       readonly hasLeader: boolean;
     }

@@ -10,10 +10,11 @@
  */
 import type { Clock, LogLines } from '../ports.ts';
 import type { KeyTable } from '../protocol/dedup/keyTable.ts';
+import { msUntilPulse } from '../protocol/pulse.ts';
 import type { SegmentedLog } from './segments/segments.ts';
 import type { Pace } from './segments/survey.ts';
 
-const lookEveryMs = 1000;
+const firstLookMs = 1000;
 const restMs = 5;
 const restShare = 9;
 
@@ -33,7 +34,7 @@ export class Scrubber implements Pace {
     this.#keys = keys;
     this.#clock = clock;
     this.#log = log;
-    this.#after(lookEveryMs, this.#next);
+    this.#after(firstLookMs, this.#next);
   }
 
   /** Runs the pending step at once, so that a segment that is being read gets closed. */
@@ -61,7 +62,7 @@ export class Scrubber implements Pace {
   #scrubNext(): void {
     if (this.isStopped) return;
     const next = this.#segments.surveys.next();
-    if (!next) return this.#after(lookEveryMs, () => this.#scrubNext());
+    if (!next) return this.#after(msUntilPulse(this.#clock.now()), () => this.#scrubNext());
     this.#segments.surveys.run(next, this.#keys, this, (why) => {
       if (why !== null)
         this.#log.write(

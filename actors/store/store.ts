@@ -14,6 +14,7 @@ import { assign, enqueueActions, fromCallback, setup } from 'xstate-pinned';
 import type { Clock, LogLines, WallClock } from '../ports.ts';
 import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { Index } from '../protocol/epoch.ts';
+import { msUntilPulse } from '../protocol/pulse.ts';
 import { streamSizes } from '../protocol/streams/limits.ts';
 import type { NodeEvent, Recovered, StoreEvent } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
@@ -115,7 +116,8 @@ export const store = setup({
       tell({ self, system }, 'election', { type: 'disk.freed' });
     },
     askSpace: ({ context, self }) => {
-      context.space.by(context.clock.now() + spaceEveryMs);
+      const now = context.clock.now();
+      context.space.by(now + msUntilPulse(now, spaceEveryMs));
       context.disk.space((outcome) => {
         if (!outcome.ok || outcome.value.totalBytes === 0) return;
         const { freeBytes, totalBytes } = outcome.value;

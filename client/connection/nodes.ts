@@ -103,6 +103,8 @@ export interface Reach {
   readonly send?: Runtime['fetch'];
   /** The longest pause between two attempts. */
   readonly maxPauseMs?: number;
+  /** The node has no peers, and no network or proxy lies on the way to it. So a quiet connection needs no checks. */
+  readonly isEmbedded?: boolean;
 }
 
 /** This is more than a first request's timing varies, and less than lies between two regions. */
@@ -115,6 +117,7 @@ export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 export class Nodes {
   readonly runtime: Runtime;
   readonly urls: readonly string[];
+  readonly isEmbedded: boolean | undefined;
   /** The cluster's log format, as a node has last said it, or 0 if none has. */
   format = 0;
   readonly #nodes: readonly Node[];
@@ -138,10 +141,11 @@ export class Nodes {
   constructor(
     urls: readonly string[],
     options: Options,
-    { runtime, transport, locate = (url) => url, send, maxPauseMs = pauseMsMax }: Reach,
+    { runtime, transport, locate = (url) => url, send, maxPauseMs = pauseMsMax, isEmbedded }: Reach,
     sockets?: Sockets,
   ) {
     this.runtime = runtime;
+    this.isEmbedded = isEmbedded;
     this.#sockets = sockets;
     this.#transport = transport;
     this.#send = options.fetch ?? send;

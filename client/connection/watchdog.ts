@@ -4,6 +4,7 @@
  * A node that is paused, or cut off from the majority, keeps its connections open and sends nothing. So while a reader hears
  * nothing, it asks for /health, which nodes of every release answer. It moves only when there is a better place to read: a healthy
  * node that has newer messages, or any healthy node if its own is not, or a node that is well if its own is sick. Otherwise it stays, and reports an unhealthy node once.
+ * An embedded node is never asked, because there is no other place.
  */
 import { askAllEvery, graceMs, maxSilenceMs, readerCheckMs } from '../limits.ts';
 import { blockedAfterMs, within } from '../runtime/waiting.ts';
@@ -35,7 +36,7 @@ export class Watchdog {
 
   /** Resolves when `pending` is ready. A node whose Lamport time is above `lamport` has messages that should have come. */
   async wait(pending: Pending, lamport: number, timeoutMs = maxSilenceMs): Promise<void> {
-    const { runtime } = this.#nodes;
+    const { runtime, isEmbedded } = this.#nodes;
     const deadline = runtime.now() + timeoutMs;
     let until = Math.min(deadline, runtime.now() + maxSilenceMs);
     // The silence of a blocked event loop says nothing about the node.
@@ -44,7 +45,7 @@ export class Watchdog {
     };
     this.betterUrl = undefined;
     for (;;) {
-      const waitMs = Math.min(readerCheckMs * 2 ** this.#moves, until - runtime.now());
+      const waitMs = Math.min(isEmbedded ? Infinity : readerCheckMs * 2 ** this.#moves, until - runtime.now());
       const dueAt = runtime.monotonicNow() + Math.max(waitMs, 0);
       if (await within(runtime, waitMs, pending.ready)) return;
       if (runtime.monotonicNow() > dueAt + blockedAfterMs && runtime.now() < deadline) {
@@ -52,6 +53,7 @@ export class Watchdog {
         continue;
       }
       if (runtime.now() >= until) throw new Error('the node did not answer in time');
+      if (isEmbedded) continue;
       const move = await within(
         runtime,
         until - runtime.now(),

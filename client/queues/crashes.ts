@@ -23,12 +23,14 @@ export async function reportCrashes(
   leaseMs = maxIntervalMs,
 ): Promise<void> {
   const source = context.source();
+  // A request would show in the traces of a program that seems to make none.
+  const options = { signal, maySocket: source.nodes.isEmbedded };
   let after = offsetAt(source.memory.lamport - lookBackEntries);
   while (!signal.aborted) {
     const seen = offsetAt(source.memory.lamport);
     const query = new URLSearchParams({ after, contains: crashError, replaying: 'true' });
     const path = `/v1/groups/${context.layout.name}/dead?${query}`;
-    const letters = await askLines<DeadLetter<unknown>>(source, path, { signal }, 'letter').catch((error) =>
+    const letters = await askLines<DeadLetter<unknown>>(source, path, options, 'letter').catch((error) =>
       error.code === 'RIGHT_MISSING' ? Promise.reject(error) : undefined,
     );
     for (const { letter, stream, error } of letters ?? []) {

@@ -9,13 +9,13 @@ import { ask, type StreamSource, tracked } from './calls.ts';
 export function askLines<T>(
   source: StreamSource,
   path: string,
-  options: CallOptions & { readonly parse?: (line: string) => unknown },
+  options: CallOptions & { readonly parse?: (line: string) => unknown; readonly maySocket?: boolean | undefined },
   ...names: string[]
 ): Promise<T[]> {
   return tracked(source, options, (bounds) =>
     ask(source, {
       ...bounds,
-      overHttp: true,
+      overHttp: !options.maySocket,
       tries: new Attempts('read'),
       call: (tryMs) => ({ path: `${path}${path.includes('?') ? '&' : '?'}timeout=${tryMs}` }),
       read: async ({ response }) => {

@@ -103,7 +103,7 @@ export class IncidentHistory {
   #agedAt = 0;
   #savedBytes = 0;
   #grownBytes = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #isPutOff = false;
 
   constructor(options: IncidentHistoryOptions) {
     this.#options = options;
@@ -136,14 +136,12 @@ export class IncidentHistory {
     return new LogTap(lines, (event, fields) => this.#heard(event, fields));
   }
 
-  start(): void {
-    let isPutOff = false;
-    this.#timer = setInterval(() => {
-      // After a pause, skip one tick. The requests that arrived during the pause have not been read yet, and without them the
-      // slice would look fast.
-      isPutOff = !isPutOff && this.now() - this.#sliceFrom > 1.5 * tickMs;
-      if (!isPutOff) this.tick();
-    }, tickMs).unref();
+  /** Call this once a second. */
+  pulse(): void {
+    // After a pause, skip one tick. The requests that arrived during the pause have not been read yet, and without them the
+    // slice would look fast.
+    this.#isPutOff = !this.#isPutOff && this.now() - this.#sliceFrom > 1.5 * tickMs;
+    if (!this.#isPutOff) this.tick();
   }
   stopping(): void {
     this.#keep({ kind: 'stopping' });
@@ -155,7 +153,6 @@ export class IncidentHistory {
     await Promise.race([this.#options.file?.close?.(), sleep(maxFlushMs)]);
   }
   stop(): void {
-    clearInterval(this.#timer);
     this.tick();
     this.#save();
   }
@@ -167,7 +164,7 @@ export class IncidentHistory {
     this.#absent({ from: Math.round(now - ms), to: now, kind: 'paused' });
   }
 
-  /** Runs once a second. */
+  /** Ends the current slice. */
   tick(): void {
     const now = this.now();
     this.#settleDoubts();

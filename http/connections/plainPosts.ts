@@ -51,6 +51,8 @@ interface Head {
 export interface PlainPostsOptions {
   readonly keepAliveMs: number;
   readonly silentMs: number;
+  /** How often the connections are checked against those two. */
+  readonly checkMs: number;
   /** A longer head is left to Node's server, which refuses it. */
   readonly maxHeaderBytes: number;
   /** Admits a request. Returns false if the node has no room for it. */
@@ -77,7 +79,7 @@ export class PlainPosts {
   enter(socket: Socket, heard: ConnectionActivity): void {
     this.#all.set(socket, heard);
     new PlainConnection(socket, heard, this.#options, () => this.#all.delete(socket));
-    this.#sweep ??= setInterval(() => this.#letGo(), Math.min(1000, this.#options.silentMs)).unref();
+    this.#sweep ??= setInterval(() => this.#letGo(), this.#options.checkMs).unref();
   }
 
   /** Closes idle connections for shutdown, after flushing their last response. */

@@ -44,21 +44,18 @@ const slotOf = (at: number): number => Math.floor(at / sampleMs);
 export class GroupMonitor {
   readonly #streams: StreamsFacade;
   readonly #watched = new WeakMap<Group, Watched>();
-  #timer: NodeJS.Timeout | undefined;
   #nextSweep: NodeJS.Timeout | undefined;
 
   constructor(streams: StreamsFacade) {
     this.#streams = streams;
   }
 
-  start(): void {
-    this.#timer ??= setInterval(() => {
-      this.stalls();
-      if (!this.#nextSweep) this.#sweep();
-    }, sampleMs / 2).unref();
+  /** Call this once a second. */
+  pulse(): void {
+    this.stalls();
+    if (!this.#nextSweep) this.#sweep();
   }
   stop(): void {
-    clearInterval(this.#timer);
     clearTimeout(this.#nextSweep);
   }
 

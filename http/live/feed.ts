@@ -3,7 +3,7 @@
  *
  *   node --views--> history, and each group's pending views --every 100 ms--> viewers
  *
- * - Without viewers, no views are requested, and only the timer for the chart points runs.
+ * - Without viewers, no views are requested, and only the chart points are recorded.
  * - Memory is bounded: one view per node, the history, and one pending tick per group.
  * - Each new viewer gets a `hello`, which is built at most ten times a second however many viewers connect.
  */
@@ -19,7 +19,6 @@ import { type Hello, liveVersion, type Tick, type Want } from './protocol.ts';
 import { type Arrived, asSeen, Groups, nowMs, type Outlet, Viewer } from './viewers.ts';
 
 const tickMs = 100;
-const pointMs = 1000;
 /** A view older than this is stale. */
 const freshMs = 3000;
 
@@ -55,7 +54,6 @@ export class Feed {
   readonly #unlisten: (() => void) | undefined;
   #watch: Watching | undefined;
   #ticking: NodeJS.Timeout | undefined;
-  #pointing: NodeJS.Timeout | undefined;
   #hello: CachedHello | undefined;
   /** The number of ticks that slow viewers have missed. */
   skipped = 0;
@@ -72,19 +70,18 @@ export class Feed {
     return this.#viewers.size;
   }
 
-  start(): void {
-    this.#pointing ??= setInterval(() => {
-      const { messagesPerSecond, streamMessages } = this.#settings.node.metrics();
-      const { p50_ms, max_ms } = this.#settings.takeRecentWrites();
-      this.#history.addPoint([
-        this.#settings.now(),
-        messagesPerSecond,
-        ...this.#latency(),
-        p50_ms,
-        max_ms,
-        streamMessages.perSecond,
-      ]);
-    }, pointMs).unref();
+  /** Adds a point to the charts. Call this once a second. */
+  pulse(): void {
+    const { messagesPerSecond, streamMessages } = this.#settings.node.metrics();
+    const { p50_ms, max_ms } = this.#settings.takeRecentWrites();
+    this.#history.addPoint([
+      this.#settings.now(),
+      messagesPerSecond,
+      ...this.#latency(),
+      p50_ms,
+      max_ms,
+      streamMessages.perSecond,
+    ]);
   }
 
   /** The latency that the leader measures, if this node knows it. The leader reports 0 when it has no samples. */
@@ -102,7 +99,6 @@ export class Feed {
   }
 
   stop(): void {
-    clearInterval(this.#pointing);
     this.#unlisten?.();
     for (const viewer of [...this.#viewers]) viewer.end();
   }

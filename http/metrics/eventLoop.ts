@@ -1,39 +1,65 @@
 /**
- * Measures event loop lag: how late a timer fires that is due every 20 ms.
+ * Measures event loop lag: how late a timer fires that is due every 20 ms. While no client writes, a node without peers *rests*, and its
+ * timer is due only once a second.
  *
  * We keep our own histogram because `monitorEventLoopDelay` must be reset between readings, so two scrapers of the same node
  * would steal each other's samples.
  */
 import { performance } from 'node:perf_hooks';
+import { msUntilPulse } from '../../actors/protocol/pulse.ts';
 import { Durations } from './durations.ts';
 
 const everyMs = 20;
+const restAfterMs = 1000;
 const readRounds = 4;
 /** Above this lag, the time that requests spent unread in their sockets counts towards their latency. */
 const unreadMs = 20;
 
 export class EventLoop {
   readonly lag = new Durations();
+  /** Only a node without peers may rest. Any other must know of each pause, because its peers' timeouts depend on that. */
+  mayRest = false;
   #timer: NodeJS.Timeout | undefined;
+  #late: (ms: number) => void = () => {};
+  /** The process was running at this time, or else there was no timer to tell. It is `everyMs` before the next tick. */
   #last = Number.POSITIVE_INFINITY;
+  #isResting = false;
+  #calledAt = Number.NEGATIVE_INFINITY;
   #stillSince: number | null = null;
   readonly #answeredAt = new WeakMap<object, number>();
 
   /** Starts measuring. `late` is called on every tick with the lag in milliseconds. */
-  watch(late: (ms: number) => void = () => {}): void {
-    this.#last = performance.now();
-    this.#timer = setInterval(() => {
-      const now = performance.now();
-      const ms = Math.max(0, now - this.#last - everyMs);
-      this.lag.add(ms / 1000);
-      if (ms > unreadMs && this.#stillSince === null) this.#noteStill();
-      this.#last = now;
-      late(ms);
-    }, everyMs).unref();
+  watch(late = this.#late): void {
+    this.#late = late;
+    this.#arm(performance.now(), false);
   }
 
-  /** The earliest time at which a request that is read now may have arrived. Requests sit unread while the process is stalled. */
+  #arm(now: number, isResting: boolean): void {
+    const ms = isResting ? msUntilPulse(now) : everyMs;
+    this.#isResting = isResting;
+    this.#last = now + ms - everyMs;
+    this.#timer = setTimeout(this.#tick, ms).unref();
+  }
+
+  readonly #tick = (): void => {
+    const now = performance.now();
+    const ms = Math.max(0, now - this.#last - everyMs);
+    this.lag.add(ms / 1000);
+    if (ms > unreadMs && this.#stillSince === null) this.#noteStill();
+    this.#arm(now, this.mayRest && now > this.#calledAt + restAfterMs);
+    this.#late(ms);
+  };
+
+  /**
+   * The earliest time at which a request that is read now may have arrived. Requests sit unread while the process is stalled. Call this
+   * only for requests whose wait is recorded, because it ends a rest.
+   */
   arrivedAt(now: number, connection: object): number {
+    this.#calledAt = now;
+    if (this.#isResting && now < this.#last) {
+      clearTimeout(this.#timer);
+      this.#arm(now, false);
+    }
     const since = this.#unreadSince(now);
     return since === null ? now : Math.max(since, this.#answeredAt.get(connection) ?? 0);
   }
@@ -64,6 +90,7 @@ export class EventLoop {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    clearTimeout(this.#timer);
+    this.#isResting = false;
   }
 }

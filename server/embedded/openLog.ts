@@ -36,6 +36,7 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
       locate: (_: string, mustAnswer?: true) => node.locate(mustAnswer),
       send: loopback.fetch,
       maxPauseMs,
+      isEmbedded: true,
     };
     const connect = connectIn(nodeRuntime, workerName, (start) => hostingWorkers(node, start), reach);
     const { url } = node.access;

@@ -224,7 +224,14 @@ export class PipelineWorld {
   }
   /** Triggers one heartbeat of this node. */
   beat(quorumConnected = true): void {
-    this.receive({ type: 'ping.fill', ping: aPing(), timing, quorumConnected, hasLeader: true });
+    this.receive({
+      type: 'ping.fill',
+      ping: aPing(),
+      timing,
+      intervalMs: timing.heartbeatMs,
+      quorumConnected,
+      hasLeader: true,
+    });
   }
 }
 

@@ -15,6 +15,7 @@ import { learner } from './learner.ts';
 import { longScenarios } from './longScenarios.ts';
 import { million } from './million.ts';
 import { ordinary } from './ordinary/contests.ts';
+import { embedded } from './ordinary/embedded.ts';
 import { firstViews, page } from './page.ts';
 import { profile } from './profile.ts';
 import { inRegions } from './regions.ts';
@@ -40,6 +41,7 @@ export const scenarios: readonly (Comparison | Scenario)[] = [
   ...presets.filter(({ isLong }) => isLong),
   steady,
   ordinary,
+  embedded,
   memoryCap,
   besideIdleQueues,
   releaseTimes,

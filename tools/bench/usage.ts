@@ -11,6 +11,13 @@ export const residentMiB = (pid: number): number => statusMiB(pid, 'VmRSS');
 /** The highest resident memory that the process has ever had. */
 export const peakResidentMiB = (pid: number): number => statusMiB(pid, 'VmHWM');
 
+/** How often the process's threads have gone to sleep, and so have had to be woken. */
+export const wakeUps = (pid: number): number =>
+  readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => {
+    const status = readFileSync(`/proc/${pid}/task/${thread}/status`, 'utf8');
+    return sum + Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(status)?.[1] ?? 0);
+  }, 0);
+
 /** The bytes that the process has read from a storage device, as opposed to the page cache. */
 export const diskReadBytes = (pid: number): number =>
   Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1] ?? 0);

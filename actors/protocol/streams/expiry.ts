@@ -76,6 +76,9 @@ export class Expiry {
   #stepAt = 0;
   #sweepBeganAt = 0;
   #gathersUntil = 0;
+  /** Whether a stream with a time to live has been seen since the last sweep began, and whether the sweep before that saw one. */
+  #seesTtl = true;
+  #sawTtl = true;
 
   constructor(table: StreamTable, sweepRows: number, isUseLogged: boolean) {
     this.#table = table;
@@ -101,6 +104,18 @@ export class Expiry {
     this.#usedAt?.delete(id);
     this.#checks.delete(id);
     this.#surplus.forget(id);
+  }
+
+  /** Only a time to live runs on the stream clock. Finished streams and fixed expiry times go by the wall clock. */
+  get needsClock(): boolean {
+    return this.#table.expiring > 0 && (this.#seesTtl || (this.#sawTtl && this.#unswept !== null));
+  }
+
+  /** How long it is until `isDue` may hold, but at least the time between two steps of a sweep. */
+  idleMs(clocks: Clocks): number {
+    const { clock } = clocks;
+    const dueAt = Math.min(this.#stepAt, this.#heap.first?.at ?? this.#stepAt, clock + this.#surplus.idleMs(clocks));
+    return Math.max(stepEveryMs, dueAt - clock, this.#gathersUntil - clock);
   }
 
   isDue(clocks: Clocks): boolean {
@@ -163,7 +178,11 @@ export class Expiry {
   }
 
   #sweep(clocks: Clocks): void {
-    if (!this.#unswept) this.#sweepBeganAt = clocks.clock;
+    if (!this.#unswept) {
+      this.#sweepBeganAt = clocks.clock;
+      this.#sawTtl = this.#seesTtl;
+      this.#seesTtl = false;
+    }
     const { streams, rest } = this.#table.streams.step(this.#unswept ?? rangeBelow(''), this.#sweepRows);
     for (const { row } of streams) this.#watch(row, clocks);
     this.#unswept = rest;
@@ -182,6 +201,7 @@ export class Expiry {
   }
   #watch(row: StreamRow, clocks: Clocks): void {
     const { clock } = clocks;
+    if (canExpire(row) && row.settings.ttlSeconds !== null) this.#seesTtl = true;
     this.#checkIn(row.id, this.#leftMsOf(row, clocks), clock);
     if (row.finish && !row.isDeleted)
       this.#surplus.note(row, row.finish.at, limitsOf(this.#table, row)?.keepStreams, clock);

@@ -39,6 +39,9 @@ interface List {
   size: number;
 }
 
+const graceMsOf = ({ writtenAt, notedAt }: Entry, { clock, wallNow }: Clocks): number =>
+  finishGraceMs - Math.max(wallNow - writtenAt, clock - notedAt);
+
 export class Surplus {
   readonly #entries = new Map<StreamId, Entry>();
   readonly #lists = new Map<string, List>();
@@ -78,12 +81,15 @@ export class Surplus {
    * A stream that may be deleted now. It stays first until it is forgotten. Its grace also ends by the stream clock, so that a write
    * under a wall clock that ran far ahead does not hold up its whole folder.
    */
-  firstAt({ clock, wallNow }: Clocks): Counted | undefined {
-    for (const { oldest } of this.#overfull) {
-      const entry = oldest.first as Entry;
-      if (Math.max(wallNow - entry.writtenAt, clock - entry.notedAt) >= finishGraceMs) return entry;
-    }
+  firstAt(clocks: Clocks): Counted | undefined {
+    for (const { oldest } of this.#overfull) if (graceMsOf(oldest.first as Entry, clocks) <= 0) return oldest.first;
     return undefined;
+  }
+  /** How long it is until `firstAt` returns a stream. */
+  idleMs(clocks: Clocks): number {
+    let idleMs = Number.POSITIVE_INFINITY;
+    for (const { oldest } of this.#overfull) idleMs = Math.min(idleMs, graceMsOf(oldest.first as Entry, clocks));
+    return idleMs;
   }
 
   #listFor(name: string, max: number, hasRuns: boolean): List {

@@ -2,7 +2,7 @@
  * Runs the stream clock at the leader, and tells `Expiry` what is logged (R47).
  *
  * The clock goes on from the newest reading in the log, counted from the moment when this node saw that committed. A node that
- * restarts forgets that moment, so the leader logs a reading now and then for as long as any stream can expire, or a rate or a hold depends on the clock (R84).
+ * restarts forgets that moment, so the leader logs a reading now and then for as long as any stream has a time to live, or a rate or a hold depends on the clock (R84).
  */
 import { Expiry } from '../../protocol/streams/expiry.ts';
 import type { Operation } from '../../protocol/streams/operations.ts';
@@ -42,7 +42,7 @@ export class Expirer {
     const table = this.#table;
     if (!this.isLogged || this.clock - table.clock < tick.minMs) return false;
     const everyMs = Math.min(tick.maxMs, Math.max(tick.minMs, (this.clock - this.#firstReading) * tick.shareOfTerm));
-    return this.clock - table.clock >= everyMs && (table.expiring > 0 || this.#hasOpenWindow);
+    return this.clock - table.clock >= everyMs && (this.#expiry.needsClock || this.#hasOpenWindow);
   }
   get #hasOpenWindow(): boolean {
     const { groups, clock } = this.#table;
@@ -51,6 +51,9 @@ export class Expirer {
   }
   get isDue(): boolean {
     return this.#expiry.isDue(this.#clocks) || this.needsTick;
+  }
+  get idleMs(): number {
+    return this.#table.expiring === 0 ? Number.POSITIVE_INFINITY : this.#expiry.idleMs(this.#clocks);
   }
 
   takeExpired(max: number): StreamId[] {

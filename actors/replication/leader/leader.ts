@@ -70,6 +70,8 @@ export interface FollowerHealth {
 
 /** An alarm for a later time is set in steps, because the wall clock may drift meanwhile. */
 const maxAlarmMs = 60_000;
+/** What is due but has not been done is tried again after this long. */
+const overdueAlarmMs = 50;
 
 const needsRoom = ({ write: { decoded } }: ForwardedWrite): boolean => !decoded || !isRemoval(decoded.requests);
 
@@ -84,7 +86,7 @@ export class Leader {
   readonly #answers: Answers;
   /** Resumes batching on the next turn of the event loop after a run was split. */
   readonly #nextTurn: Wake;
-  /** Fires when the next timer is due, or the next lease or back-off ends. */
+  /** Fires when the next timer is due, the next lease or back-off ends, or a stream may expire. */
   readonly #nextDue: Wake;
   /** The leader's own stream writes take turns with those of clients, so that many due timers do not hold clients up. */
   #wasOwnTurn = false;
@@ -210,8 +212,8 @@ export class Leader {
     this.#wasOwnTurn = entry !== null;
     // Heartbeats look too, and so notice when the wall clock has jumped.
     const idleMs = Math.min(this.streams.idleMs, hasTable ? this.#claims.idleMs : Infinity);
-    if (idleMs > 0 && Number.isFinite(idleMs))
-      this.#nextDue.by(this.#core.clock.now() + Math.min(Math.ceil(idleMs), maxAlarmMs));
+    const alarmMs = Math.min(idleMs > 0 ? idleMs : overdueAlarmMs, this.streams.expiryIdleMs);
+    if (Number.isFinite(alarmMs)) this.#nextDue.by(this.#core.clock.now() + Math.min(Math.ceil(alarmMs), maxAlarmMs));
     return entry;
   }
 

@@ -72,7 +72,7 @@ export class Leading extends Role {
           { ...event.ping, readRound: leader.reads.rounds.round, start: core.start.index },
           leader.followers.sendingFrom,
         );
-        return this.#watch(event.timing, event.quorumConnected);
+        return this.#watch(event.timing, event.intervalMs, event.quorumConnected);
       case 'ping.noted':
         this.#pingedAt.set(event.peer, core.clock.now());
         if (event.rttMs >= 0) leader.followers.progress.get(event.peer)?.noteRoundTrip(event.rttMs);
@@ -116,13 +116,13 @@ export class Leading extends Role {
   }
 
   /** Runs on each heartbeat. */
-  #watch(timing: Timing, quorumConnected: boolean): void {
+  #watch(timing: Timing, intervalMs: number, quorumConnected: boolean): void {
     const { leader } = this;
     const now = this.core.clock.now();
     leader.followers.tick(unansweredSuspicions * timing.suspectMs);
     if (leader.changes.isDue(now) || leader.streams.isDue) leader.flush();
     const ends = this.#ends;
-    if (now - (ends.at(-1)?.at ?? now) > timing.heartbeatMs + timing.suspectMs) this.#wokeAt = now;
+    if (now - (ends.at(-1)?.at ?? now) > intervalMs + timing.suspectMs) this.#wokeAt = now;
     ends.push({ at: now, last: this.core.log.last.index });
     // Even a perfect follower cannot have acknowledged entries that are younger than one round trip.
     const [longest = 0] = [...leader.followers.progress.values()]

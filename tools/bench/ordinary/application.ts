@@ -1,5 +1,6 @@
 /** The process that adds jobs, runs them and awaits their results. It uses each library with its default settings. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import type { Log } from '../../../client/node.ts';
 import { baselineRelease, libraryOf } from '../../../test/support/releases.ts';
 import { comparedRelease } from '../badDays/libraries.ts';
@@ -11,6 +12,8 @@ export type Role = keyof typeof roles;
 export interface Request {
   readonly count: number;
   readonly perSecond?: number;
+  /** Only the sides with a bundle can also start a workflow's worker, an instance that waits, and a schedule. */
+  readonly hasWorkflow?: boolean;
 }
 /** The milliseconds from the call of `add` until it resolved, and until the job's result arrived. */
 export interface Timing {
@@ -48,18 +51,41 @@ async function onBull(): Promise<Add> {
   };
 }
 
+const bundle = (name: string) => import(`${pathToFileURL(servers[0].more!.checkout!)}/dist/library/${name}.mjs`);
+let bundledLog: Log<string> | undefined;
+
+async function onBundle(): Promise<Add> {
+  const log: Log<string> = await (await bundle('index')).openLog({ dir: servers[0].more!.dir! });
+  bundledLog = log;
+  return onOurLog(log);
+}
+
+async function startWorkflow(log: Log<string>): Promise<void> {
+  const hourMs = 3_600_000;
+  const { createMachine } = await import('xstate');
+  const { workflows }: typeof import('../../../client/xstate.ts') = await bundle('xstate');
+  const machine = createMachine({ initial: 'waiting', states: { waiting: { after: { [hourMs]: 'over' } }, over: {} } });
+  const reminders = workflows(log, 'reminders', machine, { version: 'v1' });
+  reminders.work();
+  await reminders.start('first');
+  await log.queue<Mail>('mails').schedule('hourly', { to: 'all@example.com' }, { everyMs: hourMs });
+}
+
 const roles = {
   ours: async () => onOurLog((await import('../../../client/node.ts')).connect(urls)),
   [baselineRelease]: async () => onOurLog((await libraryOf(baselineRelease)).connect(urls)),
   [comparedRelease]: async () => onOurLog((await libraryOf(comparedRelease)).connect(urls)),
   openLog: async () =>
     onOurLog(await (await import('../../../server/index.ts')).openLog({ dir: servers[0].more!.dir! })),
+  'bundled openLog': onBundle,
+  [`bundled openLog ${comparedRelease}`]: onBundle,
   bullmq: onBull,
 };
-const ready = roles[role]();
+const ready = roles[role]!();
 
-async function answer({ count, perSecond }: Request): Promise<Timing[]> {
+async function answer({ count, perSecond, hasWorkflow }: Request): Promise<Timing[]> {
   const add = await ready;
+  if (hasWorkflow) await startWorkflow(bundledLog!);
   const timings: Timing[] = [];
   const startedAt = performance.now();
   await inParallel(64, count, async (n) => {

@@ -20,27 +20,30 @@ const scenario = 'ordinary';
 const perSecond = 25;
 const script = new URL('./application.js', import.meta.url);
 
-/** The node runs inside the application, so all that this system provides is a folder. */
-const embedded: System = {
+/** The node runs inside the application, so all that this system provides is a folder. `checkout` is where its code comes from. */
+export const embeddedIn = (checkout: string): System => ({
   ...ours,
   ackMeans: 'its one node has it on disk (fdatasync); no replica, no failover',
   start: async (dir) => ({
-    version: said('git', 'rev-parse', '--short', 'HEAD') || 'unknown',
+    version: said('git', '-C', checkout, 'rev-parse', '--short', 'HEAD') || 'unknown',
     settings: {},
     folders: [dir],
-    endpoints: async () => ({ leader: { host: '', port: 0, more: { dir } }, others: [] }),
+    endpoints: async () => ({ leader: { host: '', port: 0, more: { dir, checkout } }, others: [] }),
     processes: () => [],
     stop: async () => {},
   }),
-};
+});
 
 /** The client gets all addresses in the order of the nodes' ids, as in the README, so the leader's comes last. */
-async function startApplication({ name, running }: Cluster, execPath: string): Promise<Application<Request, Timing[]>> {
+export async function startApplication(
+  { name, running }: Cluster,
+  execPath: string,
+): Promise<Application<Request, Timing[]>> {
   const { leader, others } = await running.endpoints();
   return forkApplication(script, [name, JSON.stringify([...others, leader])], { execPath });
 }
 
-async function fill({ wanted }: Bench, clusters: readonly Cluster[]): Promise<void> {
+export async function fill({ wanted }: Bench, clusters: readonly Cluster[]): Promise<void> {
   for (const cluster of clusters) {
     const application = await startApplication(cluster, process.execPath);
     await application.ask({ count: wanted.isQuick ? 200 : 2_000 }).finally(application.end);
@@ -55,12 +58,12 @@ async function restart({ running }: Cluster, executable: string): Promise<void> 
 }
 
 /** The CPU time of all processes for one job, and the medians of the timings. */
-interface Cost extends Timing {
+export interface Cost extends Timing {
   readonly cpuMs: number;
 }
 
 /** Returns what a job costs each side in a new application. */
-async function costsOn(executable: string, { wanted }: Bench, clusters: readonly Cluster[]): Promise<Cost[]> {
+export async function costsOn(executable: string, { wanted }: Bench, clusters: readonly Cluster[]): Promise<Cost[]> {
   const { jobs = wanted.isQuick ? 100 : 250 } = wanted;
   const sides: { readonly application: Application<Request, Timing[]>; readonly pids: number[] }[] = [];
   try {
@@ -136,7 +139,7 @@ async function atOrdinaryRate(bench: Bench, clusters: readonly Cluster[]): Promi
 const systems: Readonly<Record<string, System>> = {
   ours,
   [baselineRelease]: baselineReleaseNodes,
-  openLog: embedded,
+  openLog: embeddedIn('.'),
   bullmq: loneRedis,
 };
 
