@@ -3,6 +3,30 @@ import type { Reason } from './change.ts';
 
 export const reasons: readonly Reason[] = [
   {
+    lines: ['Several processes can share the folder'],
+    reason:
+      'The release refused the option. The tests of `openLog` check that a second process without it gets the same code as before.',
+  },
+  {
+    lines: [
+      "a copy of a running program's folder",
+      'that had outlived a SIGHUP',
+      'a folder with a long path could not be locked',
+    ],
+    reason:
+      'Only wrong results change. The tests of `openLog` check that commands still reach the original, and that a signal that ends a program costs its jobs nothing.',
+  },
+  {
+    lines: ["a breakpoint or a laptop's sleep"],
+    reason:
+      'No program can rely on losing a job that it is running. The tests of `openLog` check that a handler that hangs still loses it, and that the leases of other workers are as before.',
+  },
+  {
+    lines: ['It now has the mode 700'],
+    reason:
+      'Another user could not use such a log before either, because its token was private. Whoever makes the folder first still chooses its mode.',
+  },
+  {
     lines: ['to enable log format 9'],
     reason: 'It is an instruction. All programs here run on the new format, and the tests of upgrades go through it.',
   },

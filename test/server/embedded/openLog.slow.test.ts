@@ -1,6 +1,7 @@
 /** Opening, sharing and closing a log in this process, and the commands that reach it with `--dir`. */
 import { once } from 'node:events';
 import {
+  cpSync,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -31,7 +32,10 @@ test('keeps its data, and lets in only those who can read its token', async ({ o
   const first = await open();
   await first.queue('q').add('kept', { id: 'a' });
   const { url, token } = accessIn(dir);
-  assert.is(statSync(accessFileIn(dir)).mode & 0o777, 0o600);
+  assert.equal(
+    [dir, accessFileIn(dir)].map((path) => statSync(path).mode & 0o777),
+    [0o700, 0o600],
+  );
   for (const method of ['GET', 'POST']) assert.is((await fetch(`${url}/messages`, { method })).status, 401);
   await first.close();
 
@@ -68,6 +72,7 @@ test('openings share a node under any name of the folder, until the last is clos
   assert.is((await refused.ended)[0], 1);
   assert.match(refused.output, `${dir} is in use by another process (pid ${process.pid} `);
   assert.match(refused.output, 'FOLDER_IN_USE');
+  assert.match(refused.output, 'give openLog() the option `shared: true` in each of them');
 
   // This opening arrives while the node is stopping.
   const [, c] = await Promise.all([b.close(), new Promise(setImmediate).then(() => open())]);
@@ -120,6 +125,7 @@ test('bad options are named, and nothing is created', async ({ dir, parent }) =>
     [dir, /as an object/],
     [{ path: dir }, /no option "path"/],
     [{ dir: undefined }, /dir must be the path of a folder, but it is undefined/],
+    [{ dir, shared: 'yes' }, /shared must be true or false/],
     [{ dir, port: '8080' }, /port must be an integer .* "8080"/],
     [{ dir, port: 6000 }, /refuse port 6000/],
     [{ dir, keep: 7 }, /keep must be an object/],
@@ -260,6 +266,26 @@ test('commands reach the node directly, even if the global fetch goes through a 
   } finally {
     globalThis.fetch = fetch;
   }
+});
+
+test('a copy of the folder is a log of its own, also while the original is open', async ({
+  open,
+  command,
+  parent,
+  dir,
+}) => {
+  const log = await open();
+  await log.queue('q').add(1, { id: 'a' });
+  const copy = join(parent, 'copy');
+  // Like `cp -r` on macOS, this leaves the socket of the lock out.
+  cpSync(dir, copy, { recursive: true, filter: (path) => !path.includes('.lock-') });
+  assert.is((await command(['jobs', 'q', 'a', '--cancel'], copy)).code, 0);
+  assert.is((await log.queue('q').job('a').status()).state, 'waiting');
+
+  const second = join(parent, 'second');
+  cpSync(copy, second, { recursive: true });
+  assert.ok(existsSync(join(second, '.lock-1')));
+  assert.is((await (await open({ dir: second })).queue('q').job('a').status()).state, 'cancelled');
 });
 
 test.run();

@@ -1,4 +1,6 @@
 /** What becomes of the running jobs when the process of an embedded log ends. Their leases last ten minutes (host.ts). */
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../../client/node.ts';
 import { freePort } from '../../support/ports.ts';
@@ -77,6 +79,33 @@ heavy(test)('a worker in another process keeps its lease', async ({ open, host }
   } finally {
     await outside.close({ timeoutMs: 0 });
   }
+});
+
+heavy(test)('a signal that the program outlives does not excuse a later crash', async ({ open, host, dir }) => {
+  const log = await open();
+  await log.queue('q').add(1, { id: 'a' });
+  await log.close();
+  const running = host('reload');
+  const isNoted = (): boolean => readdirSync(dir).some((name) => name.startsWith('.stopping-'));
+  await running.says('began a');
+  running.child.kill('SIGHUP');
+  await running.says('reloaded');
+  await untilTrue('the note to be withdrawn', () => !isNoted());
+  await running.end('SIGKILL');
+  assert.match((await attemptsOf(await open())).join(), 'lease');
+});
+
+test('the leases of a crashed program of 0.11.0 end at once', async ({ open, dir }) => {
+  const port = await freePort();
+  const log = await open({ port });
+  await log.queue('q').add(1, { id: 'a' });
+  // Such a program claims under its plain name, and notes that in the folder.
+  const claim = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{"worker":"old"}' };
+  assert.is((await fetch(`http://127.0.0.1:${port}/v1/queues/q/claim`, claim)).status, 200);
+  await log.close();
+  writeFileSync(join(dir, 'host-workers'), '{"host":"1@1","worker":"old"}\n');
+  assert.match((await attemptsOf(await open())).join(), 'lease');
+  assert.not.ok(readdirSync(dir).includes('host-workers'));
 });
 
 test.run();
