@@ -2,7 +2,7 @@
  * `node dist/test/formats/save.js` saves a data folder of the newest log format for the tests, with its archive, a backup and the
  * answers of the node that wrote it. It replaces the saved folder, unless a kept release has that format.
  *
- *   the first segment: trimmed and deleted, so only the archive has it
+ *   the first segments: trimmed and deleted, so only the archive has them
  *   the next ones: closed, with a summary and a stream index; they hold the checkpoint that the trim wrote, and the copies of the
  *                  kept streams. Some are shortened, because they hold an erasure
  *   the image of the stream table: it ends where the writes of the last part begin
@@ -15,6 +15,7 @@ import { gzipSync } from 'node:zlib';
 import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
+import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 import { connect } from '../../client/node.ts';
 import { entriesIn } from '../../diagnosis/incidents/historyFormat.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
@@ -337,8 +338,12 @@ async function record(cluster: RealCluster, backup: string): Promise<Recording> 
   await writer.send('PATCH', '/cluster', { archive: { seconds: 90 * 86_400 } });
   await writer.writeEverything('indexed');
   await writer.endSegment();
-  const hasFile = (name: string): boolean => existsSync(join(node.dataDir, name));
-  await untilTrue('the files to settle', () => hasFile('index-0000000002') && !hasFile('segment-0000000001'), 120_000);
+  const isSettled = (): boolean => {
+    const names = filesIn(node.dataDir);
+    const [lowest = 1] = segmentsAmong(names);
+    return lowest > 1 && names.includes(segmentName(lowest).replace('segment', 'index'));
+  };
+  await untilTrue('the files to settle', isSettled, 120_000);
   await untilTrue('an image', () => filesIn(node.dataDir).some(isImageName), 120_000);
 
   // The incident history gets an absence from the restart, and a delay from the pause.
