@@ -27,6 +27,8 @@ export interface WorkPlan {
 export interface LeaseHost {
   /** The name under which a worker claims. */
   nameOf(worker: string): string;
+  /** A write asks for a lease (R98). Call the returned function when the write has ended, and its lease has been `taken`. */
+  expect(): () => void;
   /** It is called before any of their handlers begins. */
   taken(receipts: readonly string[], handlerMs: number): void;
   /** Unless the lease `hasEnded` in the log, the worker has given it up, and it must run out. */

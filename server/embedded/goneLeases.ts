@@ -13,6 +13,10 @@ export function* leasesIn(streams: StreamsFacade): Iterable<{ readonly lease: Le
     for (const position of held.values()) if (position.lease) yield { lease: position.lease, position };
 }
 
+/** A node that cannot tell, for example because it is stopping, may still have one. */
+export const mayHaveLease = (streams: StreamsFacade, isMeant: (lease: Lease) => boolean): boolean =>
+  isError(streams.view()) || [...leasesIn(streams)].some(({ lease }) => isMeant(lease));
+
 /** Without a crash, the leases are given back. A write may be refused, for example on a full disk. That lease then runs out by itself. */
 export async function endLeases(
   streams: StreamsFacade,

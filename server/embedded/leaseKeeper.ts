@@ -12,7 +12,7 @@ import type { StreamsFacade } from '../../actors/facade.ts';
 import type { Clock, LeaseHolders } from '../../actors/ports.ts';
 import { openingOf } from '../../actors/protocol/groups/holders.ts';
 import type { Lease } from '../../actors/protocol/groups/rows.ts';
-import { endLeases, leasesIn } from './goneLeases.ts';
+import { endLeases, leasesIn, mayHaveLease } from './goneLeases.ts';
 import type { Holdings } from './holdings.ts';
 
 export interface OpeningWatcher {
@@ -104,11 +104,16 @@ export class LeaseKeeper implements LeaseHolders {
   async #bury(opening: string): Promise<void> {
     const { clock } = this.#ports;
     const hasCrashed = !this.#ports.wasStopping(opening);
-    const end = (): Promise<void> => this.#end((lease) => openingOf(lease) === opening, hasCrashed);
+    const isMeant = (lease: Lease): boolean => openingOf(lease) === opening;
+    const lookAgain = async (): Promise<void> => {
+      await this.#end(isMeant, hasCrashed);
+      // The next node must know about the stop too, if this one could not write.
+      if (!mayHaveLease(this.#streams as StreamsFacade, isMeant)) this.#ports.forget(opening);
+    };
     this.#openings.delete(opening);
     this.#inherited.delete(opening);
-    await end();
-    clock.setTimeout(() => void end().then(() => this.#ports.forget(opening)), secondLookMs);
+    await this.#end(isMeant, hasCrashed);
+    clock.setTimeout(() => void lookAgain(), secondLookMs);
   }
 
   #end(isMeant: (lease: Lease) => boolean, hasCrashed: boolean): Promise<void> {

@@ -6,7 +6,7 @@ import { holderName } from '../../actors/protocol/groups/holders.ts';
 import type { LeaseHost, Runtime } from '../../client/host.ts';
 import type { LeaseReport } from './holdings.ts';
 
-/** After this time with a new node, the answers of the old one have been read, and the writes that took leases there have been repeated. */
+/** After this time with a new node, the answers of the old one have been read. */
 const catchUpMs = 500;
 
 export class LeaseReports implements LeaseHost {
@@ -14,7 +14,13 @@ export class LeaseReports implements LeaseHost {
   readonly #runtime: Runtime;
   readonly #send: (report: LeaseReport) => void;
   #settled: string[] = [];
-  #cancelCatchUp: (() => void) | undefined;
+  /** How often the node has moved. */
+  #moves = 0;
+  /** The number of unanswered writes that ask for a lease and began after the last move, and of those that began before it. */
+  #newWrites = 0;
+  #oldWrites = 0;
+  /** The owner of the new node, while only those old writes delay the confirmation. */
+  #unconfirmed: string | undefined;
 
   constructor(opening: string, runtime: Runtime, send: (report: LeaseReport) => void) {
     this.#opening = opening;
@@ -24,6 +30,15 @@ export class LeaseReports implements LeaseHost {
 
   nameOf(worker: string): string {
     return holderName(this.#opening, worker);
+  }
+  expect(): () => void {
+    const moves = this.#moves;
+    this.#newWrites++;
+    return () => {
+      if (moves === this.#moves) this.#newWrites--;
+      else this.#oldWrites--;
+      this.#confirm();
+    };
   }
   taken(receipts: readonly string[], handlerMs: number): void {
     this.#report({ taken: { receipts, handlerMs } });
@@ -36,10 +51,24 @@ export class LeaseReports implements LeaseHost {
   /** Call it when the node has moved to the opening with this id. */
   noteMove(owner: string): void {
     const runtime = this.#runtime;
+    const moves = ++this.#moves;
+    const catchUp = (): void => {
+      if (moves === this.#moves) this.#unconfirmed = owner;
+      this.#confirm();
+    };
+    this.#oldWrites += this.#newWrites;
+    this.#newWrites = 0;
+    this.#unconfirmed = undefined;
     // A timer runs before the event loop reads what has arrived while it was blocked.
-    const confirm = (): void => runtime.afterTurn(() => this.#report({ caughtUpWith: owner }));
-    this.#cancelCatchUp?.();
-    this.#cancelCatchUp = runtime.setTimer(catchUpMs, confirm, true);
+    runtime.setTimer(catchUpMs, () => runtime.afterTurn(catchUp), true);
+  }
+
+  /** The repeat of a write brings the lease that the write took at the old node, so the new one must not give that back before. */
+  #confirm(): void {
+    const owner = this.#unconfirmed;
+    if (owner === undefined || this.#oldWrites > 0) return;
+    this.#unconfirmed = undefined;
+    this.#report({ caughtUpWith: owner });
   }
 
   #report(news: Omit<LeaseReport, 'settled'>): void {
