@@ -9,7 +9,8 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import type { LibraryFaultName } from './library/plan.ts';
-import { type LibraryResult, runLibrary } from './library/run.ts';
+import type { LibraryResult } from './library/result.ts';
+import { runLibrary } from './library/run.ts';
 import { type Result, type RunOptions, runSimulation } from './run.ts';
 
 /** With `library`, the seed is one of the library's simulation, which has faults of its own. */

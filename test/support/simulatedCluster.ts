@@ -11,7 +11,7 @@ import type { Appended, AppendRequest, ReadPoint, ReadRequest, RequestError } fr
 import { createNode, type Node } from '../../actors/node.ts';
 import { readHistory } from '../../actors/nodeFacade.ts';
 import { StateReader } from '../../actors/observer/stateReader.ts';
-import type { Disk, FailpointName, LogFields, Past } from '../../actors/ports.ts';
+import type { Disk, FailpointName, LeaseHolders, LogFields, Past } from '../../actors/ports.ts';
 import type { ArchiveSizes } from '../../actors/protocol/archive/sizes.ts';
 import type { KeyMemory } from '../../actors/protocol/dedup/keyTable.ts';
 import { maxRestMs } from '../../actors/protocol/election/fitness.ts';
@@ -69,6 +69,8 @@ export interface ClusterOptions extends WireShape {
   readonly wallRates?: ReadonlyMap<NodeId, number>;
   readonly watch?: ClusterWatch;
   readonly past?: (id: NodeId) => Past;
+  /** Makes each node that starts an embedded one (R103). */
+  readonly leaseHolders?: () => LeaseHolders;
 }
 
 /** Hooks for observing the cluster. They must not change anything. */
@@ -383,6 +385,7 @@ export class SimulatedCluster {
         if (target === 'writer' && event.type === 'log.write' && process.alive)
           this.invariants.appended((event as unknown as { readonly batch: Batch }).batch);
         if (event.type === 'hello.received') this.#backdate((event as unknown as { readonly frame: Hello }).frame);
+        if (event.type === 'node.bound' || event.type === 'roster.persist') this.#backdateAlone(event);
         if (event.type === 'ping.received') this.#dropVitals(id, event as unknown as FrameReceived<'ping'>);
         watch?.event?.(id, target, event);
       },
@@ -411,6 +414,7 @@ export class SimulatedCluster {
         disk: memory ? logInMemory(real, diskSeenBy(process, this.#memory(id, machine))) : real,
         links: this.network.linksFor(nodeId, process, id, peers),
         archive: archive && !this.withoutArchive.has(id) ? this.bucket.seenBy(process) : undefined,
+        leaseHolders: this.#options.leaseHolders?.(),
         log: {
           write: (level, event, message, fields = {}) => {
             if (!process.alive) return;
@@ -439,6 +443,11 @@ export class SimulatedCluster {
   #backdate({ clusterId, about }: Hello): void {
     const format = this.#options.foundersFormat;
     if (format !== undefined && clusterId === null && about) Object.assign(about, { format });
+  }
+  /** A node without peers gets no hello that could be backdated. */
+  #backdateAlone(founding: EventObject): void {
+    const { foundersFormat } = this.#options;
+    if (foundersFormat !== undefined && this.voters.length === 1) Object.assign(founding, { foundersFormat });
   }
 
   /**

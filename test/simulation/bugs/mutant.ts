@@ -1,5 +1,5 @@
 /**
- * Copies a built script and all that it imports to a temporary folder. In the copy, modules under actors/, http/ and client/ import a
+ * Copies a built script and all that it imports to a temporary folder. In the copy, the product's modules (`affected`) import a
  * seeded bug instead of the real module. Others are unaffected. A resolve hook could do the same, but on Node 20 it more than
  * doubles the time that the modules take to load.
  */
@@ -16,6 +16,8 @@ export interface Mutant {
 }
 
 const built = fileURLToPath(new URL('../../../', import.meta.url));
+/** The simulated opening stands in for a module of the product. */
+const affected = /^(actors|http|client|server\/embedded)\/|\/library\/embedded\/opening\.js$/;
 /** The compiler puts each import on one line. */
 const relativeImport = /^((?:import|export) (?:.* from )?)['"](\.[^'"]+)['"];/gm;
 
@@ -40,7 +42,7 @@ export function copyWith(replacements: ReadonlyMap<string, string>, script: stri
       relativeImport,
       (_, head: string, specifier: string) => {
         const real = posix.join(from, specifier);
-        const imported = (/^(actors|http|client)\//.test(path) && replacements.get(real)) || real;
+        const imported = (affected.test(path) && replacements.get(real)) || real;
         modules.add(imported);
         return `${head}'./${posix.relative(`/${from}`, `/${imported}`)}';`;
       },

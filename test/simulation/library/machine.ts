@@ -113,15 +113,16 @@ export class AppProcess {
       fetch: (url, init) => this.#fetch(`${url}`, init),
       openSocket: socketOpener({ createConnection: this.#connect as never, generateMask }),
     };
-    // Such an error may look like the failure of a job, or end a worker that is closing anyway. But it is always noticed.
-    const notice = (text: string): void => {
-      if (text.includes(bugPrefix)) journal.report('L14', `${name} notices: ${text}`);
-      else journal.tell(`${name} notices: ${text}`);
-    };
     const auth = token?.name ?? nodes.apiToken;
     const connect = (oldLibrary?.connectIn ?? connectIn)(this.runtime, () => name);
-    this.log = connect(random.shuffle(nodes.urls), { notice, ...(auth && { auth }) });
+    this.log = connect(random.shuffle(nodes.urls), { notice: this.notice, ...(auth && { auth }) });
   }
+
+  /** A broken invariant may look like the failure of a job, or end a worker that is closing anyway. But it is always noticed. */
+  readonly notice = (text: string): void => {
+    if (text.includes(bugPrefix)) this.#journal.report('L14', `${this.name} notices: ${text}`);
+    else this.#journal.tell(`${this.name} notices: ${text}`);
+  };
 
   get isAlive(): boolean {
     return this.host.process.alive;

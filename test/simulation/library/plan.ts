@@ -30,7 +30,28 @@ const batchFaultNames = ['batchFailover', 'batchAnswerLost', 'noBatches'] as con
 /** These need a run that has a shop. */
 const takeFaultNames = ['takeFailover', 'takeAnswerLost'] as const;
 
-export const libraryFaultNames = [...strikeNames, ...conditionNames, ...batchFaultNames, ...takeFaultNames] as const;
+/** A run that has any of these takes place in the embedded world (embedded/run.ts), where no other fault strikes. */
+export const embeddedFaultNames = [
+  'openingKill',
+  'lastWordsKill',
+  'openingSignal',
+  'openingClose',
+  'clientReload',
+  'breakpoint',
+  'freeze',
+  'sleep',
+  'takeoverFault',
+  'leaseAnswerLost',
+] as const;
+export type EmbeddedFaultName = (typeof embeddedFaultNames)[number];
+
+export const libraryFaultNames = [
+  ...strikeNames,
+  ...conditionNames,
+  ...batchFaultNames,
+  ...takeFaultNames,
+  ...embeddedFaultNames,
+] as const;
 export type LibraryFaultName = (typeof libraryFaultNames)[number];
 
 /**
@@ -117,6 +138,9 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasShop: random.fork('shop').chance(0.3),
   };
   if (wanted) return plan;
+  const embedded = random.fork('embedded');
+  if (embedded.chance(0.15))
+    return { ...plan, faults: embedded.shuffle(embeddedFaultNames).slice(0, embedded.pick([2, 3, 5, 10])) };
   if (!plan.hasQueue)
     return { ...plan, faults: [...drawn, ...takeFaultNames.filter(() => plan.hasShop && random.chance(0.6))] };
   // Most of a queue's promises are about workers that end, so it meets those more often.
@@ -124,6 +148,9 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
   const aimed = batchFaultNames.filter((name) => plan.hasBursts && random.chance(name === 'noBatches' ? 0.15 : 0.4));
   return { ...plan, faults: [...new Set([...drawn, ...endings, ...aimed])] };
 }
+
+export const embeddedFaultsOf = ({ faults }: Plan): EmbeddedFaultName[] =>
+  embeddedFaultNames.filter((name) => faults.includes(name));
 
 const onlyQueue = { hasReplicas: false, hasWorkflows: false, hasGeneratedWorkflows: false, hasLimits: false };
 

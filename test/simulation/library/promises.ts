@@ -50,6 +50,11 @@ export const promises = {
   L44: 'a token that lacks the rights for a shortcut gets none, and its write succeeds without',
   L45: "a client's jobs for one sequence or replaced key are added in the order of its calls, whichever calls and handles it uses",
   L46: 'onDead is called at least once for each death, and never for a job that has not died',
+  L47: 'the leases of an opening that is gone end at once, and as a crash exactly if it was not stopping',
+  L48: 'a living opening keeps each lease that it has reported until leaseMs and handlerMs after its last renewal, and no longer',
+  L49: "on an embedded node, a lease that nobody reports, such as an outside worker's, runs out as it does in a cluster",
+  L50: 'a lease whose answer has died with an embedded node is given back without a crash, and no other lease is',
+  L51: "users see a worker's name without the id of its opening",
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -131,6 +136,19 @@ export const noCounts = {
   /** The runs of jobs in workers with the library of 0.11.0, which also run the tasks of the same instances. */
   shopOldRuns: 0,
   closes: 0,
+  takeovers: 0,
+  /** The leases that an embedded node has ended because their opening was gone, or because their answer was lost. */
+  leasesOfCrashed: 0,
+  leasesOfStopped: 0,
+  leasesUnanswered: 0,
+  /** The leases that have outlasted `leaseMs` without a renewal, and those of them that ran out in the end. */
+  leasesKept: 0,
+  leasesKeptInVain: 0,
+  /** The leases that ran out as in a cluster, because their holder had no opening, had not got them, or had given them up. */
+  leasesOfOutsider: 0,
+  leasesUnreported: 0,
+  leasesAbandoned: 0,
+  namesShown: 0,
 };
 export type Counts = typeof noCounts;
 

@@ -7,17 +7,19 @@
  *   healing  No more faults strike, and all workers get the newest code. All work must finish.
  *   checks   An observer reads what was written. Then every process closes its client.
  *
+ * Some seeds run the embedded world instead (embedded/run.ts).
+ *
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
 
 import type { LoggedWrite } from '../../../actors/protocol/streams/logged.ts';
 import type { DeadLetter } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
-import type { Broken } from '../../support/invariants.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
 import { AimedFaults, type AimedTarget } from './aimedFaults.ts';
 import { batchKindOf } from './batches.ts';
+import { EmbeddedRun } from './embedded/run.ts';
 import { fastBytesPerSecond, healthyLink, maxFaultMs, strikes, type Target, workerLink } from './faults.ts';
 import { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { JobChecks } from './jobChecks.ts';
@@ -30,41 +32,26 @@ import { type AppProcess, Machine } from './machine.ts';
 import { Nodes } from './nodes.ts';
 import { type Library, loadOldLibrary } from './oldLibrary.ts';
 import { Operator } from './operator.ts';
-import { drawPlan, type LibraryFaultName, type Plan, type StrikeName, strikeNames, withRoomForQueue } from './plan.ts';
-import { type Counts, deadConnectionMs, Journal } from './promises.ts';
+import {
+  drawPlan,
+  embeddedFaultsOf,
+  type LibraryFaultName,
+  type Plan,
+  type StrikeName,
+  strikeNames,
+  withRoomForQueue,
+} from './plan.ts';
+import { deadConnectionMs, Journal } from './promises.ts';
 import { narrowToken } from './queues/bursts.ts';
 import { Queues } from './queues/queues.ts';
 import { Replicas } from './replicas.ts';
-import { Host, runSteps } from './scheduler.ts';
+import { type LibraryOptions, type LibraryResult, resultOf } from './result.ts';
+import { Host } from './scheduler.ts';
 import { ShortcutRules } from './shortcuts/rules.ts';
 import { narrowTokens, Shop, shopGroups } from './shortcuts/shop.ts';
 import { States } from './shortcuts/states.ts';
 import { type Application, catalogue, WorkerMachine } from './workers.ts';
 import { Workflows } from './workflows.ts';
-
-export interface LibraryOptions {
-  readonly seed: string | number;
-  /** Default: each seed chooses some. */
-  readonly faults?: readonly LibraryFaultName[] | undefined;
-  /** Overrides parts of what the seed has chosen. */
-  readonly adjust?: (plan: Plan) => Plan;
-  /** How many lines of the event trace to keep. Default: 0. */
-  readonly story?: number;
-  /** Ends the run at the first violation that this accepts. Default: any. */
-  readonly stopsAt?: (broken: Broken) => boolean;
-}
-
-export interface LibraryResult {
-  readonly seed: string;
-  readonly hash: string;
-  readonly broken: readonly Broken[];
-  readonly counts: Readonly<Counts>;
-  /** How often each fault struck. A lasting one counts once. */
-  readonly faults: ReadonlyMap<LibraryFaultName, number>;
-  readonly simulatedMs: number;
-  readonly steps: number;
-  readonly story: readonly string[];
-}
 
 const startMs = 3_000;
 /** After healing, the group's lag must fall within this time. A call may still wait on a dead connection, and a lease after that. */
@@ -79,7 +66,12 @@ const smallStreamSizes = {
   imageGapBytes: 48 * 1024,
 };
 
-export const runLibrary = (options: LibraryOptions): Promise<LibraryResult> => new Run(options).run();
+export function runLibrary(options: LibraryOptions): Promise<LibraryResult> {
+  const root = new SeededRandom(`library ${options.seed}`);
+  const drawn = drawPlan(root.fork('plan'), options.faults);
+  const plan = options.adjust?.(drawn) ?? drawn;
+  return new (embeddedFaultsOf(plan).length > 0 ? EmbeddedRun : Run)(options, plan, root).run();
+}
 
 class Run implements Application, Target, AimedTarget {
   readonly plan: Plan;
@@ -108,13 +100,11 @@ class Run implements Application, Target, AimedTarget {
   readonly #supervisor: Host;
   readonly #faults = new Map<LibraryFaultName, number>();
   #oldLibrary: Library | undefined;
-  #isOver = false;
 
-  constructor(options: LibraryOptions) {
+  constructor(options: LibraryOptions, plan: Plan, root: SeededRandom) {
     this.#options = options;
-    this.#root = new SeededRandom(`library ${options.seed}`);
-    const drawn = drawPlan(this.#root.fork('plan'), options.faults);
-    this.plan = withRoomForQueue(options.adjust?.(drawn) ?? drawn);
+    this.#root = root;
+    this.plan = withRoomForQueue(plan);
     this.random = this.#root.fork('faults');
     const sizes = { segmentBytes: 8 * 1024 * 1024, tailBytes: 2 * 1024 * 1024 };
     this.nodes = new Nodes(
@@ -174,31 +164,13 @@ class Run implements Application, Target, AimedTarget {
   }
 
   async run(): Promise<LibraryResult> {
-    const { journal } = this;
     const { cluster } = this.nodes;
-    const { stopsAt = () => true } = this.#options;
-    const failed = (error: unknown): void => {
-      journal.report('L14', `${Object(error).stack ?? error}`);
-      this.#isOver = true;
-    };
-    journal.tell(`the plan is ${JSON.stringify(this.plan)}`);
+    this.journal.tell(`the plan is ${JSON.stringify(this.plan)}`);
     if (this.plan.hasOldLibrary) this.#oldLibrary = await loadOldLibrary(this.plan.hasShop ? '0.11.0' : '0.10.0');
     this.#supervisor.soon(() =>
       this.plan.formats[0] === 7 ? this.nodes.startInFormat(7, this.#supervisor) : cluster.start(),
     );
-    this.#machine('observer').start((observer) => this.#play(observer).catch(failed));
-    const isOver = (): boolean => this.#isOver || journal.broken.some(stopsAt) || cluster.invariants.broken.length > 0;
-    await runSteps(cluster.clock, isOver, failed);
-    return {
-      seed: `${this.#options.seed}`,
-      hash: ((journal.hash ^ cluster.trace ^ cluster.clock.fired) >>> 0).toString(16).padStart(8, '0'),
-      broken: [...cluster.invariants.broken, ...journal.broken],
-      counts: journal.counts,
-      faults: this.#faults,
-      simulatedMs: cluster.clock.now(),
-      steps: cluster.clock.fired,
-      story: journal.story.isWanted ? journal.story.lines([]) : [],
-    };
+    return resultOf(this.#options, this.#faults, this.#machine('observer'), (observer) => this.#play(observer));
   }
 
   #wrote(write: LoggedWrite): void {
@@ -305,7 +277,6 @@ class Run implements Application, Target, AimedTarget {
     for (const process of processes) process.host.soon(() => void process.close(5000));
     while (processes.some(({ isAlive }) => isAlive)) await observer.host.sleep(200);
     await observer.close(5000);
-    this.#isOver = true;
   }
 
   /** A clerk cancels the queue's jobs, and asks about them. One with the old library adds jobs too. Faults hit their link. */

@@ -1,7 +1,7 @@
 /** Sums up the statistics of many runs of the library's simulation, and formats them. */
 import { libraryFaultNames } from './plan.ts';
 import { type Counts, noCounts } from './promises.ts';
-import type { LibraryResult } from './run.ts';
+import type { LibraryResult } from './result.ts';
 
 export class LibraryTotals {
   readonly #sums = { seeds: 0, steps: 0, simulatedMs: 0, coreMs: 0 };
@@ -50,6 +50,10 @@ export class LibraryTotals {
         `${n('takenByAdds')} by adds, ${n('stepsHandled')} steps handled by their write, ${n('ownResults')} results known without a call`,
       `beside them  ${n('takeAnswersLost')} answers lost on purpose (${n('leasesFoundAgain')} repeats found their lease), ` +
         `${n('foreignMessages')} foreign messages, ${n('statesCompared')} states compared, ${n('shopOldRuns')} runs with the library of 0.11.0`,
+      `embedded     ${n('takeovers')} takeovers; leases ended: ${n('leasesOfCrashed')} of crashed openings, ${n('leasesOfStopped')} of stopped ones, ` +
+        `${n('leasesUnanswered')} without an answer; ${n('namesShown')} names of workers shown`,
+      `not renewed  ${n('leasesKept')} leases kept (${n('leasesKeptInVain')} to the end); run out as usual: ${n('leasesOfOutsider')} of outside workers, ` +
+        `${n('leasesUnreported')} unreported, ${n('leasesAbandoned')} abandoned`,
       `rare runs    ${n('queueLateReplays')} after a cleanup (${n('queueRenamedReplays')} with a reused id), ${n('queueOldRuns')} with the library of 0.10.0`,
       `faults       ${faults.join(', ') || 'none'}`,
     ];

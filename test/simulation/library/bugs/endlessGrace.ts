@@ -1,0 +1,9 @@
+/** An embedded node keeps a reported lease for as long as its opening exists. */
+import type { Lease } from '../../../../actors/protocol/groups/rows.ts';
+import * as real from '../../../../server/embedded/leaseKeeper.ts';
+
+export class LeaseKeeper extends real.LeaseKeeper {
+  override graceMsOf(lease: Lease): number {
+    return super.graceMsOf(lease) && Number.POSITIVE_INFINITY;
+  }
+}

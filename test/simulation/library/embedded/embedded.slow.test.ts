@@ -1,0 +1,35 @@
+/** The leases of an embedded log whose openings end and stand still (R103), in virtual time. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { heavy } from '../../../support/seeds.ts';
+import { type EmbeddedFaultName, embeddedFaultNames } from '../plan.ts';
+import { runLibrary } from '../run.ts';
+
+const Embedded = suite('the embedded world');
+
+const run = (seed: number, format: 8 | 9, faults: readonly EmbeddedFaultName[]) =>
+  runLibrary({
+    seed,
+    faults,
+    adjust: (plan) => ({ ...plan, formats: [format], workers: 1, faultyMs: 3000, faultEveryMs: 500 }),
+  });
+
+Embedded('ends the leases of a dead owner, and gives back those whose answers have died with it', async () => {
+  const { broken, counts } = await run(1, 9, ['leaseAnswerLost']);
+  assert.equal(broken, []);
+  assert.ok(counts.leasesOfCrashed > 0, 'no owner has died with a lease');
+  assert.ok(counts.leasesUnanswered > 0, 'no lease was given back');
+});
+
+Embedded('keeps the leases of an opening at a breakpoint, in log format 8', async () => {
+  const { broken, counts } = await run(1, 8, ['breakpoint']);
+  assert.equal(broken, []);
+  assert.ok(counts.leasesKept > 0, 'no lease has outlasted its time');
+});
+
+heavy(Embedded)('replays exactly', async () => {
+  const first = await run(1, 9, embeddedFaultNames);
+  assert.equal([first.broken, await run(1, 9, embeddedFaultNames)], [[], first]);
+});
+
+Embedded.run();
