@@ -25,6 +25,8 @@ export interface NodeOptions {
   readonly segmentBytes?: number;
   /** If set, a new log starts with a segment of this size, and later ones grow to `segmentBytes`. */
   readonly firstSegmentBytes?: number | undefined;
+  /** Whether the free space is measured only every ten seconds while nothing is written. */
+  readonly restsDisk?: boolean;
   /** How much of the log's tail is kept in memory. Default: 8 MiB. */
   readonly tailBytes?: number;
   /** The capacity of the idempotency key table. It must be the same on all nodes. */

@@ -198,6 +198,7 @@ export async function startNode(
     timing: config.timing,
     segmentBytes: config.segmentBytes,
     firstSegmentBytes: config.peers.length === 0 ? firstSegmentBytes : undefined,
+    restsDisk: !hasPeerPort,
     streamLimits: config.streamLimits,
     streamSizes: { ...streamSizes, hashSeed: randomInt(2 ** 32) },
     memory: config.memory,

@@ -333,6 +333,8 @@ export type CommitAdvanced = {
 export type StoreEvent =
   /** Room is getting short, so the next measurement should come soon. */
   | { readonly type: 'room.low' }
+  /** The log has grown since the last measurement, or is waiting for room. */
+  | { readonly type: 'room.needed' }
   /** The writer reports that the disk has run out of space, or that it has space again. */
   | { readonly type: 'disk.filled' }
   | { readonly type: 'disk.freed' }

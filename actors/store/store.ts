@@ -29,6 +29,7 @@ import { writer } from './writer.ts';
 export interface StoreInput extends RecoveryInput {
   readonly wallClock: WallClock;
   readonly clock: Clock;
+  readonly restsDisk?: boolean;
 }
 
 type Events =
@@ -59,6 +60,7 @@ export interface ScrubberInput {
 }
 
 const spaceEveryMs = 2000;
+const restingSpaceEveryMs = 10_000;
 const lowSpaceEveryMs = 100;
 const nearlyFullAt = 0.9;
 const spaceAgainAt = 0.88;
@@ -117,12 +119,16 @@ export const store = setup({
     },
     askSpace: ({ context, self }) => {
       const now = context.clock.now();
-      context.space.by(now + msUntilPulse(now, spaceEveryMs));
+      context.space.by(now + msUntilPulse(now, context.restsDisk ? restingSpaceEveryMs : spaceEveryMs));
       context.disk.space((outcome) => {
         if (!outcome.ok || outcome.value.totalBytes === 0) return;
         const { freeBytes, totalBytes } = outcome.value;
         self.send({ type: 'space.known', usedRatio: 1 - freeBytes / totalBytes, freeBytes });
       });
+    },
+    endRest: ({ context }) => {
+      const now = context.clock.now();
+      if (context.restsDisk) context.space.by(now + msUntilPulse(now, spaceEveryMs));
     },
     askSpaceSoon: ({ context }) => context.space.by(context.clock.now() + lowSpaceEveryMs),
     noteSpace: ({ event, self, system }) => {
@@ -209,6 +215,7 @@ export const store = setup({
       on: {
         'store.close': { target: 'closing', actions: { type: 'noteClosing', params: ({ event }) => event.closed } },
         'space.due': { actions: 'askSpace' },
+        'room.needed': { actions: 'endRest' },
         'room.low': { actions: 'askSpaceSoon' },
         'space.known': [
           { guard: 'getsFull', actions: ['noteSpace', 'noteNearlyFull', 'warnNearlyFull', 'checkLowSpace'] },

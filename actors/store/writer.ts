@@ -62,6 +62,8 @@ export class Writer {
   #isRefused = false;
   #isFull = false;
   #isFinishing = false;
+  /** Whether the store has heard of a need for room since its last measurement. */
+  #hasToldNeed = false;
   /** The files before this index are waiting to be deleted (R35). 0 if there are none. */
   #dropBefore = 0;
   /** `#heardStart` is the log start that a leader announced. The files before `#droppedBefore` have been deleted. */
@@ -166,6 +168,7 @@ export class Writer {
         queue.done(event.count);
         queue.markedCommit = Math.max(queue.markedCommit, event.commit);
         this.#isRefused = false;
+        this.#tellNeed();
         this.#noteRoom();
         tell(this.#scope, 'pipeline', { type: 'log.persisted', ticket: event.ticket, ms: event.ms });
         tell(this.#scope, 'metrics', { type: 'fsync.measured', ms: event.ms });
@@ -200,11 +203,17 @@ export class Writer {
   }
 
   #noteSpace(free: number): void {
+    this.#hasToldNeed = false;
     this.#gauge?.measured(free);
     const room = this.#gauge?.room;
     this.#input.images?.noteSpace(free, room?.reserve ?? 0);
     tell(this.#scope, 'pipeline', { type: 'space.measured', space: { log: this.bytes, free, ...(room && { room }) } });
     this.#noteRoom();
+  }
+
+  #tellNeed(): void {
+    if (!this.#hasToldNeed) tell(this.#scope, 'store', { type: 'room.needed' });
+    this.#hasToldNeed = true;
   }
 
   #reportTable(report: TableReport): void {
@@ -219,6 +228,7 @@ export class Writer {
     if (this.#state === 'finished') return;
     const isFull = this.#isRefused || !this.#input.queue.segments.hasRoom || !!this.#gauge?.isFull(this.#isFull);
     if (this.#gauge?.isLow) tell(this.#scope, 'store', { type: 'room.low' });
+    if (isFull) this.#tellNeed();
     if (isFull) this.#input.images?.dropAll();
     if (isFull) this.#retry.by(this.#input.clock.now() + retryFullMs);
     if (isFull !== this.#isFull) tell(this.#scope, 'store', { type: isFull ? 'disk.filled' : 'disk.freed' });

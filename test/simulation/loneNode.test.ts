@@ -15,7 +15,7 @@ const { heartbeatMs } = defaultTiming;
 const finished = (name: string, keepSeconds: number | null, keepStreams: number | null = null) =>
   append(name, { ifMissing, finish: { keepSeconds, keepStreams } }, '1');
 const withTimer = (name: string, ms: number) =>
-  append(name, { ifMissing, timers: [{ name: 'timer', value: '1', ms, isDelay: true }] });
+  append(name, { ifMissing, ttlSeconds: 86_400, timers: [{ name: 'timer', value: '1', ms, isDelay: true }] });
 const hasFired = (world: World, name: string): boolean => world.view(1).table.named(name)?.count === 1;
 const isGone = (world: World, name: string): boolean => !world.view(1).table.named(name);
 

@@ -201,7 +201,8 @@ export class Expiry {
   }
   #watch(row: StreamRow, clocks: Clocks): void {
     const { clock } = clocks;
-    if (canExpire(row) && row.settings.ttlSeconds !== null) this.#seesTtl = true;
+    // A stream stays while it has a timer, and the end of that is a use. So its time to live is not running.
+    if (canExpire(row) && row.settings.ttlSeconds !== null && !this.#table.timers.hasAny(row.id)) this.#seesTtl = true;
     this.#checkIn(row.id, this.#leftMsOf(row, clocks), clock);
     if (row.finish && !row.isDeleted)
       this.#surplus.note(row, row.finish.at, limitsOf(this.#table, row)?.keepStreams, clock);

@@ -2,7 +2,7 @@
  * Runs the stream clock at the leader, and tells `Expiry` what is logged (R47).
  *
  * The clock goes on from the newest reading in the log, counted from the moment when this node saw that committed. A node that
- * restarts forgets that moment, so the leader logs a reading now and then for as long as any stream has a time to live, or a rate or a hold depends on the clock (R84).
+ * restarts forgets that moment, so the leader logs a reading now and then for as long as any time to live is running, or a rate or a hold depends on the clock (R84).
  */
 import { Expiry } from '../../protocol/streams/expiry.ts';
 import type { Operation } from '../../protocol/streams/operations.ts';
