@@ -15,6 +15,7 @@ import type { System } from '../systems.ts';
 import { cpuMs, wakeUps } from '../usage.ts';
 import type { Request, Timing } from './application.ts';
 import { type Cost, costsOn, embeddedIn, fill, startApplication } from './contests.ts';
+import { takeovers } from './takeover.ts';
 
 const scenario = 'embedded';
 const sideNames = ['bundled openLog', `bundled openLog ${comparedRelease}`] as const;
@@ -92,11 +93,12 @@ const contests = {
     { words: 'the ordinary rate', run: atOrdinaryRate },
   ],
   idle: [{ words: 'idle logs', run: whileIdle }],
+  takeover: [{ words: 'killing the owner of a shared folder', run: takeovers }],
 };
 
 export const embedded: Comparison = {
   name: scenario,
-  words: `openLog beside that of ${comparedRelease} in RELEASE_CHECKOUT: 25 jobs a second, and an idle log`,
+  words: `openLog beside that of ${comparedRelease} in RELEASE_CHECKOUT: 25 jobs a second, an idle log, and a takeover`,
   isLong: true,
   rows: Object.keys(contests),
   sides: () => systems.map((system, i) => ({ name: sideNames[i]!, system, way: '', skipsWarmUp: true })),
