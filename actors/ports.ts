@@ -207,7 +207,7 @@ export interface Past {
   recall(question: string, done: (answer: Buffer) => void): void;
 }
 
-/** What the host of an embedded node knows about its workers (R103). */
+/** What the host of an embedded node knows about its workers (R105). */
 export interface LeaseHolders {
   /** How long the lease may outlast its deadline, because its holder is known to be alive and to have it. Otherwise 0. */
   graceMsOf(lease: Lease): number;

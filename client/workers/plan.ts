@@ -23,7 +23,7 @@ export interface WorkPlan {
   readonly host?: LeaseHost | undefined;
 }
 
-/** The host of an embedded node follows the leases of its workers, so that it can keep or end them without a renewal (R103). */
+/** The host of an embedded node follows the leases of its workers, so that it can keep or end them without a renewal (R105). */
 export interface LeaseHost {
   /** The name under which a worker claims. */
   nameOf(worker: string): string;

@@ -1,5 +1,5 @@
 /**
- * The part of an embedded node that knows its workers (R103). In a cluster, only a lease's deadline tells whether its worker is alive.
+ * The part of an embedded node that knows its workers (R105). In a cluster, only a lease's deadline tells whether its worker is alive.
  * Here the node watches each opening, so:
  *
  * - The leases of an opening that is gone end at once.
@@ -27,6 +27,8 @@ export interface KeeperPorts {
   watch(opening: string, watcher: OpeningWatcher): void;
   /** Whether the opening was asked to stop, so that its end is no crash. */
   wasStopping(opening: string): boolean;
+  /** Whether its process has outlived that stop, so that a handler which ignored its signal may still be running. */
+  livesOn(opening: string): boolean;
   /** Says that `wasStopping` is not needed for this opening any more. */
   forget(opening: string): void;
 }
@@ -105,14 +107,19 @@ export class LeaseKeeper implements LeaseHolders {
     const { clock } = this.#ports;
     const hasCrashed = !this.#ports.wasStopping(opening);
     const isMeant = (lease: Lease): boolean => openingOf(lease) === opening;
+    const end = (): Promise<void> => {
+      // A revoked lease keeps the place of such a handler (R88).
+      const sparesRevoked = !hasCrashed && this.#ports.livesOn(opening);
+      return this.#end((lease) => isMeant(lease) && !(lease.isRevoked && sparesRevoked), hasCrashed);
+    };
     const lookAgain = async (): Promise<void> => {
-      await this.#end(isMeant, hasCrashed);
+      await end();
       // The next node must know about the stop too, if this one could not write.
       if (!mayHaveLease(this.#streams as StreamsFacade, isMeant)) this.#ports.forget(opening);
     };
     this.#openings.delete(opening);
     this.#inherited.delete(opening);
-    await this.#end(isMeant, hasCrashed);
+    await end();
     clock.setTimeout(() => void lookAgain(), secondLookMs);
   }
 

@@ -21,7 +21,7 @@ import type { Place } from './nodeConfig.ts';
 import { admissionBy, folderIdOf, type Obstacle, ownerOf, silentOwner, unreachableOwner } from './owner.ts';
 import { obstacleOf, startOwnNode } from './ownNode.ts';
 import { Presence } from './presence.ts';
-import { wasStopping, withdrawStop } from './stopNotes.ts';
+import { livesOn, wasStopping, withdrawStop } from './stopNotes.ts';
 import { visit } from './visit.ts';
 
 /** What the application's thread hears. */
@@ -171,6 +171,7 @@ export class Opening {
         watcher.hear(this.#holdings);
       },
       wasStopping: (id) => wasStopping(dir, id),
+      livesOn: (id) => livesOn(dir, id),
       forget: (id) => withdrawStop(dir, id),
     });
     const node = await startOwnNode(

@@ -1,9 +1,10 @@
 /**
- * An opening that is asked to stop leaves an empty file in the folder, `.stopping-<id>`. From that, the node knows that the end of the
+ * An opening that is asked to stop names its process in a file of the folder, `.stopping-<id>`. From that, the node knows that the end of the
  * opening was no crash. If a note cannot be written, as on a full disk, the opening's running jobs are charged with one.
  */
-import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { thisProcess } from '../../storage/folderLock.ts';
 import { onStopSignal } from './stopSignals.ts';
 
 const prefix = '.stopping-';
@@ -19,9 +20,20 @@ function ignoringErrors(act: () => void): void {
 }
 
 export const noteStop = (dir: string, opening: string): void =>
-  ignoringErrors(() => writeFileSync(fileOf(dir, opening), ''));
+  ignoringErrors(() => writeFileSync(fileOf(dir, opening), thisProcess));
 export const withdrawStop = (dir: string, opening: string): void => ignoringErrors(() => rmSync(fileOf(dir, opening)));
 export const wasStopping = (dir: string, opening: string): boolean => existsSync(fileOf(dir, opening));
+
+/** Whether the process of a stopped opening may still be running. Another one may have got its pid, which only costs a lease time. */
+export function livesOn(dir: string, opening: string): boolean {
+  try {
+    const host = readFileSync(fileOf(dir, opening), 'utf8');
+    const pid = Number.parseInt(host, 10);
+    return pid === process.pid ? host === thisProcess : pid > 0 && process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
 
 export const stoppingIn = (dir: string): string[] =>
   readdirSync(dir)

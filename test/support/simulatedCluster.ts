@@ -69,7 +69,7 @@ export interface ClusterOptions extends WireShape {
   readonly wallRates?: ReadonlyMap<NodeId, number>;
   readonly watch?: ClusterWatch;
   readonly past?: (id: NodeId) => Past;
-  /** Makes each node that starts an embedded one (R103). */
+  /** Makes each node that starts an embedded one (R105). */
   readonly leaseHolders?: () => LeaseHolders;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Who holds a lease on an embedded node (R103). Processes can share a worker's name, so that name cannot tell whose leases must end when
+ * Who holds a lease on an embedded node (R105). Processes can share a worker's name, so that name cannot tell whose leases must end when
  * one of them dies. A worker of `openLog` therefore puts the id of its *opening* before its name. The lease stores both, in any log
  * format, and users see only the name.
  */

@@ -1,5 +1,5 @@
 /**
- * A simulated opening of a shared folder (R103). It stands in for the threads, the lock and the presence of server/embedded/, and
+ * A simulated opening of a shared folder (R105). It stands in for the threads, the lock and the presence of server/embedded/, and
  * wires the production code for leases as they do:
  *
  *   application --LeaseReports--> its thread, which has the Holdings --at most every 100 ms--> the LeaseKeeper of the node
@@ -220,6 +220,7 @@ export class Opening implements Holder {
       },
       watch: (id, watcher) => (folder.openings.get(id) as Opening).#beWatched(this, watcher),
       wasStopping: (id) => folder.stopNotes.has(id),
+      livesOn: () => false,
       forget: (id) => folder.stopNotes.delete(id),
     });
     folder.journal.tell(`${this.id} starts the node`);

@@ -1,5 +1,5 @@
 /**
- * One run of the embedded world (R103). Several openings share a folder, and one of them runs its node, which has no peers. Another
+ * One run of the embedded world (R105). Several openings share a folder, and one of them runs its node, which has no peers. Another
  * worker connects from outside. Faults end and pause the openings, and a supervisor starts a new one for each that ends.
  *
  * Of the library's plan, it takes the faults, their timing and the log formats.
