@@ -91,22 +91,31 @@ test(
 );
 
 test(
-  'commands are written for its shell, a terminal gets its output, a file lock excludes a second holder, and an archive takes an object',
-  { 'server/cluster/shell.ts': 2, 'server/program/standardOutput.ts': 1, 'storage/archive/folder.ts': 1 },
+  'commands are written for its shell, a terminal gets its output, the limit on files is known where there is one, a file lock excludes a second holder, and an archive takes an object',
+  {
+    'server/cluster/shell.ts': 2,
+    'server/openFiles.ts': 2,
+    'server/program/standardOutput.ts': 1,
+    'storage/archive/folder.ts': 1,
+  },
   (platform, cwd) => {
     const program = `
       import { Writable } from 'node:stream';
       import { curl, quoted } from '${built('../../server/cluster/shell.js')}';
       import { neverWaitFor } from '${built('../../server/program/standardOutput.js')}';
       import { FolderBackend } from '${built('../../storage/archive/folder.js')}';
+      import { roomForClients } from '${built('../../server/openFiles.js')}';
       import { lockFile } from '${built('../../storage/fileLock.js')}';
       await new FolderBackend('.', 60_000).create('timeline/object', [Buffer.from('stored')]);
       const terminal = Object.assign(new Writable({ write: (text) => console.log('libuv: ' + text) }), { isTTY: true, fd: 1 });
       neverWaitFor(terminal);
-      terminal.write([curl, quoted('a b'), lockFile('.', 'first').kind, lockFile('.', 'second').holder].join(' '));`;
+      terminal.write([curl, quoted('a b'), roomForClients(Infinity, 0).maxConnections < Infinity, lockFile('.', 'first').kind, lockFile('.', 'second').holder].join(' '));`;
     const args = [...faking(platform), '--input-type=module', '--eval', program];
     const { stdout, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' });
-    assert.is(stdout + stderr, platform === 'win32' ? 'libuv: curl.exe "a b" held first\n' : "curl 'a b' held first");
+    assert.is(
+      stdout + stderr,
+      platform === 'win32' ? 'libuv: curl.exe "a b" false held first\n' : "curl 'a b' true held first",
+    );
     assert.is(readFileSync(join(cwd, 'timeline/object'), 'utf8'), 'stored');
   },
 );
