@@ -50,7 +50,7 @@ export function packageFile(relativePath: string): string {
  */
 function filesForTracers(): unknown[] {
   return [
-    // @vercel/nft, which Nitro and Next.js with webpack use, understands these, also in webpack's output.
+    // @vercel/nft, which Nitro and Next.js with webpack use, understands these. Next.js ignores them in a chunk that webpack splits off.
     readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../server/embedded/threadEntry.js')),
     readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../library/serveNode.cjs')),
     readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../ui')),

@@ -188,8 +188,9 @@ for (const bundler of ['--webpack', '--turbopack']) {
 
   Frameworks(`Next.js ${bundler}: runs from its standalone output alone`, async () => {
     resetNext();
+    const external = bundler === '--webpack' ? "serverExternalPackages: ['distributed-log']" : '';
     next.write({
-      'next.config.ts': "export default { output: 'standalone' };",
+      'next.config.ts': `export default { output: 'standalone', ${external} };`,
       'lib/deployed.mjs': deployedProgram,
       'app/api/deployed/route.js': `
         import { run } from '../../../lib/deployed.mjs';
