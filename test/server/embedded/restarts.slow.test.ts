@@ -95,17 +95,20 @@ heavy(test)('a signal that the program outlives does not excuse a later crash', 
   assert.match((await attemptsOf(await open())).join(), 'lease');
 });
 
-heavy(test)('a handler that outlasts `close()` keeps its place in a sequence, while its process lives', async ({ open }) => {
-  const first = await open({ notice: () => {} });
-  await first.queue('q').add(1, { id: 'a', sequence: 's' });
-  await new Promise((began) => first.queue('q').work(() => new Promise(began), { leaseMs: 600_000 }));
-  await first.close({ timeoutMs: 0 });
-  const queue = (await open()).queue('q');
-  const begun: string[] = [];
-  queue.work(({ id }) => void begun.push(id));
-  await (await queue.add(2, { id: 'later' })).result();
-  assert.equal(begun, ['later']);
-});
+heavy(test)(
+  'a handler that outlasts `close()` keeps its place in a sequence, while its process lives',
+  async ({ open }) => {
+    const first = await open({ notice: () => {} });
+    await first.queue('q').add(1, { id: 'a', sequence: 's' });
+    await new Promise((began) => first.queue('q').work(() => new Promise(began), { leaseMs: 600_000 }));
+    await first.close({ timeoutMs: 0 });
+    const queue = (await open()).queue('q');
+    const begun: string[] = [];
+    queue.work(({ id }) => void begun.push(id));
+    await (await queue.add(2, { id: 'later' })).result();
+    assert.equal(begun, ['later']);
+  },
+);
 
 test('the leases of a crashed program of 0.11.0 end at once', async ({ open, dir }) => {
   const port = await freePort();

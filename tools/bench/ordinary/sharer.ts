@@ -2,7 +2,9 @@
 import { openLog } from '../../../server/index.ts';
 import { inParallel } from '../shop/shop.ts';
 
-export type Request = { readonly kind: 'fill'; readonly jobs: number } | { readonly kind: 'hang' | 'work' | 'call' | 'run' };
+export type Request =
+  | { readonly kind: 'fill'; readonly jobs: number }
+  | { readonly kind: 'hang' | 'work' | 'call' | 'run' };
 
 const opening = openLog({ dir: process.argv[2]!, shared: true, notice: () => {} });
 let began = (): void => {};
@@ -14,7 +16,11 @@ async function answer(request: Request): Promise<void> {
   if (request.kind === 'fill') {
     const mails = log.queue('mails');
     mails.work(() => 'sent');
-    await inParallel(64, request.jobs, async (n) => void (await (await mails.add({ to: `user${n}@example.com` })).result()));
+    await inParallel(
+      64,
+      request.jobs,
+      async (n) => void (await (await mails.add({ to: `user${n}@example.com` })).result()),
+    );
   } else if (request.kind === 'hang') {
     slow.work(() => new Promise(began));
     await slow.add(1);
