@@ -66,7 +66,7 @@ export const withOutcome = (error: LogError, outcome: Outcome | undefined): LogE
 
 /** An answer that claims success but is not what a node would send. It counts as a failure of that address. */
 export class InvalidAnswer extends Error {
-  constructor(expected: string) {
+  constructor(expected = 'a confirmation of this write') {
     super(`the answer is not ${expected}`);
   }
 }

@@ -37,7 +37,7 @@ export const connectIn = (
   runtime: Runtime,
   workerName: () => string,
   watching = announcing,
-  reach?: Pick<Reach, 'locate' | 'send' | 'maxPauseMs' | 'isEmbedded'>,
+  reach?: Pick<Reach, 'locate' | 'send' | 'isEmbedded'>,
 ): Connect =>
   connectBy({
     runtime,

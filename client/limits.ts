@@ -17,6 +17,8 @@ export const maxNoticed = 1_000;
 /** The pause after all nodes have failed. It doubles with each round. */
 export const pauseMsMin = 50;
 export const pauseMsMax = 2_000;
+/** An attempt costs nothing while an embedded node moves to another process, and calls should go on as soon as it is there. */
+export const embeddedPauseMsMax = 200;
 
 // ---------------------------------------------------------------------------------------------------------- appends
 

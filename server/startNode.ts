@@ -19,6 +19,7 @@ import type { AgreedClock } from '../actors/runtime/agreedClock.ts';
 import { identityName } from '../actors/store/identityFile.ts';
 import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { historyResponder } from '../diagnosis/incidents/recalled.ts';
+import type { HttpLimits } from '../http/limits.ts';
 import { createHttpServer } from '../http/server.ts';
 import { openStore } from '../storage/archive/open.ts';
 import { explainDiskError } from '../storage/diskErrors.ts';
@@ -75,6 +76,8 @@ export interface StartOptions {
   /** Without a port for peers, no other node can join, as with `openLog`. Default: true. */
   readonly hasPeerPort?: boolean;
   readonly leaseHolders?: LeaseHolders;
+  /** How long the node waits for its clients when it stops. */
+  readonly draining?: Pick<HttpLimits, 'leaveMs' | 'stopGraceMs'> | undefined;
 }
 
 /**
@@ -85,7 +88,7 @@ export async function startNode(
   config: Config,
   logger: Logger,
   on: NodeListeners,
-  { clock = realClock, hasPeerPort = true, leaseHolders }: StartOptions = {},
+  { clock = realClock, hasPeerPort = true, leaseHolders, draining }: StartOptions = {},
 ): Promise<StartedNode> {
   const closers: (() => unknown)[] = [];
   /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
@@ -235,6 +238,7 @@ export async function startNode(
     wrongSecretWith: () => links.wrongSecretWith,
     limits: {
       ...room,
+      ...draining,
       keepAliveMs: config.keepAliveMs,
       longPollMs: config.longPollMs,
       ...(!hasPeerPort && rareChecks),

@@ -10,6 +10,7 @@
 
 import { InvalidAnswer, LogError } from '../errors.ts';
 import {
+  embeddedPauseMsMax,
   firstTryMs,
   healthFreshMs,
   maxNoticed,
@@ -101,8 +102,6 @@ export interface Reach {
   readonly locate?: (url: string, mustAnswer?: true) => string;
   /** Replaces the runtime's `fetch`. Unlike the application's own, it leaves the WebSocket on. */
   readonly send?: Runtime['fetch'];
-  /** The longest pause between two attempts. */
-  readonly maxPauseMs?: number;
   /** The node has no peers, and no network or proxy lies on the way to it. So a quiet connection needs no checks. */
   readonly isEmbedded?: boolean;
 }
@@ -117,18 +116,17 @@ export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 export class Nodes {
   readonly runtime: Runtime;
   readonly urls: readonly string[];
+  readonly options: Options;
   readonly isEmbedded: boolean | undefined;
+  readonly sockets: Sockets | undefined;
   /** The cluster's log format, as a node has last said it, or 0 if none has. */
   format = 0;
   readonly #nodes: readonly Node[];
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #sick: SickNodes;
-  readonly #options: Options;
   readonly #transport: Transport;
   readonly #send: Runtime['fetch'] | undefined;
   readonly #locate: NonNullable<Reach['locate']>;
-  readonly #maxPauseMs: number;
-  readonly #sockets: Sockets | undefined;
   readonly #closed = new Stop();
   #keyPrefix: string | undefined;
   #keys = 0;
@@ -141,22 +139,21 @@ export class Nodes {
   constructor(
     urls: readonly string[],
     options: Options,
-    { runtime, transport, locate = (url) => url, send, maxPauseMs = pauseMsMax, isEmbedded }: Reach,
+    { runtime, transport, locate = (url) => url, send, isEmbedded }: Reach,
     sockets?: Sockets,
   ) {
     this.runtime = runtime;
     this.isEmbedded = isEmbedded;
-    this.#sockets = sockets;
+    this.sockets = sockets;
     this.#transport = transport;
     this.#send = options.fetch ?? send;
     this.#locate = locate;
-    this.#maxPauseMs = maxPauseMs;
     this.urls = [...new Set(urls.map(baseOf))];
     this.#nodes = this.urls.map((url) => ({ url, distanceMs: Infinity, failedAt: [] }));
     this.#sick = new SickNodes(runtime, this.urls);
     this.#checkedAt = runtime.monotonicNow();
     if (urls.length === 0) throw new TypeError('connect needs the URL of a node');
-    this.#options = options;
+    this.options = options;
   }
 
   /** Keys are numbered, because nodes need less memory for those than for random ones. */
@@ -167,12 +164,7 @@ export class Nodes {
   /** Ends the health checks and the sockets. The calls must have ended before. */
   close(): void {
     this.#closed.abort();
-    this.#sockets?.close();
-  }
-
-  /** Call it while the event loop is blocked. The sockets may seem silent then, only because nobody reads them. */
-  excuseSilence(): void {
-    this.#sockets?.excuseSilence();
+    this.sockets?.close();
   }
 
   /** With `maySocket`, the call goes over the node's socket if it has one. */
@@ -203,7 +195,7 @@ export class Nodes {
       if (!known) this.#noteIfUnreached(node, result);
       tries.note(node.url, error);
       if (signal?.aborted) throw tries.aborted(signal.reason);
-      isTokenNew = error.code === 'TOKEN_REQUIRED' && typeof this.#options.auth === 'function' && !isTokenNew;
+      isTokenNew = error.code === 'TOKEN_REQUIRED' && typeof this.options.auth === 'function' && !isTokenNew;
       if (isTokenNew) {
         this.#token = undefined; // So the `auth` function is called again.
         continue;
@@ -247,7 +239,7 @@ export class Nodes {
     return this.#locate(this.#best(tried).url);
   }
   async headersFor(memory: SessionPosition, more?: Call['headers']): Promise<Record<string, string>> {
-    const { auth } = this.#options;
+    const { auth } = this.options;
     this.#token ??= typeof auth === 'function' ? await auth() : auth;
     return this.#headersWith(memory, more);
   }
@@ -306,11 +298,8 @@ export class Nodes {
     const isBehind = (why as LogError).code === 'LOG_NOT_CAUGHT_UP' && !this.#sick.isSick(url);
     this.notice(`${url}: ${isBehind ? 'the node has fallen behind the others' : why.message}`, why);
   }
-  get hasNotice(): boolean {
-    return this.#options.notice !== undefined;
-  }
   notice(text: string, error: unknown): void {
-    this.#options.notice?.(text, error);
+    this.options.notice?.(text, error);
   }
 
   noticeOnce(text: string): void {
@@ -326,7 +315,10 @@ export class Nodes {
   }
   /** Jitter keeps clients from retrying in step. */
   #backoffMs(failures: number): number {
-    return Math.min(this.#maxPauseMs, pauseMsMin * 2 ** failures) * (0.5 + this.runtime.random() / 2);
+    return (
+      Math.min(this.isEmbedded ? embeddedPauseMsMax : pauseMsMax, pauseMsMin * 2 ** failures) *
+      (0.5 + this.runtime.random() / 2)
+    );
   }
 
   #untilMet(ms: number, signal: Signal | undefined): Promise<void> {
@@ -397,16 +389,16 @@ export class Nodes {
     let isAccepted = false;
     try {
       const url = this.#locate(node.url, true);
-      if (this.#token === undefined && this.#options.auth !== undefined) {
+      if (this.#token === undefined && this.options.auth !== undefined) {
         await within(this.runtime, Infinity, this.headersFor(memory), stop.signal);
         stop.signal.throwIfAborted();
       }
       const overHttp = (): Promise<Reply> => this.#fetch(url, call, memory, stop.signal);
       const { path, body, canJoin, method = body === undefined ? 'GET' : 'POST' } = call;
       let coming: Promise<Reply>;
-      if (maySocket && this.#sockets) {
+      if (maySocket && this.sockets) {
         const headers = this.#headersWith(memory, call.headers);
-        [coming, cancel] = this.#sockets.send(
+        [coming, cancel] = this.sockets.send(
           url,
           { method, path, headers, body: `${body ?? ''}`, canJoin, tryMs, isClaim, isSurplus },
           overHttp,

@@ -44,10 +44,10 @@ interface Fallback {
 const surplusKeyOf = (url: string): string => `${url} surplus`;
 
 export class Sockets {
+  readonly open = new Set<CallSocket>();
   readonly #runtime: Runtime;
   /** The socket that takes the calls to each address. Surplus calls have one of their own, so that they cannot crowd out the others. */
   readonly #newest = new Map<string, CallSocket>();
-  readonly #open = new Set<CallSocket>();
   readonly #fallbacks = new Map<string, Fallback>();
   /** HTTP has worked where a socket has not. The same gateway may stand before the other nodes. */
   #suspectsGateway = false;
@@ -101,11 +101,7 @@ export class Sockets {
   /** A call that this interrupts may be repeated before it learns that it is abandoned. It must not open another socket. */
   close(): void {
     this.#isClosed = true;
-    for (const socket of this.#open) socket.close();
-  }
-
-  excuseSilence(): void {
-    for (const socket of this.#open) socket.heardAt = this.#runtime.now();
+    for (const socket of this.open) socket.close();
   }
 
   #socketTo(url: string, { tryMs, isSurplus }: SocketCall): CallSocket | undefined {
@@ -126,9 +122,9 @@ export class Sockets {
     const socket = new CallSocket(url, this.#runtime);
     if (!socket.takesCalls) return undefined;
     this.#newest.set(key, socket);
-    this.#open.add(socket);
+    this.open.add(socket);
     socket.onClose = () => {
-      this.#open.delete(socket);
+      this.open.delete(socket);
       if (!socket.hasOpened) this.#fallBack(url);
     };
     return socket;

@@ -4,7 +4,7 @@
  * A node that is paused, or cut off from the majority, keeps its connections open and sends nothing. So while a reader hears
  * nothing, it asks for /health, which nodes of every release answer. It moves only when there is a better place to read: a healthy
  * node that has newer messages, or any healthy node if its own is not, or a node that is well if its own is sick. Otherwise it stays, and reports an unhealthy node once.
- * An embedded node is never asked, because there is no other place.
+ * An embedded node is not asked, because there is no other place.
  */
 import { askAllEvery, graceMs, maxSilenceMs, readerCheckMs } from '../limits.ts';
 import { blockedAfterMs, within } from '../runtime/waiting.ts';
@@ -53,7 +53,6 @@ export class Watchdog {
         continue;
       }
       if (runtime.now() >= until) throw new Error('the node did not answer in time');
-      if (isEmbedded) continue;
       const move = await within(
         runtime,
         until - runtime.now(),

@@ -1,7 +1,7 @@
 /** One WebSocket connection of an append stream. It sends frames, parses acknowledgements and records why it closed. */
 
 import { objectIn } from '../connection/failure.ts';
-import { LogError } from '../errors.ts';
+import { InvalidAnswer, LogError } from '../errors.ts';
 import type { Socket } from '../runtime/webSocket.ts';
 import type { AppendedFrames } from '../wire.ts';
 import { isPosition } from './write.ts';
@@ -43,7 +43,7 @@ export class AppendSocket {
         const { n, count, first_id: id, lamport_timestamp: lamport } = said;
         const fits = Number.isInteger(count) && count > 0 && count <= this.#unanswered && n === answeredTo + count;
         if (!fits || !isPosition({ id, lamport }))
-          return this.close(new LogError('UNREACHABLE', 'the answer is not a confirmation of this write'));
+          return this.close(new LogError('UNREACHABLE', new InvalidAnswer().message));
         answeredTo = n;
         this.#unanswered -= count;
         on.answer(said);

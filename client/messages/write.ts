@@ -67,7 +67,7 @@ function positionsIn(answer: unknown, count: number): readonly Position[] {
     (one): Position => ({ id: Object(one).id, lamport: Object(one).lamport_timestamp }),
   );
   if (positions.length === count && positions.every(isPosition)) return positions;
-  throw new InvalidAnswer('a confirmation of this write');
+  throw new InvalidAnswer();
 }
 
 export const isPosition = ({ id, lamport }: Position): boolean =>

@@ -225,7 +225,7 @@ class AddBatch {
       call: (tryMs) => ({ path: `/v1/queues/${this.#queue}/add-many?timeout=${tryMs}`, headers, body }),
       read: async ({ response }) => {
         const { known, left_out } = Object(await response.json());
-        if (!Array.isArray(known) || !Array.isArray(left_out)) throw new InvalidAnswer('a confirmation of this write');
+        if (!Array.isArray(known) || !Array.isArray(left_out)) throw new InvalidAnswer();
         return { known, left_out, headers: response.headers };
       },
     });

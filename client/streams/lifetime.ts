@@ -26,7 +26,7 @@ export function createExpiring(source: StreamSource, name: string, ttlSeconds: n
       overHttp: true,
       call: (tryMs) => ({ path: `${pathOf(name)}?timeout=${tryMs}`, method: 'PUT', headers, body: '' }),
       read: async ({ response }) => {
-        if (response.status !== 200 && response.status !== 201) throw new InvalidAnswer('a confirmation of this write');
+        if (response.status !== 200 && response.status !== 201) throw new InvalidAnswer();
       },
     },
   );
@@ -52,7 +52,7 @@ async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptio
       read: async ({ response }): Promise<DeletionStep> => {
         const { streams, next } = Object(await response.json());
         if (Number.isInteger(streams) && (next === null || next > from)) return { streams, next };
-        throw new InvalidAnswer('a confirmation of this write');
+        throw new InvalidAnswer();
       },
     });
   let count = 0;

@@ -6,6 +6,6 @@ export function warnUser(
   text: string,
   cause?: unknown,
 ): void {
-  if (nodes.hasNotice) nodes.notice(text, cause ?? new Error(text));
+  if (nodes.options.notice) nodes.notice(text, cause ?? new Error(text));
   else runtime.warn(`distributed-log: ${text}`);
 }

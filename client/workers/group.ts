@@ -39,7 +39,7 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
         read: async ({ response }) => {
           const { letters }: LetterCount = Object(await response.json());
           if (Number.isInteger(letters)) return letters;
-          throw new InvalidAnswer('a confirmation of this write');
+          throw new InvalidAnswer();
         },
       });
     };
@@ -55,7 +55,7 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
       call: (tryMs) => ({ path: `${path}/retry?timeout=${tryMs}`, headers: jsonType, body: '{"all":true}' }),
       read: async ({ response }) => {
         const { streams }: StreamCount = Object(await response.json());
-        if (!Number.isInteger(streams)) throw new InvalidAnswer('a confirmation of this write');
+        if (!Number.isInteger(streams)) throw new InvalidAnswer();
       },
     }).catch((error) => {
       throw /"all" is not a field/.test(error.message) ? tooOld(error.outcome) : error;

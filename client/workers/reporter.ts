@@ -54,14 +54,14 @@ export class Reporter {
 
   /** Building an error takes long, so none is built unless the application listens. */
   noticeFailure(group: string, text: string, cause: unknown): void {
-    if (this.#source.nodes.hasNotice) this.notice(group, new Error(text, { cause }));
+    if (this.#source.nodes.options.notice) this.notice(group, new Error(text, { cause }));
   }
 
   /** `stream` is the one that the text is about. Texts that differ only in their numbers are of one kind. */
   warn(text: string, stream?: string, cause?: unknown): void {
     const whole = stream === undefined ? text : `${stream} ${text}`;
     const { nodes } = this.#source;
-    if (!nodes.hasNotice) return this.print(text, stream, cause);
+    if (!nodes.options.notice) return this.print(text, stream, cause);
     nodes.notice(
       `${this.#plan.title}: ${whole}${cause === undefined ? '' : `: ${reasonOf(cause)}`}`,
       new Error(whole, { cause }),
@@ -93,7 +93,7 @@ export class Reporter {
 
   /** Like `warn`, for what `notice` hears in another way. */
   print(text: string, stream?: string, cause?: unknown): void {
-    if (this.#source.nodes.hasNotice) return;
+    if (this.#source.nodes.options.notice) return;
     const whole = stream === undefined ? text : `${stream} ${text}`;
     const kind = this.#kindOf(`${text.replace(/\d+/g, '')} ${cause === undefined ? '' : originOf(cause)}`);
     if (kind.printed < maxPrintedOfKind || this.#hasEnded) {

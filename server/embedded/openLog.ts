@@ -9,9 +9,6 @@ import { withoutRetries } from './notices.ts';
 import { checkOptions, limitsOf, type OpenLogOptions } from './options.ts';
 import { folderAt, type Member, SharedNode } from './sharedNode.ts';
 
-/** An attempt costs nothing while the node moves to another process, and calls should go on as soon as it is there. */
-const maxPauseMs = 200;
-
 /**
  * Opens the log in a folder, and resolves with a client for it. The node runs in a worker thread of this process, and syncs every write
  * before it acknowledges it. All openings of a folder in one process share the node, which stops when the last of them is closed.
@@ -35,7 +32,6 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
     const reach = {
       locate: (_: string, mustAnswer?: true) => node.locate(mustAnswer),
       send: loopback.fetch,
-      maxPauseMs,
       isEmbedded: true,
     };
     const connect = connectIn(nodeRuntime, workerName, (start) => hostingWorkers(node, start), reach);

@@ -12,13 +12,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { identityName } from '../../actors/store/identityFile.ts';
-import { folderRemoved } from '../../storage/removalGuard.ts';
 import { realClock } from '../realPorts.ts';
 import { type Access, pidOf } from './access.ts';
 import { Holdings, type LeaseReport } from './holdings.ts';
 import { LeaseKeeper, type OpeningWatcher } from './leaseKeeper.ts';
 import type { Place } from './nodeConfig.ts';
-import { admissionBy, folderIdOf, type Obstacle, ownerOf, silentOwner, unreachableOwner } from './owner.ts';
+import { admissionBy, folderGone, folderIdOf, type Obstacle, ownerOf, silentOwner, unreachableOwner } from './owner.ts';
 import { obstacleOf, startOwnNode } from './ownNode.ts';
 import { Presence } from './presence.ts';
 import { livesOn, wasStopping, withdrawStop } from './stopNotes.ts';
@@ -128,14 +127,13 @@ export class Opening {
     const { dir, sharing } = this.#place;
     const presence = await this.#presence;
     // A new node would take a deleted folder for a new log.
-    if (last && !(existsSync(join(dir, identityName)) && folderIdOf(dir) === this.#folder))
-      throw new Error(folderRemoved);
+    if (last && !(existsSync(join(dir, identityName)) && folderIdOf(dir) === this.#folder)) throw new Error(folderGone);
     if (this.#isStopping) throw new Error('it has been closed');
     const owner = await ownerOf(dir);
     if (!owner) return this.#runNode(presence);
     const access = admissionBy(owner, dir, sharing);
     if ('code' in access) return access;
-    if (last?.logId && access.logId !== last.logId) throw new Error(folderRemoved);
+    if (last?.logId && access.logId !== last.logId) throw new Error(folderGone);
     const outcome = await visit(presence, access, {
       silent: () => {
         const { message, hint } = silentOwner(dir, pidOf(access));

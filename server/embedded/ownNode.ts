@@ -22,6 +22,8 @@ export interface OwnNode {
 const clusterHint = 'Start its node with `distributed-log node`, and use connect() instead of openLog().';
 /** Another opening has just won the lock, and the next look at the folder tells which. */
 const lostRaceMs = 5_000;
+/** All guests wait while their node stops, so one that is blocked must not prolong that. A call that is cut off is repeated. */
+const briefDraining = { leaveMs: 150, stopGraceMs: 100 };
 
 /** `failed` is called if the node cannot go on, and must end the thread. If it rejects, `obstacleOf` explains the error. */
 export async function startOwnNode(
@@ -32,7 +34,11 @@ export async function startOwnNode(
 ): Promise<OwnNode> {
   const { dir, port, sharing } = place;
   const token = port === undefined ? randomBytes(24).toString('base64url') : undefined;
-  const options = { hasPeerPort: false, leaseHolders: keeper };
+  const options = {
+    hasPeerPort: false,
+    leaseHolders: keeper,
+    draining: sharing === 'processes' ? briefDraining : undefined,
+  };
   const node = await startNode(configOf(place, token), warningsOf(place.dir), { failed }, options);
   try {
     const starting = { host: thisProcess, sharing, ...ids };

@@ -9,6 +9,8 @@ export function folderIdOf(dir: string): string {
   return `${dev}:${ino}`;
 }
 
+export const folderGone = 'its folder has been deleted or moved while it was open';
+
 export interface Owner extends LockHolder {
   /** What the owner has written into the folder. It is missing until then, and if the owner is no embedded node. */
   readonly access: Access | Starting | undefined;
@@ -40,6 +42,8 @@ export interface Obstacle {
 
 /** An embedded node writes its access file just after it has taken the lock. */
 const announcingMs = 5_000;
+/** A process that only asks who has a file lock holds it for a moment, and gives no name. */
+const probingMs = 200;
 const silenceMs = 30_000;
 /** An owner that is just ending refuses connections too, but it then releases the lock. */
 const unreachableMs = 3_000;
@@ -69,7 +73,8 @@ export const unreachableOwner = (dir: string, who: string): Obstacle =>
 export function admissionBy({ who, id, access }: Owner, dir: string, sharing: Sharing): Access | Obstacle {
   const isOwn = id === thisProcess;
   const taken = `${dir} is in use by another process (${who})`;
-  if (!isOwn && sharing !== 'processes') return inUse(taken, { hint: sharingHint(access?.sharing) });
+  if (!isOwn && sharing !== 'processes')
+    return inUse(taken, { hint: sharingHint(access?.sharing), patienceMs: id === undefined ? probingMs : 0 });
   if (id === undefined) return silentOwner(dir, who);
   if (!access) {
     const node = isOwn

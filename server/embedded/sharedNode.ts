@@ -11,7 +11,6 @@ import { release } from '../../client/copies.ts';
 import { type LeaseHost, nodeRuntime } from '../../client/host.ts';
 import { LogError } from '../../client/node.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
-import { folderRemoved } from '../../storage/removalGuard.ts';
 import { messageOf } from '../messageOf.ts';
 import { packageFile } from '../packageFile.ts';
 import { problemsOnStderr } from '../problemsOnStderr.ts';
@@ -20,6 +19,7 @@ import { type Access, accessFileIn, servesPort } from './access.ts';
 import { LeaseReports } from './leaseReports.ts';
 import type { Place } from './nodeConfig.ts';
 import type { News } from './opening.ts';
+import { folderGone } from './owner.ts';
 import { noteStop, noteStopSignals } from './stopNotes.ts';
 import type { NodeCalls } from './threadMain.ts';
 
@@ -98,7 +98,7 @@ export class SharedNode {
 
   /** A node whose folder has been deleted must make way for a new one. */
   checkFolder(): void {
-    if (this.#access && !existsSync(accessFileIn(this.#place.dir))) this.#fail(new Error(folderRemoved));
+    if (this.#access && !existsSync(accessFileIn(this.#place.dir))) this.#fail(new Error(folderGone));
   }
 
   async enter(member: Member): Promise<void> {

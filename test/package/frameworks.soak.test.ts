@@ -137,7 +137,7 @@ function resetNext(): void {
 /** Changes the recipe as the guide says for a cluster. */
 function switchToCluster(url: string): void {
   next.edit('lib/log.ts', "{ openLog } from 'distributed-log'", "{ connect } from 'distributed-log/client'");
-  next.edit('lib/log.ts', "openLog({ dir: 'data' })", `Promise.resolve(connect('${url}'))`);
+  next.edit('lib/log.ts', "openLog({ dir: 'data', shared: true })", `Promise.resolve(connect('${url}'))`);
   next.edit('app/api/edge/route.ts', 'http://127.0.0.1:8001', url);
 }
 

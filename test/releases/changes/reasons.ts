@@ -22,6 +22,10 @@ export const reasons: readonly Reason[] = [
       'No program can rely on losing a job that it is running. The tests of `openLog` check that a handler that hangs still loses it, and that the leases of other workers are as before.',
   },
   {
+    lines: ['a long outage after several short ones'],
+    reason: "Only a false report is gone. The release's own test of a real outage still runs.",
+  },
+  {
     lines: ['It now has the mode 700'],
     reason:
       'Another user could not use such a log before either, because its token was private. Whoever makes the folder first still chooses its mode.',

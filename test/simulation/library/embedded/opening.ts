@@ -24,10 +24,9 @@ export const idPrefix = 'opening~';
 
 /** The time that a message takes between threads or processes. */
 const hopMs = 0.2;
-/** These three are as in server/embedded/. */
+/** These two are as in server/embedded/. */
 const retryMs = 25;
 const reportEveryMs = 100;
-const maxPauseMs = 200;
 
 /** An opening that takes over first wins the lock and starts the node, and later serves the others. */
 export type Stage = 'starting' | 'serving';
@@ -126,7 +125,7 @@ export class Opening implements Holder {
       if (text.includes(idPrefix)) journal.report('L51', `${this.id} notices: ${text}`);
       else this.app.notice(text);
     };
-    return connectIn(this.app.runtime, () => this.#workerName, hosting, { locate, maxPauseMs })(url, { notice });
+    return connectIn(this.app.runtime, () => this.#workerName, hosting, { locate, isEmbedded: true })(url, { notice });
   }
 
   #hearOf(owner: Opening): void {
