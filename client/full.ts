@@ -2,7 +2,7 @@
 
 import { type Connect, connectBy } from './connect.ts';
 import type { Reach } from './connection/nodes.ts';
-import { serverTransport } from './connection/request.ts';
+import { serverTransport, type Transport } from './connection/request.ts';
 import { type WorkerListener, workerListenerKey } from './copies.ts';
 import { addBatches } from './queues/addBatches.ts';
 import { rethrowFor } from './queues/failures.ts';
@@ -32,16 +32,26 @@ const announcing =
     return consumer;
   };
 
+interface HostReach extends Pick<Reach, 'locate' | 'isEmbedded'> {
+  /** Replaces the runtime's `fetch`. Unlike the application's own, it leaves the WebSocket on. */
+  readonly send?: Runtime['fetch'];
+}
+
+const sendingWith = (send: Runtime['fetch']): Transport => ({
+  ...serverTransport,
+  request: (_, url, outgoing) => serverTransport.request(send, url, outgoing),
+});
+
 /** `workerName` gives the default name of this process in consumer groups. Only hosts pass the last two (host.ts). */
 export const connectIn = (
   runtime: Runtime,
   workerName: () => string,
   watching = announcing,
-  reach?: Pick<Reach, 'locate' | 'send' | 'isEmbedded'>,
+  { send, ...reach }: HostReach = {},
 ): Connect =>
   connectBy({
     runtime,
-    transport: serverTransport,
+    transport: send ? sendingWith(send) : serverTransport,
     ...reach,
     Set: TurnoverSet,
     full: {

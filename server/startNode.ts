@@ -19,7 +19,6 @@ import type { AgreedClock } from '../actors/runtime/agreedClock.ts';
 import { identityName } from '../actors/store/identityFile.ts';
 import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { historyResponder } from '../diagnosis/incidents/recalled.ts';
-import type { HttpLimits } from '../http/limits.ts';
 import { createHttpServer } from '../http/server.ts';
 import { openStore } from '../storage/archive/open.ts';
 import { explainDiskError } from '../storage/diskErrors.ts';
@@ -77,7 +76,7 @@ export interface StartOptions {
   readonly hasPeerPort?: boolean;
   readonly leaseHolders?: LeaseHolders;
   /** How long the node waits for its clients when it stops. */
-  readonly draining?: Pick<HttpLimits, 'leaveMs' | 'stopGraceMs'> | undefined;
+  readonly draining?: { readonly leaveMs: number; readonly stopGraceMs: number } | undefined;
 }
 
 /**

@@ -11,7 +11,7 @@ import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, DiskCallback, DiskFile } from '../actors/ports.ts';
 
-const folderRemoved = 'its folder has been deleted while it was open';
+export const folderRemoved = 'its folder has been deleted while it was open';
 
 const failure = (message: string) => ({ ok: false, error: { kind: 'failed', message } }) as const;
 type Failure = ReturnType<typeof failure>;

@@ -100,8 +100,6 @@ export interface Reach {
    * throws while the node is known not to answer, which fails that attempt.
    */
   readonly locate?: (url: string, mustAnswer?: true) => string;
-  /** Replaces the runtime's `fetch`. Unlike the application's own, it leaves the WebSocket on. */
-  readonly send?: Runtime['fetch'];
   /** The node has no peers, and no network or proxy lies on the way to it. So a quiet connection needs no checks. */
   readonly isEmbedded?: boolean;
 }
@@ -125,7 +123,6 @@ export class Nodes {
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #sick: SickNodes;
   readonly #transport: Transport;
-  readonly #send: Runtime['fetch'] | undefined;
   readonly #locate: NonNullable<Reach['locate']>;
   readonly #closed = new Stop();
   #keyPrefix: string | undefined;
@@ -139,14 +136,13 @@ export class Nodes {
   constructor(
     urls: readonly string[],
     options: Options,
-    { runtime, transport, locate = (url) => url, send, isEmbedded }: Reach,
+    { runtime, transport, locate = (url) => url, isEmbedded }: Reach,
     sockets?: Sockets,
   ) {
     this.runtime = runtime;
     this.isEmbedded = isEmbedded;
     this.sockets = sockets;
     this.#transport = transport;
-    this.#send = options.fetch ?? send;
     this.#locate = locate;
     this.urls = [...new Set(urls.map(baseOf))];
     this.#nodes = this.urls.map((url) => ({ url, distanceMs: Infinity, failedAt: [] }));
@@ -429,7 +425,7 @@ export class Nodes {
 
   async #fetch(url: string, call: Call, memory: SessionPosition, signal: AbortSignal): Promise<Response> {
     const headers = await this.headersFor(memory, call.headers);
-    return this.#transport.request(this.#send ?? this.runtime.fetch, url + call.path, {
+    return this.#transport.request(this.options.fetch ?? this.runtime.fetch, url + call.path, {
       ...call,
       headers,
       signal,
