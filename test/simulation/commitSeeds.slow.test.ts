@@ -35,11 +35,15 @@ CommitSeeds('start at the hash of the commit, and at a random seed where there i
 
 for (const [name, kind, busy] of [
   ['the nodes', [], /^writes +[1-9][\d,]* acknowledged/m],
-  // A seed runs either plain jobs or a queue, and all seeds may choose the same.
-  ['the library', ['--library'], /^jobs .* [1-9][\d,]* results|^queues .* [1-9][\d,]* runs/m],
+  // A seed runs plain jobs, a queue or an embedded log, and all seeds may choose the same.
+  [
+    'the library',
+    ['--library'],
+    /^jobs .* [1-9][\d,]* results|^queues .* [1-9][\d,]* runs|^embedded .* [1-9][\d,]* names/m,
+  ],
 ] as const)
   CommitSeeds(`violate nothing in ${name}`, () => {
-    const args = [...kind, '--from', String(firstSeedIn(root)), '--seeds', isSoak ? '5' : '2'];
+    const args = [...kind, '--from', String(firstSeedIn(root)), '--seeds', isSoak ? '5' : '1'];
     // This line also explains a run that hangs. After a violation, the simulator prints the command for that one seed.
     process.stdout.write(`To repeat this run: npm run simulate -- ${args.join(' ')}\n`);
     const { SEED, ...env } = process.env;

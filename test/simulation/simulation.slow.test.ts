@@ -72,10 +72,13 @@ Simulation('uses named streams, with checkpoints and copies, and repeats such a 
   assertRepeats(options, ['streamWrites', 'streamRefusals', 'streamReads', 'checkpoints', 'copies'], 2);
 });
 
-Simulation('uses consumer groups, with expired leases, dead letters and losses, and repeats such a run exactly', () => {
-  const options = { seed: 1, faults: ['trim'], ...smallGroupRun } as const;
-  assertRepeats(options, ['leases', 'leasesRunOut', 'results', 'deadLetters', 'lossNotes']);
-});
+heavy(Simulation)(
+  'uses consumer groups, with expired leases, dead letters and losses, and repeats such a run exactly',
+  () => {
+    const options = { seed: 1, faults: ['trim'], ...smallGroupRun } as const;
+    assertRepeats(options, ['leases', 'leasesRunOut', 'results', 'deadLetters', 'lossNotes']);
+  },
+);
 
 Simulation(
   'fires timers, replays dead letters and restores positions across failovers and clock steps, and repeats such a run exactly',

@@ -26,6 +26,43 @@ export const reasons: readonly Reason[] = [
     reason: "Only a false report is gone. The release's own test of a real outage still runs.",
   },
   {
+    lines: ['A node without peers rests'],
+    reason:
+      'Only work that nobody had asked for is gone. All programs here run on such a node, with their delays, back-offs and limits.',
+  },
+  {
+    lines: ['An idle leader no longer writes'],
+    reason:
+      'Only readings of the clock are left out, which no answer shows. The simulator checks that a time to live still ends on time.',
+  },
+  {
+    lines: [
+      'failed once a traced build was deployed',
+      'Commands with `--dir` reach their node directly',
+      'a reverse DNS look-up',
+    ],
+    reason:
+      'Only a failure or a wait is gone. The tests of the installed package run bundled and unbundled programs as before.',
+  },
+  {
+    lines: [
+      'a hot reload has left behind',
+      'no longer print warnings that need no action',
+      'Cleaned-up jobs could fill the disk',
+    ],
+    reason:
+      'Only reports to the author change, whose texts were never promised. Each has a test of the nearest case in which it must stay silent, or must still be printed.',
+  },
+  {
+    lines: ['takes about 0.5 MiB instead of 32'],
+    reason:
+      'The size of a file shows in no call. The folders of all releases still open, and the tests of full disks still run.',
+  },
+  {
+    lines: ['no longer begin with "0 messages"'],
+    reason: 'Only a line for people is gone. The files and the exit codes are the same.',
+  },
+  {
     lines: ['It now has the mode 700'],
     reason:
       'Another user could not use such a log before either, because its token was private. Whoever makes the folder first still chooses its mode.',
