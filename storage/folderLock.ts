@@ -225,12 +225,22 @@ function ask(paths: SocketPaths, name: string): Promise<string | undefined> {
       if (['ECONNREFUSED', 'ENOENT', 'ENOTSOCK'].includes(error.code ?? '')) resolved(undefined);
       if (error.code !== 'EACCES') return;
       const { folder } = paths;
+      // Whoever owns a marker has released the lock.
+      if (isMarker(join(folder, name))) return resolved(undefined);
       const reason = explainDiskError(Object.assign(error, { path: join(folder, name) }), folder);
       rejected(
         new FolderLocked(`another user's process has locked ${folder} and may still be running. ${reason}`, true),
       );
     });
   });
+}
+
+function isMarker(path: string): boolean {
+  try {
+    return !lstatSync(path).isSocket();
+  } catch {
+    return false;
+  }
 }
 
 function holderOf(said: string): LockHolder {

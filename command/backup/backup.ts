@@ -4,6 +4,7 @@
  * It succeeds only if the file holds every message of the log, from one log and with none left out in between, and if a
  * restore of the file would not reuse an id. After a failure the file is still a valid backup of an earlier moment.
  */
+import { existsSync, rmSync, statSync } from 'node:fs';
 import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
 import { type Log, LogError, type ReadOptions } from '../../client/node.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
@@ -39,6 +40,7 @@ FILE.streams, which every run writes anew. restore reads both files.
     const isStale = given.has('stale');
     const { isJson, out, signal } = context;
     const log = isStale ? await connectToFullestNode(context) : context.log;
+    const isNew = !existsSync(path);
     try {
       const job = { ...context, log, path, isStale };
       await checkStreamsFile(job);
@@ -58,6 +60,7 @@ FILE.streams, which every run writes anew. restore reads both files.
       else if (streams) await out.say(`${wordsOfTotals(streams)}, ${sizeOf(streams.bytes)}: ${streamsPathOf(path)}\n`);
       if (saved?.unsavedGroups.length) throw withoutGroups(saved.unsavedGroups);
     } catch (error) {
+      if (isNew) removeIfNothingIsSaved(path);
       if (error instanceof LogError && !isStale && !signal.aborted) await suggestStale(context);
       throw withResumeHint(fileError(path, error), signal);
     } finally {
@@ -65,6 +68,11 @@ FILE.streams, which every run writes anew. restore reads both files.
     }
   },
 });
+
+/** An empty file by itself would pass for the backup of an empty log. */
+function removeIfNothingIsSaved(path: string): void {
+  if (existsSync(path) && statSync(path).size === 0 && !existsSync(streamsPathOf(path))) rmSync(path);
+}
 
 const withoutGroups = (names: readonly string[]): ExitError =>
   new ExitError(

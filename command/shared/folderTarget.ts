@@ -9,7 +9,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { identityName } from '../../actors/store/identityFile.ts';
 import { LogError } from '../../client/node.ts';
 import { type Access, isReady, readAccess } from '../../server/embedded/access.ts';
-import { Loopback } from '../../server/embedded/loopback.ts';
 import { type Owner, ownerOf } from '../../server/embedded/owner.ts';
 import { folderAt, SharedNode } from '../../server/embedded/sharedNode.ts';
 import { writeVisibly } from '../../server/program/visible.ts';
@@ -17,6 +16,7 @@ import { explainDiskError } from '../../storage/diskErrors.ts';
 import { FolderLocked } from '../../storage/folderLock.ts';
 import type { Io } from './command.ts';
 import { ExitError } from './exitError.ts';
+import { followingFetch } from './followingFetch.ts';
 import { askNode } from './nodes.ts';
 import type { Folder, Target } from './target.ts';
 
@@ -44,7 +44,8 @@ export async function runInFolder(wanted: Wanted, io: Io, run: (target: Target) 
   const target = {
     urls: [url],
     timeoutMs: wanted.timeoutMs,
-    fetch: new Loopback().fetch,
+    // The command never takes the folder over, because a program that is restarting would find it in use.
+    fetch: followingFetch(reached.access, () => liveAccessTo(wanted.dir).catch(() => undefined)),
     ...(token !== undefined && { auth: () => token }),
   };
   return run(target).finally(reached.leave);

@@ -2,8 +2,7 @@
 import { hostname } from 'node:os';
 import { connectIn, LogError, nodeRuntime, type StartWorkers } from '../../client/host.ts';
 import type { Codec, Log } from '../../client/node.ts';
-import { thisProcess } from '../../storage/folderLock.ts';
-import { type Access, pidOf, servesPort } from './access.ts';
+import { type Access, servesPort } from './access.ts';
 import { Loopback } from './loopback.ts';
 import { withoutRetries } from './notices.ts';
 import { checkOptions, limitsOf, type OpenLogOptions } from './options.ts';
@@ -56,14 +55,11 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
   }
 }
 
-/** Throws if the node, which an earlier opening has started, is not as these options ask. */
+/** Throws if the node, which an earlier call has opened, is not as these options ask. */
 function checkAgreement(access: Access, { dir, shared = false, port }: OpenLogOptions): void {
-  const isOwn = access.host === thisProcess;
   const refuse = (option: string, difference: string): never => {
-    const owner = isOwn ? 'this process' : `another process (${pidOf(access)})`;
-    const restart = isOwn ? 'After a hot reload, restart the program.' : 'Then stop all of its processes once.';
-    throw new LogError('FOLDER_IN_USE', `${owner} has already opened the log in ${dir}, but ${difference}`, {
-      hint: `Give the same ${option} in every call of openLog(). ${restart}`,
+    throw new LogError('FOLDER_IN_USE', `this process has already opened the log in ${dir}, but ${difference}`, {
+      hint: `Give the same ${option} in every call of openLog(). After a hot reload, restart the program.`,
     });
   };
   if (shared !== (access.sharing === 'processes')) refuse('`shared`', `${shared ? 'not ' : ''}with \`shared: true\``);

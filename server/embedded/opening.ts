@@ -124,14 +124,15 @@ export class Opening {
   }
 
   async #tryOnce(last: Access | undefined): Promise<Access | Obstacle> {
-    const { dir, sharing } = this.#place;
+    const { dir } = this.#place;
     const presence = await this.#presence;
     // A new node would take a deleted folder for a new log.
     if (last && !(existsSync(join(dir, identityName)) && folderIdOf(dir) === this.#folder)) throw new Error(folderGone);
     if (this.#isStopping) throw new Error('it has been closed');
     const owner = await ownerOf(dir);
     if (!owner) return this.#runNode(presence);
-    const access = admissionBy(owner, dir, sharing);
+    // A program that is running already goes on without its port, and is told so.
+    const access = admissionBy(owner, last ? { ...this.#place, port: undefined } : this.#place);
     if ('code' in access) return access;
     if (last?.logId && access.logId !== last.logId) throw new Error(folderGone);
     const outcome = await visit(presence, access, {

@@ -12,7 +12,7 @@ import type { LeaseKeeper } from './leaseKeeper.ts';
 import { configOf, type Place } from './nodeConfig.ts';
 import type { Obstacle } from './owner.ts';
 import { stoppingIn, withdrawStop } from './stopNotes.ts';
-import { warningsOf } from './warnings.ts';
+import { warnIfDiskIsSmall, warningsOf } from './warnings.ts';
 
 export interface OwnNode {
   readonly access: Access;
@@ -39,10 +39,12 @@ export async function startOwnNode(
     leaseHolders: keeper,
     draining: sharing === 'processes' ? briefDraining : undefined,
   };
-  const node = await startNode(configOf(place, token), warningsOf(place.dir), { failed }, options);
+  const config = configOf(place, token);
+  const node = await startNode(config, warningsOf(place.dir), { failed }, options);
   try {
     const starting = { host: thisProcess, sharing, ...ids };
     writeAccess(dir, starting);
+    warnIfDiskIsSmall(dir, config.segmentBytes);
     await prepare(node, dir);
     await endLeasesOfOldHost(dir, thisProcess, node.facade.streams);
     const stopping = stoppingIn(dir);

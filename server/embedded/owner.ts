@@ -1,7 +1,8 @@
 /** Finds out which process has a folder, and decides what a thread that wants to open it must do. */
 import { statSync } from 'node:fs';
 import { askHolder, type LockHolder, thisProcess } from '../../storage/folderLock.ts';
-import { type Access, isReady, pidOf, readAccess, type Sharing, type Starting } from './access.ts';
+import { type Access, isReady, pidOf, readAccess, type Sharing, type Starting, servesPort } from './access.ts';
+import type { Place } from './nodeConfig.ts';
 
 /** It is the same by every path and in every container, and differs in a copy. */
 export function folderIdOf(dir: string): string {
@@ -45,6 +46,8 @@ const announcingMs = 5_000;
 /** A process that only asks who has a file lock holds it for a moment, and gives no name. */
 const probingMs = 200;
 const silenceMs = 30_000;
+/** An owner without the port that a program needs is probably a script, and soon ends. */
+const scriptMs = 30_000;
 /** An owner that is just ending refuses connections too, but it then releases the lock. */
 const unreachableMs = 3_000;
 
@@ -69,8 +72,8 @@ export const unreachableOwner = (dir: string, who: string): Obstacle =>
     },
   );
 
-/** Returns the access to the owner's node, if a thread with this `sharing` may use it now. Pure. */
-export function admissionBy({ who, id, access }: Owner, dir: string, sharing: Sharing): Access | Obstacle {
+/** Returns the access to the owner's node, if a thread with these options may use it now. Pure. */
+export function admissionBy({ who, id, access }: Owner, { dir, sharing, port }: Place): Access | Obstacle {
   const isOwn = id === thisProcess;
   const taken = `${dir} is in use by another process (${who})`;
   if (!isOwn && sharing !== 'processes')
@@ -92,6 +95,11 @@ export function admissionBy({ who, id, access }: Owner, dir: string, sharing: Sh
   if (!isOwn && access.sharing !== 'processes')
     return inUse(`${taken}, which does not share it`, {
       hint: 'Give openLog() the option `shared: true` in that process too, and restart it.',
+    });
+  if (!isOwn && port !== undefined && isReady(access) && !servesPort(access, port))
+    return inUse(`another process (${who}) has opened the log in ${dir}, but not with port ${port}`, {
+      hint: 'Give the same port in every process that stays, and stop that one.',
+      patienceMs: scriptMs,
     });
   if (isReady(access)) return access;
   return inUse(`another process (${who}) is reading the log in ${dir}`, { patienceMs: Infinity, isRoutine: true });

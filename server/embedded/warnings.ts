@@ -1,8 +1,20 @@
 /** What a program that uses `openLog` hears from its node. It has no environment variables to set, and no other node to turn to. */
+import { statfsSync } from 'node:fs';
 import { sayMs } from '../../actors/protocol/election/fitnessWords.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import type { Logger } from '../logger.ts';
 import { problemsOnStderr, withoutPeers } from '../problemsOnStderr.ts';
+
+/** A full disk takes writes again only once the reserve and the next segment fit (R38). */
+const minSegments = 5;
+
+export function warnIfDiskIsSmall(dir: string, segmentBytes: number): void {
+  const { blocks, bsize } = statfsSync(dir);
+  const minBytes = minSegments * segmentBytes;
+  if (blocks === 0 || blocks * bsize >= minBytes) return;
+  const text = `the disk of ${dir} holds only ${sizeOf(blocks * bsize)}, so the log may never recover once that is full. Choose a disk of at least ${sizeOf(minBytes)}`;
+  problemsOnStderr().write('warn', 'disk_too_small', text);
+}
 
 export function warningsOf(dir: string): Logger {
   const makeRoom = `Delete other files, or see how to shrink the log: distributed-log status --dir ${dir}`;

@@ -63,6 +63,10 @@ export const reasons: readonly Reason[] = [
     reason: 'Only a line for people is gone. The files and the exit codes are the same.',
   },
   {
+    lines: ['failed at its streams left an empty file'],
+    reason: 'Only a backup that has failed changes. The backup of an empty log still restores.',
+  },
+  {
     lines: ['It now has the mode 700'],
     reason:
       'Another user could not use such a log before either, because its token was private. Whoever makes the folder first still chooses its mode.',

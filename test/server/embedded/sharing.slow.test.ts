@@ -3,6 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import type { Log } from '../../../client/node.ts';
+import { clientFor } from '../../../command/shared/clientFor.ts';
+import { runInFolder } from '../../../command/shared/folderTarget.ts';
 import { SharedNode } from '../../../server/embedded/sharedNode.ts';
 import { failureOf } from '../../client/outcomes.ts';
 import { freePort } from '../../support/ports.ts';
@@ -50,7 +52,7 @@ test('a death ends only the leases of that process, though all workers have one 
   assert.equal(await fateOf(log, 'guests'), ['waiting']);
 });
 
-heavy(test)('both sides must say `shared`, and agree on the port', async ({ open, host, dir }) => {
+heavy(test)('both sides must say `shared`, and a program waits for its port', async ({ open, host }) => {
   const log = await open();
   const refused = host('idle', sharing);
   await refused.ended;
@@ -62,11 +64,13 @@ heavy(test)('both sides must say `shared`, and agree on the port', async ({ open
   await owner.says('ready');
   const { code, hint } = await failureOf(open());
   assert.equal([code, /`shared: true` here too/.test(`${hint}`)], ['FOLDER_IN_USE', true]);
-  const { message } = await failureOf(open({ ...shared, port: await freePort() }));
-  assert.match(
-    message,
-    `another process (pid ${owner.child.pid}) has already opened the log in ${dir}, but not with port`,
-  );
+  const port = await freePort();
+  const notices: string[] = [];
+  const opening = open({ ...shared, port, notice: (text) => notices.push(text) });
+  await untilTrue('the notice', () => notices.some((text) => text.includes(`but not with port ${port}`)));
+  await owner.end('SIGTERM');
+  await opening;
+  assert.is((await fetch(`http://127.0.0.1:${port}/messages`)).status, 200);
 });
 
 heavy(test)('a program waits for a command that has the folder, and says so', async ({ host, dir, open }) => {
@@ -145,6 +149,20 @@ heavy(test)('readers and `appendFrom` go on through a takeover', async ({ open, 
     { session: 'values' },
   );
   assert.equal(await following, values);
+});
+
+heavy(test)('a command follows a takeover', async ({ open, host, dir }) => {
+  const owner = host('hang', sharing);
+  await owner.says('ready');
+  const log = await open(shared);
+  const code = await runInFolder({ dir, timeoutMs: 30_000, mayCreate: false }, process as never, async (target) => {
+    const client = clientFor(target);
+    await client.append('before');
+    await owner.end('SIGKILL');
+    await client.append('after').finally(() => client.close());
+    return 0;
+  });
+  assert.equal([code, (await log.get(2))?.value], [0, 'after']);
 });
 
 heavy(test)('a guest does not take a deleted folder for a new log', async ({ open, host, dir }) => {
