@@ -1,5 +1,5 @@
 /** Backups of many or large streams. */
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
@@ -199,5 +199,16 @@ Streams(
     assert.equal([large.length, line], [1_100_000, backlog.map((i) => moment + i)]);
   },
 );
+
+Streams('a first backup that fails at its streams leaves no file that could pass for a whole one', async (user) => {
+  await user.call('PUT', 'a/kept', json, '[1]');
+  const file = join(user.folder, 'backup');
+  const { code } = await behindProxy(
+    user.node.url,
+    ({ url }, res) => url?.startsWith('/v1/stream') && res.writeHead(403).end(),
+    (url) => run([url], ['backup', file, '--timeout', '3']),
+  );
+  assert.equal([code === 0, existsSync(file)], [false, false]);
+});
 
 Streams.run();
