@@ -2,12 +2,13 @@
 import { bareServers } from './limits.ts';
 import { comparedReleaseNodes, ours } from './ours.ts';
 import { peers } from './peers/index.ts';
+import { postgres } from './peers/postgres.ts';
 import { rabbitmq } from './peers/rabbitmq.ts';
 import { reference } from './peers/reference.ts';
 import { restate } from './peers/restate.ts';
 import type { System } from './systems.ts';
 
-export const comparedSystems: readonly System[] = [ours, comparedReleaseNodes(), ...peers, rabbitmq, restate];
+export const comparedSystems: readonly System[] = [ours, comparedReleaseNodes(), ...peers, rabbitmq, restate, postgres];
 
 export function systemOf(name: string): System {
   const found = [...comparedSystems, reference, ...bareServers].find((system) => system.name === name);

@@ -112,6 +112,8 @@ export interface System {
 }
 
 export interface Running {
+  /** Its processes leave the work to child processes, whose CPU time counts as theirs. */
+  readonly hasChildren?: boolean;
   readonly version: string;
   /** Settings for the report: those that differ from the defaults or that matter for the comparison. */
   readonly settings: Readonly<Record<string, string>>;

@@ -40,9 +40,9 @@ Pages('mark a loss as plainly as a win, in both languages', () => {
     const figures = { failover: { ours: [ms, 0, 0], etcd: [2000, 0, 0], nats: [5000, 0, 0] } } as const;
     return pagesOf(changed('failover', { figures }), read);
   };
-  assert.match(pagesWith(20)['README.md']!, /\| \*\*20 ms\*\* (\| )+5,000 ms \| \| wins \|/);
-  assert.match(pagesWith(2100)['docs/speed.md']!, '| 2,100 ms | **2,000 ms** | 5,000 ms | | loses narrowly |');
-  assert.match(pagesWith(6000)['README.es.md']!, /\| 6\.000 ms (\| )+\*\*5\.000 ms\*\* \| \| pierde \|/);
+  assert.match(pagesWith(20)['README.md']!, /\| \*\*20 ms\*\* (\| )+5,000 ms (\| )+wins \|/);
+  assert.match(pagesWith(2100)['docs/speed.md']!, '| 2,100 ms | **2,000 ms** | 5,000 ms | | loses narrowly | 1.05 |');
+  assert.match(pagesWith(6000)['README.es.md']!, /\| 6\.000 ms (\| )+\*\*5\.000 ms\*\* (\| )+pierde \|/);
 });
 
 Pages('show a value without its limit, and a check that did not hold, and treat neither as a failure', () => {
@@ -83,9 +83,9 @@ Pages('have a column for each system that promises the same, which can win a row
   const rates = { ours: [50, 0, 0], rabbitmq: [80, 0, 0], nats: [20, 0, 0], bullmq: [30, 0, 0] } as const;
   const pages = pagesOf(changed('application', { figures: { 'application place 64': rates } }), read);
   assert.match(pages['docs/speed.md']!, '| place orders, 64 callers | 50/s | **80/s** | 20/s | 30/s | loses |');
-  assert.match(pages['README.md']!, '| | this log | RabbitMQ | Restate | NATS | BullMQ | result |');
+  assert.match(pages['README.md']!, '| | this log | RabbitMQ | Restate | NATS | BullMQ |');
   assert.match(pages['README.md']!, '| a majority | a majority | a majority | no node | one node |');
-  assert.match(pages['README.md']!, '| place orders, 64 callers | 50/s | **80/s** | | 20/s | 30/s | loses |');
+  assert.match(pages['README.md']!, '| place orders, 64 callers | 50/s | **80/s** | | 20/s | 30/s |');
 });
 
 Pages('compare workflows with Restate, and the wake of a long instance with that of a short one', () => {
@@ -115,29 +115,58 @@ Pages('show Restate with its faster client in each row', () => {
     'workflows alone': { ours: [20, 0, 0], restate: [16, 0, 0], 'restate-http': [30, 0, 0] },
   } as const;
   const readme = pagesOf(changed('workflows', { figures }), read)['README.md']!;
-  assert.match(readme, '| 300/s | | **400/s** | | | loses |');
-  assert.match(readme, '| 20 ms | | **16 ms** | | | loses |');
+  assert.match(readme, /\| 300\/s \| \| \*\*400\/s\*\* (\| )+loses \|/);
+  assert.match(readme, /\| 20 ms \| \| \*\*16 ms\*\* (\| )+loses \|/);
 });
 
-Pages("begin the README's table with the queue, and count its rows", () => {
-  const readmeWith = (rate: number): string => {
-    const figures = { 'queue place 64': { ours: [rate, 0, 0], rabbitmq: [80, 0, 0], bullmq: [30, 0, 0] } } as const;
-    return pagesOf(changed('queue', { figures }), read)['README.md']!;
-  };
-  const winsWith = (rate: number): number => Number(/wins (\d+) rows/.exec(readmeWith(rate))?.[1]);
-  assert.match(readmeWith(50), 'one node | |\n| `add` jobs, 64 callers | 50/s | **80/s** | | | 30/s | loses |');
-  assert.is(winsWith(100), winsWith(50) + 1);
+Pages('open with the ten rows of the README', () => {
+  const block = (file: string, name: string): string => read(file).split(`speed:${name} -->`)[1]!;
+  assert.is(block('docs/speed.md', 'summary'), block('README.md', 'table'));
+  for (const file of ['README.md', 'README.es.md'])
+    assert.is(block(file, 'table').match(/(wins|loses|gana|pierde)[a-z ]* \|$/gm)?.length, 10, file);
 });
 
-Pages("show the queue's ratios and CPU time beside the compared release", () => {
+Pages('have a column for pg-boss only if it was measured', () => {
+  const rates = { ours: [50, 0, 0], rabbitmq: [40, 0, 0], bullmq: [30, 0, 0] } as const;
+  const pageWith = (more: object): string =>
+    pagesOf(changed('queue', { figures: { 'queue place 64': { ...rates, ...more } } }), read)['docs/speed.md']!;
+  assert.match(pageWith({}), '| add jobs, 64 callers | **50/s** | 40/s | 30/s | wins | 1.25 |');
+  assert.match(pageWith({ 'pg-boss': [100, 0, 0] }), '| 50/s | 40/s | 30/s | **100/s** | loses | 0.50 |');
+});
+
+Pages('let the paired ratio decide a row, even against the medians', () => {
   const figures = {
-    'queue bill 100': { ours: [90, 0, 0], '0.11.0': [60, 0, 0] },
+    'workflows rate': { ours: [210, 0, 0], restate: [100, 0, 0], 'restate-http': [200, 0, 0] },
+    'workflows rate ratio': { restate: [2, 0, 0], 'restate-http': [0.92, 0, 0] },
+    'workflows alone': { ours: [21, 0, 0], restate: [20, 0, 0] },
+    'workflows alone ratio': { restate: [0.8, 0, 0] },
+  } as const;
+  const page = pagesOf(changed('workflows', { figures }), read)['docs/speed.md']!;
+  assert.match(page, '| 64 workflows at a time | 210/s | **200/s** | loses narrowly | 0.92 |');
+  assert.match(page, '| one workflow alone | **21 ms** | 20 ms | wins | 0.80 |');
+});
+
+Pages('name the commit and the date under each table', () => {
+  const result = changed('tls', { commit: 'abc123', began: '2030-05-06T07:08:09Z' });
+  const page = pagesOf(result, read)['docs/speed.md']!;
+  assert.match(page, '*Measured on 2030-05-06 at commit abc123.*\n<!-- /speed:tls -->');
+  for (const [, name, text] of page.matchAll(/<!-- speed:(\S+) -->(.*?)<!--/gs))
+    if (text!.includes('| --- |')) assert.match(text!, /Measured on \S+ at commit \w+/, name);
+});
+
+Pages('show the embedded log once it is published', () => {
+  const figures = { 'embedded takeover call': { 'bundled openLog': [1234, 0, 0] } } as const;
+  const page = pagesOf(changed('embedded', { figures }), read)['docs/speed.md']!;
+  assert.match(page, '| the owner is killed: until calls go on | 1,234 ms |');
+});
+
+Pages("show the queue's CPU time, and its rate beside the compared release", () => {
+  const figures = {
     'queue bill 100 ratio': { '0.11.0': [1.5, 0, 0], rabbitmq: [1.2, 0, 0] },
     'queue bill 100 cpu': { ours: [200, 0, 0], '0.11.0': [300, 0, 0], rabbitmq: [400, 0, 0], bullmq: [100, 0, 0] },
   } as const;
   const page = pagesOf(changed('queue', { figures, versions: { '0.11.0': '0.11.0' } }), read)['docs/speed.md']!;
-  assert.match(page, '| work jobs off, concurrency 100 | 60/s | 1.50 | 1.20 |');
-  assert.match(page, '| work jobs off, concurrency 100 | 200 µs | 300 µs | 400 µs | 100 µs |');
+  assert.match(page, '| work jobs off, concurrency 100 | 200 µs | 400 µs | 100 µs | 300 µs | 1.50 |');
 });
 
 Pages('show the rows, sides and sizes that a scenario with many jobs ran with, and name its options', () => {
@@ -156,15 +185,16 @@ Pages('show the rows, sides and sizes that a scenario with many jobs ran with, a
     "With 500 jobs, this log's CPU time ÷ that of 0.11.0 is 0.50.",
   ];
   assert.match(page, lines.join('\n'));
-  assert.match(page, '`jobs-retry` ran with `--rows alone --sizes 500`');
+  assert.match(page, 'Options: `--rows alone --sizes 500`.');
 });
 
 Pages('say which figures are older than their method, and excuse only those for being incomplete', () => {
   const { method } = steps.find(({ scenario }) => scenario === 'queue')!;
   const older = changed('queue', {});
   const current = changed('queue', { method: method! });
-  assert.match(pagesOf(older, read)['README.md']!, /`queue`.* an earlier version of the method/);
-  assert.not.match(pagesOf(current, read)['README.md']!, /`queue`.* an earlier version of the method/);
+  const note = /an earlier version of the method.*\n<!-- \/speed:queue/;
+  assert.match(pagesOf(older, read)['docs/speed.md']!, note);
+  assert.not.match(pagesOf(current, read)['docs/speed.md']!, note);
   assert.equal(faultsOf('queue', older), []);
   assert.match(faultsOf('queue', current).join(), 'no figure for');
 });

@@ -1,4 +1,6 @@
-/** The process that adds jobs, runs them and awaits their results. It uses each library with its default settings. */
+/** The process that adds jobs, runs them and awaits their results. Every library but pg-boss has its default settings. */
+import { randomUUID } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type { Log } from '../../../client/node.ts';
@@ -51,6 +53,32 @@ async function onBull(): Promise<Add> {
   };
 }
 
+/** pg-boss has no call that awaits a result. So the caller reads the job from the moment that its handler has run, until it is completed. */
+async function onBoss(): Promise<Add> {
+  const { openBoss, workInBatches } = await import('../peers/pgBoss.ts');
+  const boss = await openBoss(servers[0], 'mails', { notify: true });
+  const handled = new EventEmitter();
+  await workInBatches<Mail>(boss, 'mails', 10, async ({ id, data }) => {
+    const value = await send(data);
+    handled.emit(id);
+    return { value };
+  });
+  return async (mail) => {
+    const id = randomUUID();
+    const hasRun = once(handled, id);
+    await boss.send('mails', mail, { id });
+    const result = async (): Promise<string> => {
+      await hasRun;
+      for (;;) {
+        await pause(1); // Reading sooner would only compete with the write of the result.
+        const [job] = await boss.findJobs('mails', { id });
+        if (job?.state === 'completed') return (job.output as { value: string }).value;
+      }
+    };
+    return { result };
+  };
+}
+
 const bundle = (name: string) => import(`${pathToFileURL(servers[0].more!.checkout!)}/dist/library/${name}.mjs`);
 let bundledLog: Log<string> | undefined;
 
@@ -80,6 +108,7 @@ const roles = {
   'bundled openLog': onBundle,
   [`bundled openLog ${comparedRelease}`]: onBundle,
   bullmq: onBull,
+  'pg-boss': onBoss,
 };
 const ready = roles[role]!();
 

@@ -10,6 +10,7 @@ import { type Application, forkApplication } from '../children.ts';
 import { type Cluster, type Comparison, judgeRatio, recordWithRatios } from '../comparison/compare.ts';
 import { said } from '../machine.ts';
 import { baselineReleaseNodes, type OwnRunning, ours } from '../ours.ts';
+import { postgres } from '../peers/postgres.ts';
 import { loneRedis } from '../peers/redis.ts';
 import { type Bench, inTurns, pause, settleDisk, settleMs } from '../stage.ts';
 import type { System } from '../systems.ts';
@@ -50,7 +51,7 @@ export async function fill({ wanted }: Bench, clusters: readonly Cluster[]): Pro
   }
 }
 
-/** Only this log's nodes are restarted. Redis has no compiler to warm up. */
+/** Only this log's nodes are restarted. Redis and Postgres have no compiler to warm up. */
 async function restart({ running }: Cluster, executable: string): Promise<void> {
   if (!('cluster' in running)) return;
   for (const node of (running as OwnRunning).cluster.nodes) node.executable = executable;
@@ -141,15 +142,16 @@ const systems: Readonly<Record<string, System>> = {
   [baselineRelease]: baselineReleaseNodes,
   openLog: embeddedIn('.'),
   bullmq: loneRedis,
+  'pg-boss': postgres,
 };
 
 export const ordinary: Comparison = {
   name: scenario,
-  words: `25 jobs a second after a fresh start: three nodes, ${baselineRelease}, openLog and BullMQ; also on IMAGE_NODE`,
+  words: `25 jobs a second after a fresh start: three nodes, ${baselineRelease}, openLog, BullMQ and pg-boss; also on IMAGE_NODE`,
   isLong: true,
   sides: (wanted) =>
     Object.entries(systems)
-      .filter(([, system]) => system !== loneRedis || wanted.systems.includes(loneRedis.name))
+      .filter(([, system]) => ![loneRedis, postgres].includes(system) || wanted.systems.includes(system.name))
       .map(([name, system]) => ({ name, system, way: '', skipsWarmUp: true })),
   contests: () => [
     { words: 'filling the queues', run: fill },

@@ -18,7 +18,7 @@ import { type Cost, costsOn, embeddedIn, fill, startApplication } from './contes
 import { takeovers } from './takeover.ts';
 
 const scenario = 'embedded';
-const sideNames = ['bundled openLog', `bundled openLog ${comparedRelease}`] as const;
+export const sideNames = ['bundled openLog', `bundled openLog ${comparedRelease}`] as const;
 const maxWakeUps = 5;
 const rowOf = rowMaker(scenario, `${scenario} `);
 
@@ -27,12 +27,12 @@ const isReleaseBuilt = (): boolean =>
   existsSync(join(releaseCheckout, 'dist', 'library', 'index.mjs')) &&
   JSON.parse(readFileSync(join(releaseCheckout, 'package.json'), 'utf8')).version === comparedRelease;
 
+export const missingRelease = (): string | null =>
+  isReleaseBuilt() ? null : `set RELEASE_CHECKOUT to a built checkout of ${comparedRelease}`;
+
 const systems: readonly System[] = [
   embeddedIn(fileURLToPath(new URL('../../../../', import.meta.url))),
-  {
-    ...embeddedIn(releaseCheckout),
-    missing: () => (isReleaseBuilt() ? null : `set RELEASE_CHECKOUT to a built checkout of ${comparedRelease}`),
-  },
+  { ...embeddedIn(releaseCheckout), missing: missingRelease },
 ];
 
 async function atOrdinaryRate(bench: Bench, clusters: readonly Cluster[]): Promise<void> {

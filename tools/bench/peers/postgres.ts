@@ -1,4 +1,4 @@
-/** One Postgres server, for DBOS. It is only looked up, never installed. */
+/** One Postgres server, for DBOS and pg-boss. It is only looked up, never installed. */
 import { spawn, spawnSync } from 'node:child_process';
 import { chownSync, closeSync, existsSync, openSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -46,6 +46,7 @@ async function start(folder: string): Promise<Running> {
     folders: [folder],
     endpoints: async () => ({ leader: at, others: [] }),
     processes: () => [{ name: 'postgres', pid: server.pid ?? 0 }],
+    hasChildren: true,
     stop,
   };
 }

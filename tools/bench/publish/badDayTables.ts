@@ -6,6 +6,7 @@ import { type ScaledDay, scaledRowIdOf } from '../badDays/scale/day.ts';
 import { scaledDays } from '../badDays/scale/index.ts';
 import { triesCompared } from '../badDays/sizes.ts';
 import { aimIdOf } from '../comparison/compare.ts';
+import { captioned } from './caption.ts';
 import { systemNames } from './rows.ts';
 import { figureIn } from './saved.ts';
 import { type Sheet, table } from './sheet.ts';
@@ -35,6 +36,9 @@ export function onBadDays(sheet: Sheet): string {
   );
 }
 
+/** `jobs-lookups` also counts the requests of each call, and divides its time by that in a short queue. The page leaves those rows to speed.json. */
+const isDetail = (words: string): boolean => /^requests for|the same beside/.test(words);
+
 /** The table has the rows, the systems and the sizes that were measured. It is absent if there are none. */
 function partsOf(sheet: Sheet, day: ScaledDay): string[] {
   const { figures = {}, versions = {}, values = {} } = sheet.saved.scenarios[day.name] ?? {};
@@ -43,9 +47,12 @@ function partsOf(sheet: Sheet, day: ScaledDay): string[] {
   const sizes = [...new Set(Object.keys(figures).map((row) => Number(row.split(' ').at(-1))))];
   const columns = sizes
     .flatMap((jobs) => Object.keys(versions).map((system) => ({ jobs, system })))
+    .filter(({ system }) => system in systemNames || system === comparedRelease)
     .filter(({ jobs, system }) => Object.keys(day.rows).some((id) => has(id, jobs, system)));
   if (columns.length === 0) return [];
-  const rows = Object.entries(day.rows).filter(([id]) => columns.some(({ jobs, system }) => has(id, jobs, system)));
+  const rows = Object.entries(day.rows).filter(
+    ([id, { words }]) => !isDetail(words) && columns.some(({ jobs, system }) => has(id, jobs, system)),
+  );
   const ratios = sizes.flatMap((jobs) => {
     const ratio = values[aimIdOf(scaledRowIdOf(day, 'cpu', jobs), ['ours', comparedRelease])];
     return ratio === undefined
@@ -72,4 +79,9 @@ function partsOf(sheet: Sheet, day: ScaledDay): string[] {
 }
 
 export const withManyJobs = (sheet: Sheet): string =>
-  scaledDays.flatMap((day) => partsOf(sheet, day)).join('\n\n') || 'These scenarios have no published figures yet.';
+  scaledDays
+    .flatMap((day) => {
+      const parts = partsOf(sheet, day);
+      return parts.length === 0 ? [] : captioned(sheet, [day.name], parts.join('\n\n'));
+    })
+    .join('\n\n') || 'These scenarios have no published figures yet.';

@@ -2,7 +2,7 @@
 import { drawn } from '../picture.ts';
 import { figureOf, publishedRows, systemNames } from './rows.ts';
 import { isTrial, type Saved } from './saved.ts';
-import { otherMachinesOf, settingOf } from './tables.ts';
+import { machineSentence, otherMachinesOf } from './tables.ts';
 
 export const chartFile = 'docs/pictures/speed.svg';
 
@@ -28,10 +28,11 @@ const barsOf = (saved: Saved) => ({
 });
 
 export function chartOf(saved: Saved): string {
-  const [when, where] = settingOf(saved);
+  const when = 'docs/speed.md gives the commit, the date and the versions of each figure.';
   const heading = isTrial(saved)
     ? 'A quick trial run on a busy machine: do not rely on it'
     : 'Three nodes on one machine';
-  const machines = otherMachinesOf(saved).length === 0 ? where : 'The panels come from different machines.';
+  const machines =
+    otherMachinesOf(saved).length === 0 ? machineSentence(saved) : 'The panels come from different machines.';
   return drawn(barsOf(saved), heading, [when, `${machines} Bars are medians, and lines are ranges.`]);
 }

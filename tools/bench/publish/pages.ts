@@ -4,7 +4,7 @@ import { allSteps, outdatedIn, steps } from './plan.ts';
 import { figureOf, publishedRows } from './rows.ts';
 import type { Saved } from './saved.ts';
 import { Sheet } from './sheet.ts';
-import { readmeTable, speedParts } from './tables.ts';
+import { speedParts, summary } from './tables.ts';
 
 function filled(file: string, page: string, parts: Readonly<Record<string, string>>): string {
   return Object.entries(parts).reduce((text, [name, part]) => {
@@ -19,8 +19,8 @@ function filled(file: string, page: string, parts: Readonly<Record<string, strin
 export function pagesOf(saved: Saved, read: (file: string) => string): Readonly<Record<string, string>> {
   const parts = {
     'docs/speed.md': speedParts(new Sheet(saved)),
-    'README.md': { table: readmeTable(new Sheet(saved, 'en'), 'en') },
-    'README.es.md': { table: readmeTable(new Sheet(saved, 'es'), 'es') },
+    'README.md': { table: summary(new Sheet(saved, 'en'), 'en') },
+    'README.es.md': { table: summary(new Sheet(saved, 'es'), 'es') },
   };
   return Object.fromEntries(Object.entries(parts).map(([file, each]) => [file, filled(file, read(file), each)]));
 }

@@ -41,19 +41,23 @@ export const steps: readonly Step[] = [
   {
     scenario: 'queue',
     options: '--runs 5 --seconds 1',
-    seconds: 600,
+    seconds: 780,
     method: 4,
     isOptional: true,
-    needs: ['rabbitmq', 'redis'],
+    needs: ['rabbitmq', 'redis', 'postgres'],
   },
-  { scenario: 'ordinary', options: '--runs 3 --jobs 150', seconds: 210, isOptional: true, needs: ['redis'] },
-  { scenario: 'release-times', options: '--runs 5 --seconds 0.5', seconds: 130, isOptional: true },
+  {
+    scenario: 'ordinary',
+    options: '--runs 3 --jobs 150',
+    seconds: 260,
+    isOptional: true,
+    needs: ['redis', 'postgres'],
+  },
   { scenario: 'bad-days', options: besideRelease, seconds: 960, isOptional: true, needs: ['redis'] },
   { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 140, method: 2, isOptional: true },
   { scenario: 'application-backlog', options: '--runs 5 --seconds 1', seconds: 230, method: 2, isOptional: true },
   { scenario: 'application-conflicts', options: '--runs 7 --seconds 0.7', seconds: 80, method: 2, isOptional: true },
   { scenario: 'application-limits', options: '--runs 7 --seconds 0.7', seconds: 110, method: 2, isOptional: true },
-  { scenario: 'versus-release', options: '--runs 7 --seconds 0.7', seconds: 300, isOptional: true },
   {
     scenario: 'workflows',
     options: '--runs 5 --seconds 1.5 --instances 5000 --jobs 150',
@@ -86,6 +90,7 @@ export const allSteps: readonly Step[] = [
   ...steps,
   ...withManyJobs.map((step) => ({ ...step, options: `${step.options} --runs 3`, needs: ['redis'] })),
   { scenario: 'application-steady', options: '--minutes 10', seconds: 620 },
+  { scenario: 'embedded', options: '--runs 3', seconds: 420, needs: ['release checkout'] },
   { scenario: 'memory-cap', options: '--minutes 20', seconds: 1_220 },
   { scenario: 'post', options: '--runs 30 --seconds 0.3', seconds: 45 },
 ];
@@ -99,7 +104,8 @@ export const outdatedIn = ({ scenarios }: Saved): string[] =>
 /** A trial has the smallest sizes that still produce every row. It keeps a step's choice of systems. */
 function plannedOptionsOf({ options }: Step, isTrial: boolean): string {
   if (!isTrial) return `${options} --warm 2`;
-  const systems = /--systems \S+/.exec(options)?.[0] ?? `--systems ours,${comparedRelease},${rivals},rabbitmq,restate`;
+  const systems =
+    /--systems \S+/.exec(options)?.[0] ?? `--systems ours,${comparedRelease},${rivals},rabbitmq,restate,postgres`;
   return `--quick ${systems} --seconds 0.2 --warm 0.1 --messages 10000 --streams 100 --events 100 --log-mb 2`;
 }
 

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { PublishOptions } from '../commandLine.ts';
 import { machineOf } from '../machine.ts';
-import { postgres } from '../peers/postgres.ts';
+import { missingRelease } from '../ordinary/embedded.ts';
 import { commandPath } from '../peers/servers.ts';
 import { systemOf } from '../registry.ts';
 import type { BenchResult } from '../result.ts';
@@ -31,7 +31,7 @@ function commitOf(): string {
 }
 
 function whyMissing(name: string): string | null {
-  if (name === 'postgres') return postgres.missing();
+  if (name === 'release checkout') return missingRelease();
   if (name !== 'weed' && name !== 'chromium') return systemOf(name).missing();
   return commandPath(name) === undefined ? `${name} is not on the PATH` : null;
 }

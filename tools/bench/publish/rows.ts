@@ -10,6 +10,7 @@ export const systemNames = {
   nats: 'NATS',
   redis: 'Redis',
   bullmq: 'BullMQ',
+  'pg-boss': 'pg-boss',
 } as const;
 export type SystemName = keyof typeof systemNames;
 /** The servers that are compared as logs. */
@@ -22,7 +23,7 @@ export interface PublishedRow extends Pick<Row, 'scenario' | 'words' | 'unit' | 
   readonly row: string;
   /** The systems that take part, with this log first. */
   readonly systems: readonly SystemName[];
-  /** Its English and Spanish labels in the READMEs. A row without them is not shown there. */
+  /** Its English and Spanish labels in the summary, which opens docs/speed.md and stands in the READMEs. Ten rows have them. */
   readonly readme?: readonly [en: string, es: string];
 }
 
@@ -75,32 +76,38 @@ export const streamRows: readonly PublishedRow[] = [
 ];
 
 const queue = rowsOf('queue', 'A job queue');
-const queues = { systems: ['ours', 'rabbitmq', 'bullmq'] } as const;
+const queues = { systems: ['ours', 'rabbitmq', 'bullmq', 'pg-boss'] } as const;
 
 export const queueRows: readonly PublishedRow[] = [
   queue('queue place 64', 'add jobs, 64 callers', {
     ...queues,
     readme: ['`add` jobs, 64 callers', 'añadir trabajos con `add`, 64 clientes'],
   }),
-  queue('queue place 1', 'add jobs, 1 caller', queues),
+  queue('queue place 1', 'add jobs, 1 caller', {
+    ...queues,
+    readme: ['`add` jobs, 1 caller', 'añadir trabajos con `add`, 1 cliente'],
+  }),
+  queue('queue place all', 'add jobs, 1,000 in each call', {
+    ...queues,
+    readme: ['`addAll`, 1,000 jobs in each call', 'añadir con `addAll`, 1.000 por llamada'],
+  }),
   queue('queue bill 10', 'work jobs off, concurrency 10', {
     ...queues,
-    readme: ['`work` them off', 'procesarlos con `work`'],
+    readme: ['`work` jobs off, 10 at a time', 'procesar trabajos con `work`, 10 a la vez'],
   }),
   queue('queue bill 100', 'work jobs off, concurrency 100', queues),
-  queue('queue place all', 'add jobs, 1,000 in each call', queues),
 ];
 
 const ordinary = rowsOf('ordinary', '25 jobs a second', 'ms');
-const besideBull = { systems: ['ours', 'bullmq'] } as const;
+const unreplicated = { systems: ['ours', 'bullmq', 'pg-boss'] } as const;
 
 export const ordinaryRows: readonly PublishedRow[] = [
-  ordinary('ordinary add', 'time for add', besideBull),
+  ordinary('ordinary add', 'time for add', unreplicated),
   ordinary('ordinary result', 'time to the result', {
-    ...besideBull,
+    ...unreplicated,
     readme: ['from `add` to the result, at 25 jobs a second', 'de `add` al resultado, a 25 trabajos por segundo'],
   }),
-  ordinary('ordinary cpu', 'CPU time for a job', besideBull),
+  ordinary('ordinary cpu', 'CPU time for a job', unreplicated),
 ];
 
 const shop = rowsOf('application', 'An application');
@@ -121,7 +128,6 @@ export const applicationRows: readonly PublishedRow[] = [
   shop('application wake', 'from an order to its handler, idle', {
     ...libraries,
     unit: 'ms',
-    readme: ['from an order to an idle worker', 'de un pedido a un trabajador libre'],
   }),
 ];
 
@@ -163,22 +169,37 @@ export function figureOf(
   return figures.filter((figure) => figure !== undefined).sort(([a], [b]) => (best === 'high' ? b - a : a - b))[0];
 }
 
+/** The row's systems, without the rivals that took no part in its scenario. */
+export function entrantsOf(saved: Saved, { scenario, systems }: PublishedRow): SystemName[] {
+  const measured = Object.values(saved.scenarios[scenario]?.figures ?? {}).flatMap(Object.keys);
+  return systems.filter((system) => system === 'ours' || columnsOf(system).some((column) => measured.includes(column)));
+}
+
 export interface Outcome {
   readonly winner: SystemName;
-  /** This log is within a tenth of the best of the others, on either side. */
+  /** This log's figure divided by that of its strongest rival. */
+  readonly ratio: number;
+  /** This log is within a tenth of that rival, on either side. */
   readonly isNarrow: boolean;
 }
 
-/** Returns nothing unless every system that takes part was measured. A tie counts as a loss. */
+/**
+ * The paired ratio decides where the scenario has saved one, because the machine's speed changes between the rounds of turns. Otherwise,
+ * the medians do. Returns nothing unless every entrant was measured. A tie counts as a loss.
+ */
 export function outcomeOf(saved: Saved, published: PublishedRow): Outcome | undefined {
-  const entrants = published.systems;
-  const medians = entrants.flatMap((system) => figureOf(saved, published, system)?.[0] ?? []);
-  if (medians.length < entrants.length) return undefined;
-  const [own = 0, ...others] = medians;
-  const rival = published.best === 'high' ? Math.max(...others) : Math.min(...others);
-  const wins = published.best === 'high' ? own > rival : own < rival;
-  return {
-    winner: wins ? 'ours' : entrants[1 + others.indexOf(rival)]!,
-    isNarrow: Math.max(own, rival) <= 1.1 * Math.min(own, rival),
-  };
+  const { scenario, row, best } = published;
+  const entrants = entrantsOf(saved, published);
+  if (entrants.length < 2 || entrants.some((system) => !figureOf(saved, published, system))) return undefined;
+  const [own] = figureOf(saved, published, 'ours')!;
+  const ratios = entrants.slice(1).flatMap((system) =>
+    columnsOf(system).flatMap((column) => {
+      const figure = figureIn(saved, scenario, row, column);
+      const paired = figureIn(saved, scenario, `${row} ratio`, column);
+      return figure ? [{ system, ratio: paired?.[0] ?? own / figure[0] }] : [];
+    }),
+  );
+  const leadOf = (ratio: number): number => (best === 'high' ? ratio : 1 / ratio);
+  const { system, ratio } = ratios.sort((a, b) => leadOf(a.ratio) - leadOf(b.ratio))[0]!;
+  return { winner: leadOf(ratio) > 1 ? 'ours' : system, ratio, isNarrow: Math.max(ratio, 1 / ratio) <= 1.1 };
 }

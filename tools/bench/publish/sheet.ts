@@ -15,8 +15,9 @@ const phrases = {
     syncedBy: { majority: 'a majority', none: 'no node', one: 'one node' },
     trial:
       '**These figures are from a quick trial run on a busy machine, with far smaller sizes than stated. Do not rely on them.**',
-    outdated: (names: string) => `The figures of ${names} were measured with an earlier version of the method.`,
-    tally: (won: number, lost: number) => `In the full comparison, this log wins ${won} rows and loses ${lost}.`,
+    measured: (day: string, commit: string) => `on ${day} at commit ${commit}`,
+    withEarlierMethod: 'with an earlier version of the method',
+    source: (parts: string) => `Measured ${parts}.`,
   },
   es: {
     own: 'este registro',
@@ -29,9 +30,9 @@ const phrases = {
     syncedBy: { majority: 'una mayoría', none: 'ningún nodo', one: 'un nodo' },
     trial:
       '**Estas cifras son de una prueba rápida en una máquina ocupada, con tamaños mucho menores que los indicados. No son fiables.**',
-    outdated: (names: string) => `Las cifras de ${names} se midieron con una versión anterior del método.`,
-    tally: (won: number, lost: number) =>
-      `En la comparación completa, este registro gana ${won} filas y pierde ${lost}.`,
+    measured: (day: string, commit: string) => `el ${day} en el commit ${commit}`,
+    withEarlierMethod: 'con una versión anterior del método',
+    source: (parts: string) => `Medido ${parts}.`,
   },
 } as const;
 
@@ -62,12 +63,19 @@ export class Sheet {
     return unit === 'count' || unit === '' ? local : `${local}${unit === '/s' ? '' : ' '}${unit}`;
   }
 
-  /** Says which of the scenarios that a page shows have figures that are older than their method. It is empty if none do. */
-  outdatedNote(shown: readonly string[] = Object.keys(this.saved.scenarios)): string {
-    const names = outdatedIn(this.saved)
-      .filter((name) => shown.includes(name))
-      .map((name) => `\`${name}\``);
-    return names.length === 0 ? '' : this.phrases.outdated(new Intl.ListFormat(this.#language).format(names));
+  /** Says when and at which commit the scenarios of a table were measured. It names them only if they differ in that. */
+  source(scenarios: readonly string[]): string {
+    const outdated = outdatedIn(this.saved);
+    const names = new Map<string, string[]>();
+    for (const name of new Set(scenarios)) {
+      const found = this.saved.scenarios[name];
+      if (!found) continue;
+      const when = this.phrases.measured(found.began.slice(0, 10), found.commit);
+      const words = outdated.includes(name) ? `${when}, ${this.phrases.withEarlierMethod}` : when;
+      names.set(words, [...(names.get(words) ?? []), `\`${name}\``]);
+    }
+    const parts = [...names].map(([words, all]) => (names.size === 1 ? words : `${words} (${all.join(', ')})`));
+    return parts.length === 0 ? '' : this.phrases.source(parts.join('; '));
   }
 
   figure(scenario: string, row: string, unit = '', system = 'ours'): string {

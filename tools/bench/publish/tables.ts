@@ -1,11 +1,13 @@
 /** Turns a saved result into the Markdown that stands between the markers of the pages. */
 import { regions } from '../../../scripts/wan/regions.ts';
-import { baselineRelease, lastRelease } from '../../../test/support/releases.ts';
 import { comparedRelease } from '../badDays/libraries.ts';
 import type { Machine } from '../machine.ts';
+import { sideNames } from '../ordinary/embedded.ts';
 import { onBadDays, withManyJobs } from './badDayTables.ts';
+import { captioned } from './caption.ts';
 import {
   applicationRows,
+  entrantsOf,
   figureOf,
   logRows,
   ordinaryRows,
@@ -16,7 +18,6 @@ import {
   type SystemName,
   streamRows,
   systemNames,
-  systems,
   workflowRows,
 } from './rows.ts';
 import { isTrial, type Saved } from './saved.ts';
@@ -28,7 +29,7 @@ function cellsOf(sheet: Sheet, published: PublishedRow, columns: readonly System
   const { scenario, row, unit } = published;
   const outcome = outcomeOf(sheet.saved, published);
   const figures = columns.map((system) => {
-    if (!published.systems.includes(system)) return '';
+    if (!entrantsOf(sheet.saved, published).includes(system)) return '';
     const figure = figureOf(sheet.saved, published, system);
     const text = figure ? sheet.number(figure[0], unit) : sheet.figure(scenario, row, unit, system);
     const hasHttp = showsHttp && system === 'ours' && scenario === 'versus-single';
@@ -55,34 +56,32 @@ const syncedBy = {
   nats: 'none',
   redis: 'one',
   bullmq: 'one',
+  'pg-boss': 'one',
 } as const;
 
 /** The systems that promise the same as this log come first. */
-const readmeColumns: readonly SystemName[] = ['ours', 'rabbitmq', 'restate', 'nats', 'bullmq'];
+const summaryColumns: readonly SystemName[] = ['ours', 'rabbitmq', 'restate', 'nats', 'bullmq', 'pg-boss'];
 
-export function readmeTable(sheet: Sheet, language: Language): string {
+/** Those of the columns in which at least one of the rows has an entrant. */
+const measuredAmong = (columns: readonly SystemName[], { saved }: Sheet, rows: readonly PublishedRow[]) =>
+  columns.filter((system) => rows.some((published) => entrantsOf(saved, published).includes(system)));
+
+/** The rows that open docs/speed.md, and stand in both READMEs. */
+export function summary(sheet: Sheet, language: Language): string {
   const { saved, phrases } = sheet;
-  const columns = readmeColumns;
+  const shown = publishedRows.filter(({ readme, scenario }) => readme && saved.scenarios[scenario]);
+  const columns = measuredAmong(summaryColumns, sheet, shown);
   const synced = [phrases.synced, ...columns.map((system) => phrases.syncedBy[syncedBy[system]]), ''];
   const among = (row: PublishedRow) => ({ ...row, systems: row.systems.filter((system) => columns.includes(system)) });
-  const rows = publishedRows.flatMap((published) =>
-    published.readme && saved.scenarios[published.scenario]
-      ? [[published.readme[language === 'en' ? 0 : 1], ...cellsOf(sheet, among(published), columns)]]
-      : [],
-  );
-  const winners = publishedRows.flatMap((published) => outcomeOf(saved, published)?.winner ?? []);
-  const won = winners.filter((winner) => winner === 'ours').length;
+  const rows = shown.map((row) => [row.readme![language === 'en' ? 0 : 1], ...cellsOf(sheet, among(row), columns)]);
   return [
     ...(isTrial(saved) ? [phrases.trial] : []),
     table(headOf(sheet, columns), [synced, ...rows]),
-    `${phrases.tally(won, winners.length - won)} ${sheet.outdatedNote(publishedRows.map(({ scenario }) => scenario))}`.trim(),
+    `*${sheet.source(shown.map(({ scenario }) => scenario))}*`,
   ].join('\n\n');
 }
 
 // ----------------------------------------------------------------------------------------------------- docs/speed.md
-
-export const versionOf = ({ scenarios }: Saved, system: string): string =>
-  Object.values(scenarios).find(({ versions }) => versions[system])?.versions[system] ?? '(unknown version)';
 
 const machineWords = ({ cores, cpu, memoryGiB, fileSystem, node }: Machine): string =>
   `${cores} cores (${cpu}), ${memoryGiB} GiB, ${fileSystem} and Node ${node.slice(1)}`;
@@ -97,36 +96,16 @@ export function otherMachinesOf({ scenarios }: Saved): string[] {
   return [...names].map(([words, all]) => `For ${listOf(all)}, it had ${words}.`);
 }
 
-export function settingOf(saved: Saved): readonly [when: string, where: string] {
-  const all = Object.values(saved.scenarios);
-  const days = new Set(all.map(({ began }) => began.slice(0, 10)));
-  const commits = new Set(all.map(({ commit }) => commit));
-  const minutes = Math.round(all.reduce((sum, { seconds }) => sum + seconds, 0) / 60);
-  const rivals = systems.slice(1).map((system) => `${systemNames[system]} ${versionOf(saved, system)}`);
-  return [
-    `Measured on ${listOf(days)} at ${commits.size === 1 ? 'commit' : 'commits'} ${listOf(commits)}, in ${minutes} minutes, with ${rivals.join(', ')}.`,
-    `The machine has ${machineWords(saved.machine)}.`,
-  ];
-}
+export const machineSentence = ({ machine }: Saved): string => `The machine has ${machineWords(machine)}.`;
 
-function setting(sheet: Sheet): string {
-  const { saved, phrases } = sheet;
+function setting({ saved }: Sheet): string {
   const oneLine = (text: string): string => text.split('\n')[0]!.replace(/\/\S+\/\S+/g, '…');
   const troubles = Object.entries(saved.scenarios).flatMap(([name, { failures, missed }]) => [
     ...failures.map((text) => `- \`${name}\` **failed**: ${oneLine(text)}`),
     ...missed.map((text) => `- \`${name}\` **failed** a check: ${oneLine(text)}`),
   ]);
-  const overridden = Object.entries(saved.scenarios).flatMap(([name, { overrides }]) =>
-    overrides ? [`\`${name}\` ran with \`${overrides}\`, in place of the defaults that this page describes.`] : [],
-  );
-  const parts = [
-    isTrial(saved) ? phrases.trial : '',
-    [...settingOf(saved), ...otherMachinesOf(saved)].join('\n'),
-    sheet.outdatedNote(),
-    overridden.join('\n'),
-    troubles.join('\n'),
-  ];
-  return parts.filter((part) => part !== '').join('\n\n');
+  const machines = [machineSentence(saved), ...otherMachinesOf(saved)].join('\n');
+  return troubles.length === 0 ? machines : `${machines}\n\n${troubles.join('\n')}`;
 }
 
 type ValueRow = readonly [words: string, id: string, unit?: string];
@@ -134,24 +113,16 @@ const valuesOf = (sheet: Sheet, scenario: string, rows: readonly ValueRow[]): Ce
   rows.map(([words, id, unit]) => [words, sheet.value(scenario, id, unit)]);
 const results = (rows: readonly Cells[]): string => table(['', 'result'], rows);
 
+/** Each row ends with the ratio that has decided its result. */
 function tableOf(sheet: Sheet, rows: readonly PublishedRow[]): string {
-  const names = Object.keys(systemNames) as SystemName[];
-  const columns = names.filter((system) => rows.some((published) => published.systems.includes(system)));
+  const columns = measuredAmong(Object.keys(systemNames) as SystemName[], sheet, rows);
   return table(
-    headOf(sheet, columns),
-    rows.map((published) => [published.words, ...cellsOf(sheet, published, columns, true)]),
+    [...headOf(sheet, columns), '÷ best rival'],
+    rows.map((published) => {
+      const outcome = outcomeOf(sheet.saved, published);
+      return [published.words, ...cellsOf(sheet, published, columns, true), outcome ? sheet.number(outcome.ratio) : ''];
+    }),
   );
-}
-
-function application(sheet: Sheet): string {
-  const { saved } = sheet;
-  const bare = sheet.figure('application', 'application bare', '/s');
-  const notes = [
-    `This log held ${sheet.figure('application', 'application size at first', 'MB')} before the first row.`,
-    `RabbitMQ is ${versionOf(saved, 'rabbitmq')}, and BullMQ's server is ${versionOf(saved, 'bullmq')}.`,
-    `In the same run, one caller made ${bare} plain appends on a bare WebSocket.`,
-  ];
-  return `${tableOf(sheet, applicationRows)}\n\n${notes.join('\n')}`;
 }
 
 /** The cells of a row that compares two sides: both figures, and the median of their ratios. */
@@ -161,28 +132,21 @@ function pairOf(sheet: Sheet, scenario: string, id: string, unit: string, sides:
   return [...figures, sheet.figure(scenario, `${row} ratio`, '', sides[1])];
 }
 
+const nameOf = (side: string): string => (systemNames as Record<string, string>)[side] ?? side;
+
 function queue(sheet: Sheet): string {
-  const { rabbitmq, bullmq, [comparedRelease]: release } = sheet.saved.scenarios.queue?.versions ?? {};
-  const ratios = table(
-    ['', comparedRelease, `this log ÷ ${comparedRelease}`, 'this log ÷ RabbitMQ'],
-    queueRows.map(({ row, words }) => [
-      words,
-      sheet.figure('queue', row, '/s', comparedRelease),
-      ...[comparedRelease, 'rabbitmq'].map((side) => sheet.figure('queue', `${row} ratio`, '', side)),
-    ]),
-  );
+  const rivals = entrantsOf(sheet.saved, queueRows[0]!).slice(1);
+  const releases = sheet.saved.scenarios.queue?.versions[comparedRelease] ? [comparedRelease] : [];
+  const sides = ['ours', ...rivals, ...releases];
   const cpu = table(
-    ['CPU time per job, of the client and all nodes', 'this log', comparedRelease, 'RabbitMQ', 'BullMQ'],
+    ['CPU time per job, with the client', ...sides.map(nameOf), ...releases.map((name) => `rate ÷ ${name}`)],
     queueRows.map(({ row, words }) => [
       words,
-      ...['ours', comparedRelease, 'rabbitmq', 'bullmq'].map((side) => sheet.figure('queue', `${row} cpu`, 'µs', side)),
+      ...sides.map((side) => sheet.figure('queue', `${row} cpu`, 'µs', side)),
+      ...releases.map((side) => sheet.figure('queue', `${row} ratio`, '', side)),
     ]),
   );
-  return [
-    tableOf(sheet, queueRows),
-    ...(release ? [ratios, cpu] : []),
-    ...(rabbitmq && bullmq ? [`RabbitMQ is ${rabbitmq}, and BullMQ's server is ${bullmq}.`] : []),
-  ].join('\n\n');
+  return `${tableOf(sheet, queueRows)}\n\n${cpu}`;
 }
 
 const unpublished = 'This scenario has no published figures yet.';
@@ -198,16 +162,39 @@ function ordinary(sheet: Sheet): string {
     { major: Number.parseInt((scenarios.ordinary.machine ?? machine).node.slice(1), 10), prefix: 'ordinary' },
     ...others.map((major) => ({ major, prefix: `ordinary node ${major}` })),
   ];
+  const rivals = entrantsOf(sheet.saved, ordinaryRows[0]!).slice(1);
   return table(
-    ['', 'three nodes', `three nodes of ${baselineRelease}`, '`openLog`', 'BullMQ'],
+    ['', 'three nodes', '`openLog`', ...rivals.map(nameOf)],
     nodes.flatMap(({ major, prefix }) =>
       ordinaryRows.map(({ row, words }) => [
         `Node ${major}: ${words}`,
-        ...['ours', baselineRelease, 'openLog', 'bullmq'].map((side) =>
+        ...['ours', 'openLog', ...rivals].map((side) =>
           sheet.figure('ordinary', row.replace('ordinary', prefix), 'ms', side),
         ),
       ]),
     ),
+  );
+}
+
+/** A job's own figures stand in the table of the ordinary rate, so only their ratios are given here. */
+function embedded(sheet: Sheet): string {
+  const [own, release] = sideNames;
+  const figure = (id: string, unit: string, side: string = own) =>
+    sheet.figure('embedded', `embedded ${id}`, unit, side);
+  const idle = (words: string, id: string): Cells[] => [
+    [`${words}: CPU time in a second`, figure(`${id} cpu`, 'ms'), figure(`${id} cpu ratio`, '', release)],
+    [`${words}: wake-ups in a second`, figure(`${id} wake-ups`, ''), ''],
+  ];
+  return table(
+    ['', '`openLog`', `÷ ${comparedRelease}`],
+    [
+      ['CPU time for a job', 'see above', figure('cpu ratio', '', release)],
+      ['time to its result', 'see above', figure('result ratio', '', release)],
+      ...idle('idle', 'idle'),
+      ...idle('idle, with a workflow and a schedule', 'idle workflow'),
+      ['the owner is killed: until calls go on', figure('takeover call', 'ms'), ''],
+      ['the owner is killed: until its job runs again', figure('takeover job', 'ms'), ''],
+    ],
   );
 }
 
@@ -219,34 +206,18 @@ const memoryCapRows: readonly ValueRow[] = [
 ];
 
 function conditions(sheet: Sheet): string {
-  const rates = (scenario: string, id: string, ...sides: [string, string]): Cells =>
-    pairOf(sheet, scenario, id, '/s', sides);
-  return table(
-    ['', 'with', 'without', 'with ÷ without'],
-    [
-      ['placing, an aged log', ...rates('application-aged', 'place 64', 'aged-log', 'new-log')],
-      ['billing, an aged log', ...rates('application-aged', 'bill 64', 'aged-log', 'new-log')],
-      [
-        'billing, a backlog in closed segments',
-        ...rates('application-backlog', 'bill 64', 'closed-segments', 'new-log'),
-      ],
-      ['placing, 10 % of conflicts', ...rates('application-conflicts', 'place 64', 'conflicts', 'no-conflicts')],
-    ],
-  );
-}
-
-function limits(sheet: Sheet): string {
-  const scenario = 'application-limits';
-  const used = (side: string): string => sheet.figure(scenario, `${scenario} rate`, '%', side);
-  const billing = table(
-    ['', 'with', 'without', 'with ÷ without'],
-    [['billing, 1,000 tenants and limits', ...pairOf(sheet, scenario, 'bill 64', '/s', ['limits', 'no-limits'])]],
-  );
-  const rate = table(
-    ['', 'many streams', 'one stream'],
-    [['use of a rate limit of 1,000/s', used('many-streams'), used('one-stream')]],
-  );
-  return `${billing}\n\n${rate}`;
+  const ratio = (scenario: string, id: string, divisor: string): string =>
+    sheet.figure(scenario, `${scenario} ${id} ratio`, '', divisor);
+  const used = (side: string): string => sheet.figure('application-limits', 'application-limits rate', '%', side);
+  return results([
+    ['placing: an aged log ÷ a new one', ratio('application-aged', 'place 64', 'new-log')],
+    ['billing: an aged log ÷ a new one', ratio('application-aged', 'bill 64', 'new-log')],
+    ['billing: a backlog in closed segments ÷ a new log', ratio('application-backlog', 'bill 64', 'new-log')],
+    ['placing: 10 % of conflicts ÷ none', ratio('application-conflicts', 'place 64', 'no-conflicts')],
+    ['billing: 1,000 tenants and limits ÷ none', ratio('application-limits', 'bill 64', 'no-limits')],
+    ['use of a rate limit, many streams', used('many-streams')],
+    ['use of a rate limit, one stream', used('one-stream')],
+  ]);
 }
 
 const steadyRows: readonly ValueRow[] = [
@@ -256,48 +227,9 @@ const steadyRows: readonly ValueRow[] = [
   ['peak memory of a node', 'memoryMiB', 'MiB'],
 ];
 
-const releaseRows: readonly Required<ValueRow>[] = [
-  ['from an order to its handler, idle, new log', 'wake new', 'ms'],
-  ['the same, aged log', 'wake aged', 'ms'],
-  ['plain appends, 1 client', 'plain 1', '/s'],
-  ['plain appends, 64 clients', 'plain 64', '/s'],
-  ['memory per node, a million plain messages', 'memory', 'MiB'],
-  ['the same, after ageing the log too', 'memory aged', 'MiB'],
-];
-/** Names the release that was measured, which need not be the last one. */
-function release(sheet: Sheet): string {
-  const name =
-    Object.keys(sheet.saved.scenarios['versus-release']?.versions ?? {}).find((side) => side !== 'ours') ?? lastRelease;
-  return table(
-    ['', 'this log', name, `this log ÷ ${name}`],
-    releaseRows.map(([words, id, unit]) => [words, ...pairOf(sheet, 'versus-release', id, unit, ['ours', name])]),
-  );
-}
-
-function releaseTimes(sheet: Sheet): string {
-  const scenario = 'release-times';
-  if (!sheet.saved.scenarios[scenario]) return unpublished;
-  const rows = {
-    'importing the client': `${scenario} import`,
-    'delivery when idle, p50': 'delivery idle p50',
-    'delivery at 1,000 writes/s, p50': 'delivery 1000 p50',
-    'gap after kill -9 of the leader': `${scenario} failover`,
-    ...Object.fromEntries(regions.map((region) => [`a write from ${region}`, `${scenario} write ${region}`])),
-  };
-  return table(
-    ['', 'this log', baselineRelease, `this log ÷ ${baselineRelease}`],
-    Object.entries(rows).map(([words, row]) => [
-      words,
-      ...['ours', baselineRelease].map((side) => sheet.figure(scenario, row, 'ms', side)),
-      sheet.figure(scenario, `${row} ratio`, '', baselineRelease),
-    ]),
-  );
-}
-
 function streams(sheet: Sheet): string {
   const appends = (system: string): string => sheet.figure('stream-appends', 'stream-appends 64', '/s', system);
   const more = results([
-    ['`POST /` in the same run as the appends', appends('ours-http')],
     ["appends at the protocol's reference server", appends('reference')],
     ...valuesOf(sheet, 'stream-table', [
       ['a million streams: extra memory after a restart', 'memoryMiB', 'MiB'],
@@ -320,7 +252,7 @@ const workflowsBesideRelease: readonly Required<ValueRow>[] = [
 
 /** The release and DBOS each have a table only if they took part. */
 function workflows(sheet: Sheet): string {
-  const { restate, dbos, [comparedRelease]: release } = sheet.saved.scenarios.workflows?.versions ?? {};
+  const { dbos, [comparedRelease]: release } = sheet.saved.scenarios.workflows?.versions ?? {};
   const ratios = () =>
     table(
       ['', 'this log', comparedRelease, `this log ÷ ${comparedRelease}`],
@@ -337,21 +269,7 @@ function workflows(sheet: Sheet): string {
         ...['ours-1-node', 'dbos'].map((system) => sheet.figure(scenario, row, unit, system)),
       ]),
     );
-  const sides = ['ours', 'restate', 'restate-http'];
-  const replicated = table(
-    ['each side', 'this log', 'Restate, official client', 'Restate, `node:http`'],
-    workflowRows.map(({ words, scenario, row, unit }) => [
-      words,
-      ...sides.map((side) => sheet.figure(scenario, row, unit, side)),
-    ]),
-  );
-  return [
-    tableOf(sheet, workflowRows),
-    replicated,
-    ...(release ? [ratios()] : []),
-    ...(dbos ? [unreplicated()] : []),
-    ...(restate ? [`Restate is ${restate}.`] : []),
-  ].join('\n\n');
+  return [tableOf(sheet, workflowRows), ...(release ? [ratios()] : []), ...(dbos ? [unreplicated()] : [])].join('\n\n');
 }
 
 const wake = (sheet: Sheet): string =>
@@ -436,34 +354,38 @@ function tls(sheet: Sheet): string {
   );
 }
 
+const scenariosOf = (rows: readonly PublishedRow[]): string[] => rows.map(({ scenario }) => scenario);
+const conditionScenarios = ['aged', 'backlog', 'conflicts', 'limits'].map((name) => `application-${name}`);
+
 /** The parts of docs/speed.md, by the name of their markers. */
-export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
-  setting: setting(sheet),
-  application: application(sheet),
-  queue: queue(sheet),
-  ordinary: ordinary(sheet),
-  'memory-cap': sheet.saved.scenarios['memory-cap']
-    ? results(valuesOf(sheet, 'memory-cap', memoryCapRows))
-    : unpublished,
-  // Until the saved result has this scenario, the page keeps its own text there.
-  ...(sheet.saved.scenarios['bad-days'] && { 'bad-days': onBadDays(sheet) }),
-  'many-jobs': withManyJobs(sheet),
-  conditions: conditions(sheet),
-  limits: limits(sheet),
-  steady: sheet.saved.scenarios['application-steady']
-    ? results(valuesOf(sheet, 'application-steady', steadyRows))
-    : unpublished,
-  release: release(sheet),
-  'release-times': releaseTimes(sheet),
-  workflows: workflows(sheet),
-  wake: wake(sheet),
-  timers: timers(sheet),
-  comparison: tableOf(sheet, logRows),
-  streams: streams(sheet),
-  archive: results(valuesOf(sheet, 'archive', archiveRows)),
-  overload: overload(sheet),
-  dashboard: dashboard(sheet),
-  regions: inRegions(sheet),
-  client: client(sheet),
-  tls: tls(sheet),
-});
+export function speedParts(sheet: Sheet): Readonly<Record<string, string>> {
+  const { scenarios } = sheet.saved;
+  const from = (names: string | readonly string[], text: string): string => captioned(sheet, [names].flat(), text);
+  const ifPublished = (scenario: string, rows: readonly ValueRow[]): string =>
+    scenarios[scenario] ? from(scenario, results(valuesOf(sheet, scenario, rows))) : unpublished;
+  return {
+    summary: summary(sheet, 'en'),
+    setting: setting(sheet),
+    queue: from('queue', queue(sheet)),
+    ordinary: from('ordinary', ordinary(sheet)),
+    // Until the saved result has one of these two scenarios, the page keeps its own text there.
+    ...(scenarios.embedded && { embedded: from('embedded', embedded(sheet)) }),
+    ...(scenarios['bad-days'] && { 'bad-days': from('bad-days', onBadDays(sheet)) }),
+    'memory-cap': ifPublished('memory-cap', memoryCapRows),
+    application: from('application', tableOf(sheet, applicationRows)),
+    conditions: from(conditionScenarios, conditions(sheet)),
+    steady: ifPublished('application-steady', steadyRows),
+    'many-jobs': withManyJobs(sheet),
+    workflows: from('workflows', workflows(sheet)),
+    wake: from('workflows-wake', wake(sheet)),
+    timers: from('timers', timers(sheet)),
+    comparison: from(scenariosOf(logRows), tableOf(sheet, logRows)),
+    streams: from([...scenariosOf(streamRows), 'stream-table'], streams(sheet)),
+    archive: from('archive', results(valuesOf(sheet, 'archive', archiveRows))),
+    overload: from('overload', overload(sheet)),
+    dashboard: from('first-views', dashboard(sheet)),
+    regions: from('regions', inRegions(sheet)),
+    client: from('client', client(sheet)),
+    tls: from('tls', tls(sheet)),
+  };
+}

@@ -2,13 +2,14 @@
 import { comparedRelease, connectOf } from '../badDays/libraries.ts';
 import { type Comparison, type Contest, judging, noWorse, type Side } from '../comparison/compare.ts';
 import { comparedReleaseNodes, ours } from '../ours.ts';
+import { postgres } from '../peers/postgres.ts';
 import { rabbitmq } from '../peers/rabbitmq.ts';
 import { loneRedis } from '../peers/redis.ts';
 import { wantsRow } from '../stage.ts';
 import type { System } from '../systems.ts';
 import { age } from './ageing.ts';
 import { billBacklog, contest, placeEach, placeInBulk, warmUp } from './contests.ts';
-import { bullQueueShop, fillQueue, queueShop } from './queueShop.ts';
+import { bossQueueShop, bullQueueShop, fillQueue, queueShop } from './queueShop.ts';
 import { rabbitShop } from './rabbitShop.ts';
 
 /** The rows have a warm-up of their own, and do not use the load generator. */
@@ -36,6 +37,12 @@ const sides: readonly Side[] = [
     name: 'bullmq',
     openShop: bullQueueShop,
     prepare: (leader, bench) => fillQueue(bullQueueShop, leader, bench),
+  },
+  {
+    ...sideOf(postgres),
+    name: 'pg-boss',
+    openShop: bossQueueShop,
+    prepare: (leader, bench) => fillQueue(bossQueueShop, leader, bench),
   },
 ];
 
@@ -73,7 +80,7 @@ const aims: readonly Contest[] = [
 export const queueComparison: Comparison = {
   name: 'queue',
   formerNames: ['jobs-good-day'],
-  words: `a queue's add, work and addAll, on an aged log and with cleanup, beside ${comparedRelease}, RabbitMQ and BullMQ`,
+  words: `a queue's add, work and addAll, on an aged log and with cleanup, beside ${comparedRelease}, RabbitMQ, BullMQ and pg-boss`,
   isLong: true,
   rows: Object.keys(rows),
   sides: ({ systems }) => sides.filter(({ system }) => system === ours || systems.includes(system.name)),

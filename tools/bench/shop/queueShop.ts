@@ -4,6 +4,7 @@
  */
 import { Queue, Worker } from 'bullmq';
 import type { Connect } from '../../../client/host.ts';
+import { openBoss, workInBatches } from '../peers/pgBoss.ts';
 import { type Bench, pause, restMs, settleDisk, times, words } from '../stage.ts';
 import type { Endpoint } from '../systems.ts';
 import { Counter, type OpenShop, type Order, orderOf } from './shop.ts';
@@ -98,6 +99,58 @@ export const bullQueueShop: OpenShop = async ([connection]) => {
           const worker = work(256, async () => {});
           while ((await orders.getJobCountByTypes('waiting', 'active')) > 0) await pause(restMs);
           await worker.close();
+        },
+      };
+    },
+  };
+};
+
+/**
+ * pg-boss removes finished jobs by age, in a daily maintenance run. So the surplus is removed between the turns, where it costs pg-boss
+ * nothing. The vacuum there gives each turn a table without dead rows, and current statistics.
+ */
+export const bossQueueShop: OpenShop = async ([server]) => {
+  const boss = await openBoss(server, name, { notify: false });
+  const rowsOf = async (sql: string, ...values: unknown[]) => (await boss.getDb().executeSql(sql, values)).rows;
+  const work = (concurrency: number, got: (order: Order) => Promise<void>) =>
+    workInBatches<Order>(boss, name, concurrency, async ({ data }) => {
+      await got(data);
+      return invoiceOf(data);
+    });
+  /** Resolves when the outcomes of the running batches are stored. */
+  const stop = () => boss.offWork(name, { wait: true });
+  return {
+    close: () => boss.stop(),
+    open: async () => {
+      const [{ since }] = await rowsOf('SELECT now()::text AS since');
+      return {
+        place: (order) => boss.send(name, order),
+        placeAll: (all) =>
+          boss.insert(
+            name,
+            all.map((data) => ({ data })),
+          ),
+        bill: async (concurrency, got) => {
+          await work(concurrency, got);
+          return { invoiced: stop, stop };
+        },
+        invoices: async () => {
+          const jobs = await rowsOf(
+            "SELECT output FROM pgboss.job WHERE state = 'completed' AND created_on > $1",
+            since,
+          );
+          return jobs.map(({ output }) => output.order);
+        },
+        remove: async () => {
+          await rowsOf('ANALYZE pgboss.job');
+          await work(1_000, async () => {});
+          while ((await rowsOf("SELECT 1 FROM pgboss.job WHERE state < 'active' LIMIT 1")).length > 0) await pause(100);
+          await stop();
+          await rowsOf(
+            'DELETE FROM pgboss.job WHERE id IN (SELECT id FROM pgboss.job ORDER BY created_on DESC OFFSET $1)',
+            keptJobs,
+          );
+          await rowsOf('VACUUM ANALYZE pgboss.job');
         },
       };
     },

@@ -1,7 +1,7 @@
 /** Measures the time of a stretch of work, and the CPU time that the client and the servers spend on it. */
 import { words } from '../stage.ts';
 import type { Running } from '../systems.ts';
-import { cpuMs } from '../usage.ts';
+import { cpuMs, familyCpuMs } from '../usage.ts';
 
 export interface Spent {
   readonly ms: number;
@@ -12,9 +12,10 @@ export interface Spent {
 /** Starts measuring, and returns the function that reads what has been spent since. */
 export function stopwatch(running: Running): () => Spent {
   const pids = running.processes().map(({ pid }) => pid);
+  const cpuMsOf = running.hasChildren ? (pid: number) => familyCpuMs([pid]) : cpuMs;
   const read = (): number[] => {
     const { user, system } = process.cpuUsage();
-    return [(user + system) / 1000, ...pids.map(cpuMs)];
+    return [(user + system) / 1000, ...pids.map(cpuMsOf)];
   };
   const before = read();
   const beganAt = performance.now();

@@ -241,7 +241,7 @@ export const workflows: Comparison = {
   words: `a workflow of three tasks on an aged log, beside ${comparedRelease}, Restate and DBOS; also a job's time to its result, and what 100,000 waiting instances cost a worker`,
   isLong: true,
   rows: Object.keys(rows),
-  // `--systems` has no name for DBOS. It runs, with a single node beside it, if any rival but Restate is selected.
+  // DBOS has no replica, so a single node of this log runs beside it.
   sides: ({ systems }) =>
     [
       { name: ours.name, system: ours, prepare: age },
@@ -249,7 +249,7 @@ export const workflows: Comparison = {
         ? [{ name: comparedRelease, system: comparedReleaseNodes(), prepare: age }]
         : []),
       ...(systems.includes(restate.name) ? [{ name: restate.name, system: restate }] : []),
-      ...(systems.some((name) => ![ours.name, comparedRelease, restate.name].includes(name))
+      ...(systems.includes(postgres.name)
         ? [
             { name: 'ours-1-node', system: oneNode, prepare: age },
             { name: 'dbos', system: postgres },
