@@ -1,5 +1,5 @@
-/** Opens a pg-boss queue with the settings that its documentation gives for low latency and high throughput. */
-import { type Job, PgBoss } from 'pg-boss';
+/** Opens a pg-boss queue, and works it off with the options for low latency and high throughput. */
+import type { Job, PgBoss } from 'pg-boss';
 import type { Endpoint } from '../systems.ts';
 
 /** Connections stay open while the other systems take their turns, and a thousand callers may queue for them. */
@@ -15,6 +15,7 @@ export async function openBoss(
   queue: string,
   { notify }: { readonly notify: boolean },
 ): Promise<PgBoss> {
+  const { PgBoss } = await import('pg-boss'); // Only the scenarios that use it wait for it to load.
   const boss = new PgBoss({ host, port, user: 'postgres', database: 'postgres', useListenNotify: notify, ...pool });
   await boss.start();
   await boss.createQueue(queue, { notify });
