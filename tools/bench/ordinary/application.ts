@@ -57,7 +57,7 @@ async function onBull(): Promise<Add> {
 async function onBoss(): Promise<Add> {
   const { openBoss, workInBatches } = await import('../peers/pgBoss.ts');
   const boss = await openBoss(servers[0], 'mails', { notify: true });
-  const handled = new EventEmitter();
+  const handled = new EventEmitter().setMaxListeners(0);
   await workInBatches<Mail>(boss, 'mails', 10, async ({ id, data }) => {
     const value = await send(data);
     handled.emit(id);
