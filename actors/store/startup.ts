@@ -77,7 +77,7 @@ export function recoverNode(input: RecoveryInput, done: (outcome: StartOutcome) 
     if (outcome.kind === 'lost')
       return fail(
         `IDENTITY_LOST: ${outcome.why}. This node must not vote as itself again: restore its folder from the same ` +
-          'disk, or stop all nodes and start a new cluster in empty folders',
+          'disk, or stop all nodes and start a new cluster in empty folders, into which you can restore a backup',
       );
     if (outcome.kind === 'found') {
       const wrong = foreign(outcome.identity, input);

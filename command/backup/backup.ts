@@ -18,7 +18,7 @@ import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing
 import { askNodes, hasLeader } from '../shared/nodes.ts';
 import { bookmarkPathOf, fingerprintOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
 import { BackupFile } from './backupFile.ts';
-import { checksumsOf } from './checksums.ts';
+import { checksumsOf, hasChangedMessage } from './checksums.ts';
 import type { BackupJob } from './jobs.ts';
 import { checkStreamsFile, saveStreams } from './streamsBackup.ts';
 import { streamsPathOf, wordsOfTotals } from './streamsFile.ts';
@@ -86,6 +86,7 @@ export async function saveLog(job: BackupJob): Promise<{ file: BackupFile; added
   const file = await BackupFile.open(path);
   const countBefore = file.count;
   try {
+    await checkUnchanged(file, job);
     const nextId = await copyMessages(file, job);
     // The other nodes may have committed any number of further messages, so a restore skips ids as a rescue does.
     if (isStale) await file.finish({ nextId: leapFrom(nextId), isStale });
@@ -102,6 +103,13 @@ export async function saveLog(job: BackupJob): Promise<{ file: BackupFile; added
         `A cluster restored from it continues at id ${file.trailer?.nextId}, so that their ids are not reused.\n`,
     );
   return { file, added: file.count - countBefore };
+}
+
+/** New checksums would vouch for a changed message. A file that has only lost its end gets that again. */
+async function checkUnchanged(file: BackupFile, job: BackupJob): Promise<void> {
+  const { checksums } = await loadBookmark(file);
+  if (checksums && file.count >= checksums.count && (await hasChangedMessage(file.path, checksums, job)))
+    throw file.refusal('it was damaged or edited after the last backup, because its checksum differs');
 }
 
 /** A new backup begins with the messages that retention removes next. If it loses that race, it starts again, up to this often. */

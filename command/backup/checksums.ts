@@ -36,6 +36,10 @@ export const checksumsOf = async (path: string, count: number, reading: Reading)
   streams: await digestOf(streamsPathOf(path), Infinity, reading),
 });
 
+/** Whether one of the messages that these checksums cover has changed. */
+export const hasChangedMessage = async (path: string, saved: Checksums, reading: Reading): Promise<boolean> =>
+  (await digestOf(path, saved.count, reading)) !== saved.plain;
+
 /** The path of the file that has changed since these checksums were saved, if any. */
 export async function changedFile(path: string, saved: Checksums, reading: Reading): Promise<string | undefined> {
   const found = await checksumsOf(path, saved.count, reading);

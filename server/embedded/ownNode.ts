@@ -20,6 +20,8 @@ export interface OwnNode {
 }
 
 const clusterHint = 'Start its node with `distributed-log node`, and use connect() instead of openLog().';
+const damageHint = (dir: string): string =>
+  `Restore a backup into a new folder. Or keep the log up to the damage: distributed-log rescue ${dir}`;
 /** Another opening has just won the lock, and the next look at the folder tells which. */
 const lostRaceMs = 5_000;
 /** All guests wait while their node stops, so one that is blocked must not prolong that. A call that is cut off is repeated. */
@@ -45,7 +47,7 @@ export async function startOwnNode(
     const starting = { host: thisProcess, sharing, ...ids };
     writeAccess(dir, starting);
     warnIfDiskIsSmall(dir, config.segmentBytes);
-    await prepare(node, dir);
+    await prepare(node, place);
     await endLeasesOfOldHost(dir, thisProcess, node.facade.streams);
     const stopping = stoppingIn(dir);
     const holders = await keeper.start(node.facade.streams);
@@ -60,8 +62,9 @@ export async function startOwnNode(
 }
 
 class PartOfCluster extends Error {}
+class Damaged extends Error {}
 
-async function prepare({ facade }: StartedNode, dir: string): Promise<void> {
+async function prepare({ facade }: StartedNode, { dir, sharing }: Place): Promise<void> {
   const ending = await untilLeading(facade);
   // An earlier release may have left an empty log without a format for jobs, which would wait for an operator's `upgrade` (R40).
   const { format } = facade.cluster();
@@ -70,6 +73,8 @@ async function prepare({ facade }: StartedNode, dir: string): Promise<void> {
   const outcome = ending ?? (await untilWritable(facade, () => false));
   if (outcome === 'hasPeers') throw new PartOfCluster('it is the folder of a node that has peers');
   if (outcome === 'late') throw new Error('the node did not become writable in time. Check the disk');
+  // A program would take what is left for the whole log. A command can still save that.
+  if (sharing !== 'command' && facade.status().identityTrouble === 'DAMAGED') throw new Damaged('it is damaged, and has lost entries');
   // Its calls say why. Reads work meanwhile, and so do the commands that make room on a full disk.
   if (outcome === 'refuses')
     warningsOf(dir).write('warn', 'not_writable', `the log takes no writes. See: distributed-log status --dir ${dir}`);
@@ -85,6 +90,7 @@ export function obstacleOf(error: unknown, { dir, port }: Place): Obstacle {
   }
   const reason = 'syscall' in Object(error) ? explainDiskError(error as NodeJS.ErrnoException, dir) : messageOf(error);
   const message = `the log in ${dir} cannot be opened: ${reason}`;
+  if (error instanceof Damaged) return { code: 'NODE_FAILED', message, hint: damageHint(dir) };
   return { code: 'NODE_FAILED', message, ...(error instanceof PartOfCluster && { hint: clusterHint }) };
 }
 

@@ -211,4 +211,12 @@ Streams('a first backup that fails at its streams leaves no file that could pass
   assert.equal([code === 0, existsSync(file)], [false, false]);
 });
 
+Streams('a further backup does not vouch for a message that was changed in the file', async (user) => {
+  await user.succeeds(['append'], 'first\npay 100\nlast\n');
+  const file = join(user.folder, 'backup');
+  await user.succeeds(['backup', file]);
+  writeFileSync(file, readFileSync(file, 'utf8').replace('pay 100', 'pay 900'));
+  for (const _ of ['once', 'again']) await user.fails(['backup', file], /checksum differs/);
+});
+
 Streams.run();

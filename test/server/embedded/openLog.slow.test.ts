@@ -11,6 +11,7 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  truncateSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer } from 'node:net';
@@ -208,7 +209,13 @@ test("its calls do not go through the application's fetch", async ({ open }) => 
 });
 
 test('a damaged folder is refused with the reason', async ({ open, dir }) => {
-  await (await open()).close();
+  const log = await open();
+  await log.append('x'.repeat(10_000));
+  await log.close();
+  truncateSync(join(dir, 'segment-0000000001'), 4096);
+  const cut = await failureOf(open());
+  assert.equal([cut.code, /damaged/.test(cut.message), /rescue/.test(`${cut.hint}`)], ['NODE_FAILED', true, true]);
+
   rmSync(join(dir, 'identity'));
   mkdirSync(join(dir, 'identity'));
   const { code, message } = await failureOf(open());
