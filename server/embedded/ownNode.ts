@@ -74,7 +74,8 @@ async function prepare({ facade }: StartedNode, { dir, sharing }: Place): Promis
   if (outcome === 'hasPeers') throw new PartOfCluster('it is the folder of a node that has peers');
   if (outcome === 'late') throw new Error('the node did not become writable in time. Check the disk');
   // A program would take what is left for the whole log. A command can still save that.
-  if (sharing !== 'command' && facade.status().identityTrouble === 'DAMAGED') throw new Damaged('it is damaged, and has lost entries');
+  if (sharing !== 'command' && facade.status().identityTrouble === 'DAMAGED')
+    throw new Damaged('it is damaged, and has lost entries');
   // Its calls say why. Reads work meanwhile, and so do the commands that make room on a full disk.
   if (outcome === 'refuses')
     warningsOf(dir).write('warn', 'not_writable', `the log takes no writes. See: distributed-log status --dir ${dir}`);

@@ -67,6 +67,11 @@ export const reasons: readonly Reason[] = [
     reason: 'Only a backup that has failed changes. The backup of an empty log still restores.',
   },
   {
+    lines: ['in which a message had been changed', 'opened a damaged log'],
+    reason:
+      'Only damaged data is refused. The tests of backups still extend files that are whole or cut, and logs still open after kill -9.',
+  },
+  {
     lines: ['It now has the mode 700'],
     reason:
       'Another user could not use such a log before either, because its token was private. Whoever makes the folder first still chooses its mode.',
