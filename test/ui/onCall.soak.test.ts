@@ -64,9 +64,9 @@ async function checkQueuesAndWorkflows(page: Page, log: Log<string>): Promise<vo
     await (await mail.add('hello', { id: 'm17' })).result();
     await link(page, 'Overview');
     await see(page, /Needs attention.* Failed workflows: refunds \(1\)\. Open dead letters: billing \(21\)\./);
-    await page.locator('.groups a[href="#queues/mail"]').waitFor();
+    await page.locator('.queue-list a[href="#queues/mail"]').waitFor();
     const names = (await rowsIn(page, 'Consumer groups')).map((row) => row.split(' ', 2).join(' '));
-    assert.equal(names.toSpliced(2, 8), ['billing orders/*', 'refunds workflow', 'carts workflow', 'mail queue']);
+    assert.equal(names.toSpliced(2, 8), ['billing orders/*', 'refunds workflow', 'carts workflow']);
     assert.ok(await page.locator('.groups .sideways').evaluate((table) => table.scrollHeight <= table.clientHeight));
     assert.is(await page.getByText(/^(snapshots|tasks)\//).count(), 0);
     await judge(page, 'shop failed workflow');

@@ -30,7 +30,7 @@ async function getThrough({ log, cluster, open }: QueuesWorld, language: 'en' | 
   const press = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click();
   const tile = (label: string, count: number) => page.getByRole('link', { name: `${label} ${count}`, exact: true });
   await goTo(page, '#overview');
-  await page.locator(`.groups a[href="#queues/${name}"]`).click();
+  await page.locator(`.queue-list a[href="#queues/${name}"]`).click();
   await tile(w.dead, 46).waitFor();
   await see(page, w.failedTries('46'));
   assert.match(await page.locator('.job-activity tbody tr').innerText(), /^RangeError: 503 for order \d+.*\s46$/s);

@@ -67,8 +67,10 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
   await rowOf('poll').getByText('Appended at').waitFor();
   assert.is(await page.locator('main img').count(), 0);
   await goTo(page, '#overview');
-  await page.locator(`${isFormat7 ? '.banner' : '.groups'} a[href="#queues/reports"]`).waitFor();
+  await page.locator(`${isFormat7 ? '.banner' : '.queue-list'} a[href="#queues/reports"]`).waitFor();
   if (isFormat7) return;
+  await page.locator('.queue-list a[href="#queues/mail?state=delayed"]', { hasText: /^1$/ }).waitFor();
+  assert.is(await page.locator('.groups').count(), 0, 'no queue is shown as a group');
 
   await goTo(page, '#queues/reports');
   await page.getByLabel('Job id').fill('nightly');

@@ -1,7 +1,6 @@
 /** The parts of the overview that only a log with streams or groups has. */
 import { useMemo } from 'preact/hooks';
 import { call } from '../api.ts';
-import { GroupsPanel, useGroups } from '../consumers/groups.tsx';
 import { showsHelpers, useWorkers, withoutHelpers } from '../consumers/helpers.tsx';
 import { Progress, words } from '../consumers/parts.tsx';
 import { own, state } from '../live.ts';
@@ -13,7 +12,7 @@ import { usePolled } from '../usePolled.ts';
 
 export { Troubles } from '../consumers/troubles.tsx';
 export { Findings } from './findings.tsx';
-export const Groups = () => <GroupsPanel listed={useGroups()} />;
+export { Work } from './work.tsx';
 
 export function StreamMessages() {
   const w = words.value;

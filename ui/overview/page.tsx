@@ -1,4 +1,4 @@
-/** The overview page: the nodes, the last incident, metrics, consumer groups, charts, messages, and a form to send one. */
+/** The overview page: the nodes, the last incident, metrics, queues, consumer groups, charts, messages, and a form to send one. */
 import { computed } from '@preact/signals';
 import { hasOnlyStreams, hasStreams, members, state } from '../live.ts';
 import { styled } from '../pagesStyle.ts';
@@ -32,7 +32,7 @@ export function OverviewPage() {
       {incidents ? <incidents.LastIncident /> : <p class="last-incident" />}
       {space && <space.SpaceAdvice />}
       <Cards />
-      {application && hasGroups.value && <application.Groups />}
+      {application && hasGroups.value && <application.Work />}
       <Charts />
       <div class="columns">
         <div class="side">

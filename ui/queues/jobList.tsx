@@ -11,7 +11,7 @@ import { usePaced } from '../usePaced.ts';
 import { JobButtons } from './actions.tsx';
 import { listLink } from './address.ts';
 import { countOf, type ListedJob, pageOf } from './calls.ts';
-import { failuresText, JobLink, lengthOf, ShortValue, Text, words } from './parts.tsx';
+import { failuresText, JobLink, lengthOf, ShortValue, Text, toneOf, words } from './parts.tsx';
 import { triesOf } from './tries.ts';
 
 const pageSize = 20;
@@ -73,9 +73,6 @@ function Counts({
     </nav>
   );
 }
-
-export const toneOf = (state: JobState, count = 0): string =>
-  count === 0 ? 'faint' : state === 'dead' ? 'bad' : state === 'retrying' ? 'warn' : '';
 
 function TenantCounts(props: ListProps) {
   const { queue, tenant } = props;

@@ -1,22 +1,20 @@
 /** The Queues page: all queues that the user may read, one of them, or one job. It does not need the feed. */
 import { jobStates } from '../../actors/protocol/jobs/names.ts';
-import type { GroupSummary, JobCounts } from '../../client/index.ts';
+import type { GroupSummary } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { place } from '../address.ts';
 import { useList } from '../api.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
 import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.
-import { format } from '../preferences.ts';
-import { Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
-import { listLink, placeIn } from './address.ts';
+import { placeIn } from './address.ts';
 import { listQueues } from './calls.ts';
 import { Job } from './job.tsx';
-import { toneOf } from './jobList.tsx';
-import { isQueueName, runsQueue, waitingCountOf } from './jobs.ts';
-import { QueueState, words } from './parts.tsx';
+import { isQueueName, runsQueue } from './jobs.ts';
+import { words } from './parts.tsx';
 import { Queue } from './queue.tsx';
+import { QueueTable, withCounts } from './queueTable.tsx';
 import { JobSearch } from './search.tsx';
 import { otherQueues, seesGroupOf } from './streams.ts';
 
@@ -47,7 +45,6 @@ function Queues() {
   const counted = usePolled(listQueues, { pauseMs: () => 1_000 });
   if (!groups || !known) return <Progress {...listed} />;
   if (!counted.value) return <Progress {...counted} />;
-  const counts = new Map(counted.value.map(({ queue, counts }) => [queue, counts]));
   const withoutGroup = others.value?.filter((name) => !known.includes(name)) ?? [];
   const names = [...known, ...withoutGroup];
   return (
@@ -63,7 +60,7 @@ function Queues() {
         <>
           <section class="panel queue-list" aria-label={w.queues}>
             <h3>{w.queues}</h3>
-            <Table label={w.tableOf(w.queues)} texts={[w.queue]} numbers={jobStates.map((state) => w[state])}>
+            <QueueTable queues={withCounts(groups, counted.value)}>
               {withoutGroup.map((name) => (
                 <tr key={name}>
                   <th scope="row" colSpan={1 + jobStates.length}>
@@ -72,43 +69,11 @@ function Queues() {
                   </th>
                 </tr>
               ))}
-              {groups.map((group) => (
-                <QueueRow key={group.group} group={group} counts={counts.get(group.group) ?? countsIn(group)} />
-              ))}
-            </Table>
+            </QueueTable>
           </section>
           <JobSearch queues={names} />
         </>
       )}
     </>
-  );
-}
-
-/** Where the nodes do not count a queue's jobs, its group knows four of the states. */
-const countsIn = (group: GroupSummary): Partial<JobCounts> => ({
-  waiting: waitingCountOf(group),
-  running: group.leased,
-  retrying: group.backing_off,
-  dead: group.dead,
-});
-
-function QueueRow({ group, counts }: { readonly group: GroupSummary; readonly counts: Partial<JobCounts> }) {
-  return (
-    <tr>
-      <th scope="row">
-        <a href={queueLink(group.group)}>{group.group}</a> <QueueState group={group} />
-      </th>
-      {jobStates.map((state) => (
-        <td key={state} class="number" data-label={words.value[state]}>
-          {counts[state] === undefined ? (
-            '?'
-          ) : (
-            <a href={listLink(group.group, state)} class={toneOf(state, counts[state])}>
-              {format.value.count(counts[state])}
-            </a>
-          )}
-        </td>
-      ))}
-    </tr>
   );
 }

@@ -1,7 +1,7 @@
 /** What the pages of queues and schedules share. It does not import the client library. */
 
 import { computed } from '@preact/signals';
-import type { GroupSummary } from '../../client/index.ts';
+import type { GroupSummary, JobState } from '../../client/index.ts';
 import { jsonText } from '../../client/stored.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { manyLines, oneLine } from '../messages/rowWindow.ts';
@@ -50,6 +50,9 @@ export const lengthOf = (ms: number): string => (ms < 1_000 ? format.value.durat
 
 export const failuresText = (job: ShownJob): string =>
   words.value.failedTimes(job.failures ?? 0) + (hasEarlierFailures(job) ? ` ${words.value.sinceRetry}` : '');
+
+export const toneOf = (state: JobState, count = 0): string =>
+  count === 0 ? 'faint' : state === 'dead' ? 'bad' : state === 'retrying' ? 'warn' : '';
 
 /** Names a limit with its size. */
 function limitText(group: GroupSummary, cause: LimitCause): string {

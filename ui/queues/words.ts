@@ -11,6 +11,7 @@ export const queueWords = dictionary(
   {
     queues: 'Queues',
     queue: 'Queue',
+    everyQueue: 'Show all queues',
     job: 'Job',
     group: 'Group',
     stream: 'Stream',
@@ -142,6 +143,7 @@ export const queueWords = dictionary(
   {
     queues: 'Colas',
     queue: 'Cola',
+    everyQueue: 'Ver todas las colas',
     job: 'Trabajo',
     group: 'Grupo',
     stream: 'Flujo',

@@ -1,0 +1,63 @@
+/** The table of queues with their numbers of jobs in each state, for the overview and the Queues page. */
+import type { ComponentChildren } from 'preact';
+import { jobStates } from '../../actors/protocol/jobs/names.ts';
+import type { GroupSummary, JobCounts } from '../../client/index.ts';
+import type { QueueJson } from '../../client/wire.ts';
+import { queueLink } from '../consumers/kinds.ts';
+import { format } from '../preferences.ts';
+import { Table } from '../table.tsx';
+import { listLink } from './address.ts';
+import { waitingCountOf } from './jobs.ts';
+import { QueueState, toneOf, words } from './parts.tsx';
+
+export interface CountedQueue {
+  readonly group: GroupSummary;
+  readonly counts: Partial<JobCounts>;
+}
+
+export function withCounts(groups: readonly GroupSummary[], queues: readonly QueueJson[]): CountedQueue[] {
+  const counts = new Map(queues.map(({ queue, counts }) => [queue, counts]));
+  return groups.map((group) => ({ group, counts: counts.get(group.group) ?? countsIn(group) }));
+}
+
+/** The `children` are rows that go before those of the queues. */
+export function QueueTable(props: { readonly queues: readonly CountedQueue[]; readonly children?: ComponentChildren }) {
+  const w = words.value;
+  return (
+    <Table label={w.tableOf(w.queues)} texts={[w.queue]} numbers={jobStates.map((state) => w[state])}>
+      {props.children}
+      {props.queues.map((queue) => (
+        <QueueRow key={queue.group.group} {...queue} />
+      ))}
+    </Table>
+  );
+}
+
+/** Where the nodes do not count a queue's jobs, its group knows four of the states. */
+const countsIn = (group: GroupSummary): Partial<JobCounts> => ({
+  waiting: waitingCountOf(group),
+  running: group.leased,
+  retrying: group.backing_off,
+  dead: group.dead,
+});
+
+function QueueRow({ group, counts }: CountedQueue) {
+  return (
+    <tr>
+      <th scope="row">
+        <a href={queueLink(group.group)}>{group.group}</a> <QueueState group={group} />
+      </th>
+      {jobStates.map((state) => (
+        <td key={state} class="number" data-label={words.value[state]}>
+          {counts[state] === undefined ? (
+            '?'
+          ) : (
+            <a href={listLink(group.group, state)} class={toneOf(state, counts[state])}>
+              {format.value.count(counts[state])}
+            </a>
+          )}
+        </td>
+      ))}
+    </tr>
+  );
+}
