@@ -66,10 +66,10 @@ export function planOf(ids: readonly number[], newDisks: readonly number[], view
   const lines = [
     ...newcomers.map(({ id, missing }) => {
       const change = newDisks.includes(id) ? 'will become a voter in place of its lost disk' : 'will become a voter';
-      return `${id} ${change}${missing ? ` after it has caught up (${missing} entries behind)` : ''}.`;
+      return `Node ${id} ${change}${missing ? ` after it has caught up (${missing} entries behind)` : ''}.`;
     }),
     ...leaving.map(
-      ({ id, is_up }) => `${id} will no longer vote${is_up ? '; it keeps replicating until you stop it' : ''}.`,
+      ({ id, is_up }) => `Node ${id} will no longer vote${is_up ? '; it keeps replicating until you stop it' : ''}.`,
     ),
     `Voters after the change: ${listed(ids)}. The cluster can tolerate ${(ids.length - 1) / 2} of ${ids.length} failing.`,
   ];
@@ -89,7 +89,9 @@ function unchanged(voters: readonly MemberView[], copying: readonly MemberView[]
   const ids = voters.map(({ id }) => id);
   const back = copying.filter(({ id }) => ids.includes(id)).map(({ id }) => id);
   if (back.length > 0)
-    return refused(`${listed(back)} cannot vote on a new disk unless you confirm it: add --new-disk ${back.join()}`);
+    return refused(
+      `${back.length > 1 ? 'Nodes' : 'Node'} ${listed(back)} cannot vote on a new disk unless you confirm it: add --new-disk ${back.join()}`,
+    );
   return {
     kind: 'done',
     voters: voters.map(({ id, disk }) => ({ id, disk })),

@@ -96,7 +96,7 @@ function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: bo
   const shares = [...led].map(([id, ms]) => `${id} for ${duration(ms)}`).join(', ');
   const sick = found.flatMap(({ kind, goes_on, cause }) =>
     kind === 'node_sick' && goes_on && cause.kind === 'sick'
-      ? `${cause.node} is still sick. ${remedies[cause.sickness]}`
+      ? `Node ${cause.node} is still sick. ${remedies[cause.sickness]}`
       : [],
   );
   const silent = nodes.flatMap((node) => missing(node, from));
@@ -111,9 +111,9 @@ function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: bo
 
 /** Explains which part of a node's history is missing from the answer. */
 function missing({ id, heard, since }: NodePast, from: number): readonly string[] {
-  if (heard === 'unreachable') return [`${id} is unreachable; its history will be available when it is back.`];
-  if (heard === 'too_old') return [`${id} has no history: it runs release 0.1.0.`];
-  return since !== null && since > from ? [`${id} has history only since ${timeOf(since)}.`] : [];
+  if (heard === 'unreachable') return [`Node ${id} is unreachable; its history will be available when it is back.`];
+  if (heard === 'too_old') return [`Node ${id} has no history: it runs release 0.1.0.`];
+  return since !== null && since > from ? [`Node ${id} has history only since ${timeOf(since)}.`] : [];
 }
 
 /** Formats a time in the local time zone, as in `2026-03-01 15:00:00.250`. */

@@ -56,7 +56,7 @@ export function judge(left: Survivor, answers: ReadonlyMap<string, Answer>): Jud
     sureId < lastId
       ? `- It is unknown whether the messages after ${sureId} were committed. If node ${nodeId} was cut off from the others, clients may have seen other messages under these ids.\n`
       : '';
-  const aboutOthers = `- ${given} must never start again with their old data folders. They can rejoin with empty ones.
+  const aboutOthers = `- The other nodes (${given}) must never start again with their old data folders. They can rejoin with empty ones.
 If they may still be running where this machine cannot reach them, or if one of their folders still exists, stop here and bring that node back instead.`;
   return {
     mayRescue: true,

@@ -24,6 +24,8 @@ export interface Words {
 export const listOf = (all: readonly NodeId[], and: string): string =>
   all.length < 2 ? `${all[0] ?? ''}` : `${all.slice(0, -1).join(', ')} ${and} ${all.at(-1)}`;
 const nodes = (all: readonly NodeId[]): string => listOf(all, 'and');
+/** The subject of a sentence, such as `nodes 1 and 2`. A bare id there would read as a count. */
+const subjectOf = (all: readonly NodeId[]): string => `${all.length > 1 ? 'nodes' : 'node'} ${nodes(all)}`;
 
 /** `12 ms`, `2.1 s`, `15 s`, `3 min`. */
 export function duration(ms: number, comma = '.'): string {
@@ -72,7 +74,7 @@ function sickWords({
     clock: `the clock on ${node} was ${offsetOf(ahead_ms)} ${ahead_ms > 0 ? 'ahead' : 'behind'}`,
     slow_disk: `disk writes on ${nodes(all)} took ${duration(ms)}, against ${duration(Math.max(1, others_ms))} on the other nodes`,
     hung_disk: `the ${all.length > 1 ? 'disks' : 'disk'} on ${nodes(all)} hung`,
-    unsteady: `${node} had failed ${failures === 2 ? 'twice' : `${failures} times`}`,
+    unsteady: `node ${node} had failed ${failures === 2 ? 'twice' : `${failures} times`}`,
   }[sickness];
 }
 
@@ -83,50 +85,50 @@ export const english: Words = {
     writes: (one) => `writes at ${one.node} ${waited(one)}`,
     reads: (one) => `linearizable reads at ${one.node} ${waited(one)}`,
     node_away: (one) =>
-      `${one.node} ${one.cause.kind === 'not_heard' ? 'did not respond' : 'was unavailable'} for ${lasted(one)}`,
-    node_paused: (one) => `${one.node} stalled for ${lasted(one)}`,
-    node_sick: (one) => `${one.node} was unfit to lead for ${lasted(one)}`,
+      `node ${one.node} ${one.cause.kind === 'not_heard' ? 'did not respond' : 'was unavailable'} for ${lasted(one)}`,
+    node_paused: (one) => `node ${one.node} stalled for ${lasted(one)}`,
+    node_sick: (one) => `node ${one.node} was unfit to lead for ${lasted(one)}`,
     clocks_apart: (one) => `the nodes had no agreed time for ${lasted(one)}`,
     disk_full: (one) => `the disk on ${one.node} was full for ${lasted(one)}`,
     disk_slow: (one) => `disk writes on ${one.node} took up to ${duration(one.max_ms)}`,
     link_slow: (one) => `round trips between ${one.node} and ${one.peer} took up to ${duration(one.max_ms)}`,
-    link_lost: (one) => `${one.node} and ${one.peer} were disconnected for ${lasted(one)}`,
+    link_lost: (one) => `nodes ${one.node} and ${one.peer} were disconnected for ${lasted(one)}`,
     voters_changed: ({ voters }) => `the voters are now ${nodes(voters)}`,
-    upgraded: ({ node, release }) => `${node} now runs release ${release}`,
+    upgraded: ({ node, release }) => `node ${node} now runs release ${release}`,
     format_agreed: ({ format, automatic }) =>
       `${automatic ? 'the new cluster chose log' : 'the log now uses'} format ${format}`,
     trimmed: ({ first_id, automatic }) =>
       `messages before ${first_id} were removed from the disks${automatic ? ' by retention' : ''}`,
     retention_set: (one) => `retention was set to ${limitsOf(one).join(' or ') || 'keep everything'}`,
     admin_call: ({ node, call, is_certain }) =>
-      `${node} ${is_certain ? 'carried out' : 'may have carried out'} ${call}`,
+      `node ${node} ${is_certain ? 'carried out' : 'may have carried out'} ${call}`,
     archive_on: () => 'the archive was turned on',
     archive_off: () => 'the archive was turned off',
     archive_limited: ({ seconds }) => `the archive now keeps ${seconds > 0 ? period(seconds) : 'everything'}`,
   },
   why: {
     unknown: () => 'the cause is unknown',
-    died: ({ node }) => `${node} crashed or was killed`,
-    stopped: ({ node }) => `${node} was shut down`,
-    paused: ({ node, ms }) => `${node} stalled for ${duration(ms)}`,
-    cut_off: ({ node, peers }) => `${node} was cut off from ${nodes(peers)}`,
+    died: ({ node }) => `node ${node} crashed or was killed`,
+    stopped: ({ node }) => `node ${node} was shut down`,
+    paused: ({ node, ms }) => `node ${node} stalled for ${duration(ms)}`,
+    cut_off: ({ node, peers }) => `node ${node} was cut off from ${nodes(peers)}`,
     not_heard: ({ node, nodes: all, by }) =>
-      `${all ? `${nodes(all)} were` : `${node} was`} unreachable from ${nodes(by)}; the reason is unknown without ${all ? 'their' : 'its'} history`,
+      `${all ? `${subjectOf(all)} were` : `node ${node} was`} unreachable from ${nodes(by)}; the reason is unknown without ${all ? 'their' : 'its'} history`,
     link_slow: ({ node, peer, ms }) => `round trips between ${node} and ${peer} took up to ${duration(ms)}`,
     disk_slow: ({ node, ms }) => `disk writes on ${node} took up to ${duration(ms)}`,
     disk_full: ({ nodes: full }) => `the disk on ${nodes(full)} was full`,
     no_majority: ({ away, state, all }) => {
       const what = state ? states[state] : 'were unavailable';
       if (all) return `all nodes ${what}`;
-      return `${nodes(away)} ${away.length > 1 ? what : what.replace('were', 'was')}, which left no majority`;
+      return `${subjectOf(away)} ${away.length > 1 ? what : what.replace('were', 'was')}, which left no majority`;
     },
-    sick: (one) => `${sickWords(one)}${one.to ? `, so ${one.node} transferred leadership to ${one.to}` : ''}`,
+    sick: (one) => `${sickWords(one)}${one.to ? `, so node ${one.node} transferred leadership to ${one.to}` : ''}`,
     clocks_apart: ({ apart_ms }) =>
       `the clocks were ${offsetOf(apart_ms)} apart, so delays that were set meanwhile may end that much late`,
-    handed_over: ({ node, to }) => `${node} transferred leadership to ${to}, the preferred leader`,
-    renewed: ({ node }) => `${node} renewed its leadership in a higher epoch`,
+    handed_over: ({ node, to }) => `node ${node} transferred leadership to ${to}, the preferred leader`,
+    renewed: ({ node }) => `node ${node} renewed its leadership in a higher epoch`,
     voters_changed: ({ voters }) => `the voters changed to ${nodes(voters)}`,
-    started: ({ node }) => `${node} had just started`,
+    started: ({ node }) => `node ${node} had just started`,
     no_leader: ({ ms, because }, say) => `there was no leader for ${duration(ms)} because ${say(because)}`,
   },
   phrases: {

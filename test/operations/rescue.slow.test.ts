@@ -45,7 +45,7 @@ Rescue('keeps every message of the surviving log, and the cluster grows again', 
     const asked = await rescue(cluster, first);
     const lastId = Number(/up to (\d+)/.exec(asked.err)?.[1]);
     assert.equal([asked.code, lastId > 0], [2, true], asked.err);
-    assert.match(asked.err, /2 and 3 must never start again with their old data folders/);
+    assert.match(asked.err, /\(2 and 3\) must never start again with their old data folders/);
     const wrong = await rescue(cluster, first, '--last-id', `${lastId + 1}`);
     assert.equal([wrong.code, /Nothing was changed/.test(wrong.err)], [1, true], wrong.err);
     const done = await rescue(cluster, first, '--last-id', `${lastId}`);

@@ -117,7 +117,7 @@ Incidents('a wrong clock is one outage, from the transfer of leadership to its r
     sicknessesIn(town.judge(1, 2))
       .map((one) => sentence(one))
       .join(),
-    /^3 was unfit to lead for [\d.]+ s so far: the clock on 3 was 365 d ahead$/,
+    /^node 3 was unfit to lead for [\d.]+ s so far: the clock on 3 was 365 d ahead$/,
   );
   town.scenario.cluster.jumpWall(3, -365 * 86_400_000);
   town.run(36_000);
@@ -128,7 +128,7 @@ Incidents('a wrong clock is one outage, from the transfer of leadership to its r
       goes_on,
       ...[from, to].map((ms) => Math.round((ms - at) / 1000)),
     ]),
-    [['the clock on 3 was 365 d ahead, so 3 transferred leadership to 2', false, 1, 11]],
+    [['the clock on 3 was 365 d ahead, so node 3 transferred leadership to 2', false, 1, 11]],
   );
   assert.equal(
     leaders.flatMap(({ leader }) => leader ?? []),
@@ -221,7 +221,7 @@ Incidents('a node that keeps crashing is sick from its second failure on, and no
   }
   assert.equal(
     sicknessesIn(town.judge(1, 2)).map((one) => [Math.round((one.from - at) / 1000), sentence(one)]),
-    [[10, '3 was unfit to lead for 40 s: 3 had failed 3 times']],
+    [[10, 'node 3 was unfit to lead for 40 s: node 3 had failed 3 times']],
   );
 });
 
@@ -275,9 +275,9 @@ Incidents('links that freeze just after such a pause are on its card, and do not
       [
         noMajority,
         [
-          'writes at 1 took up to …: 1 was cut off from 2 and 3',
-          '1 and 2 were disconnected for …',
-          '1 and 3 were disconnected for …',
+          'writes at 1 took up to …: node 1 was cut off from 2 and 3',
+          'nodes 1 and 2 were disconnected for …',
+          'nodes 1 and 3 were disconnected for …',
         ],
       ],
     ],

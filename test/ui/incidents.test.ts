@@ -121,7 +121,10 @@ Answers('give one sentence on the selected peak, or say that its cause is unknow
     const answer = answerFor(view, { kind: 'writes', node, at: view.from + seconds * 1000 });
     return answer ? sentence(answer.incident) : '';
   };
-  assert.match(say(8001, 30), /^writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled/);
+  assert.match(
+    say(8001, 30),
+    /^writes at 8001 took up to 262 ms: there was no leader for 263 ms because node 8003 stalled/,
+  );
   assert.match(say(8002, 75), /^writes at 8002 took up to 912 ms: the cause is unknown$/);
   assert.is(say(8004, 30), '');
 });
@@ -157,7 +160,10 @@ Answers('exist in both languages', () => {
     assert.is.not(english, spanish);
   }
   const cause = { kind: 'no_leader', ms: 2100, because: { kind: 'died', node: 8003 } } as const;
-  assert.match(causeWords(cause, incidentWords.es.sentences), /^no hubo líder durante 2,1 s porque 8003 se cayó/);
+  assert.match(
+    causeWords(cause, incidentWords.es.sentences),
+    /^no hubo líder durante 2,1 s porque el nodo 8003 se cayó/,
+  );
   const { sentences } = incidentWords.es;
   assert.is(
     causeWords({ kind: 'no_majority', away: [1, 2, 3], state: 'died', all: true }, sentences),

@@ -11,7 +11,7 @@ import { heavy } from '../support/seeds.ts';
 const Incidents = suite('the Incidents page');
 const test = hasBrowser() ? Incidents : Incidents.skip;
 const time = 'incidents/2026-12-20T03:00:00Z/2026-12-20T03:02:00Z';
-const why = /Writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled for 2 s/;
+const why = /Writes at 8001 took up to 262 ms: there was no leader for 263 ms because node 8003 stalled for 2 s/;
 
 test('explains a peak in one sentence, by mouse, by keyboard and through a shared link', async () => {
   await onPage(
@@ -28,8 +28,8 @@ test('explains a peak in one sentence, by mouse, by keyboard and through a share
         .locator('.why')
         .getByText(/03:00:31: p50 1.3 ms/)
         .waitFor();
-      await page.getByRole('button', { name: /^Major 8003 stalled for 2 s/, expanded: false }).press('Enter');
-      await page.getByRole('button', { name: /No leader .*8002 transferred leadership to 8003/ }).press('Enter');
+      await page.getByRole('button', { name: /^Major Node 8003 stalled for 2 s/, expanded: false }).press('Enter');
+      await page.getByRole('button', { name: /No leader .*node 8002 transferred leadership to 8003/ }).press('Enter');
       await see(page, 'As seen by 8001, 8003.');
       const sent = `${feed.url}?lang=en#${time}/writes-8001@2026-12-20T03:00:30.000Z`;
       const other = await page.context().newPage();
@@ -65,7 +65,7 @@ heavy(test)(
         await see(page, 'other.json was not saved by this page: its JSON has no valid “node”.');
         await choose('three.json', buffer);
         await see(page, /Showing the file three.json, saved from node 8001/);
-        await page.getByRole('button', { name: /^Major 8003 stalled for 2 s/, expanded: false }).click();
+        await page.getByRole('button', { name: /^Major Node 8003 stalled for 2 s/, expanded: false }).click();
         await page.getByRole('button', { name: why }).click();
         await page.locator('.why').getByText(why).waitFor();
         assert.equal(await accessibilityViolations(page), []);

@@ -70,7 +70,7 @@ test(
     await cluster.kill(3);
     await says(first, 'header', /Leader\s*★ 2/);
     await goTo(first, 'incidents');
-    await says(first, '.told', /3 did not answer/);
+    await says(first, '.told', /No answer from 3/);
     await says(first, '.happened', /3 was unreachable from .* ongoing for .* no leader for/);
     await goTo(first, 'overview');
     cluster.start(3);

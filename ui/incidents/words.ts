@@ -38,7 +38,7 @@ function sickWords({
     clock: `el reloj de ${node} iba ${offsetOf(ahead_ms, ',')} ${ahead_ms > 0 ? 'adelantado' : 'atrasado'}`,
     slow_disk: `${disks} ${areSeveral ? 'tardaban' : 'tardaba'} ${time(ms)} por escritura, frente a ${time(Math.max(1, others_ms))} en los demás nodos`,
     hung_disk: `${disks} ${areSeveral ? 'dejaron' : 'dejó'} de responder`,
-    unsteady: `${node} había fallado ${failures} veces`,
+    unsteady: `el nodo ${node} había fallado ${failures} veces`,
   }[sickness];
 }
 
@@ -49,16 +49,16 @@ const spanish: Words = {
     writes: (one) => `las escrituras en ${one.node} ${waited(one)}`,
     reads: (one) => `las lecturas linealizables en ${one.node} ${waited(one)}`,
     node_away: (one) =>
-      `${one.node} ${one.cause.kind === 'not_heard' ? 'no respondió' : 'no estuvo disponible'} durante ${lasted(one)}`,
-    node_paused: (one) => `${one.node} se quedó bloqueado durante ${lasted(one)}`,
-    node_sick: (one) => `${one.node} no fue apto para liderar durante ${lasted(one)}`,
+      `el nodo ${one.node} ${one.cause.kind === 'not_heard' ? 'no respondió' : 'no estuvo disponible'} durante ${lasted(one)}`,
+    node_paused: (one) => `el nodo ${one.node} se quedó bloqueado durante ${lasted(one)}`,
+    node_sick: (one) => `el nodo ${one.node} no fue apto para liderar durante ${lasted(one)}`,
     clocks_apart: (one) => `los nodos no tuvieron una hora común durante ${lasted(one)}`,
     disk_full: (one) => `el disco de ${one.node} estuvo lleno durante ${lasted(one)}`,
     disk_slow: (one) => `el disco de ${one.node} tardó hasta ${time(one.max_ms)} en una escritura`,
     link_slow: (one) => `las respuestas entre ${one.node} y ${one.peer} tardaron hasta ${time(one.max_ms)}`,
-    link_lost: (one) => `${one.node} y ${one.peer} no tuvieron conexión durante ${lasted(one)}`,
+    link_lost: (one) => `los nodos ${one.node} y ${one.peer} no tuvieron conexión durante ${lasted(one)}`,
     voters_changed: ({ voters }) => `los votantes son ahora ${list(voters)}`,
-    upgraded: ({ node, release }) => `${node} pasó a la versión ${release}`,
+    upgraded: ({ node, release }) => `el nodo ${node} pasó a la versión ${release}`,
     format_agreed: ({ format, automatic }) =>
       `${automatic ? 'el clúster nuevo eligió el' : 'el registro pasó al'} formato ${format}`,
     trimmed: ({ first_id, automatic }) =>
@@ -66,17 +66,17 @@ const spanish: Words = {
     retention_set: (one) =>
       `la retención ${one.bytes + one.seconds > 0 ? `se fijó en ${limitsOf(one, ',').join(' o ')}` : 'se desactivó'}`,
     admin_call: ({ node, call, is_certain }) =>
-      is_certain ? `${node} ejecutó ${call}` : `puede que ${node} haya ejecutado ${call}`,
+      is_certain ? `el nodo ${node} ejecutó ${call}` : `puede que el nodo ${node} haya ejecutado ${call}`,
     archive_on: () => 'se activó el archivo',
     archive_off: () => 'se desactivó el archivo',
     archive_limited: ({ seconds }) => `el archivo conserva ahora ${seconds > 0 ? period(seconds, ',') : 'todo'}`,
   },
   why: {
     unknown: () => 'se desconoce la causa',
-    died: ({ node }) => `${node} se cayó o se forzó su cierre`,
-    stopped: ({ node }) => `${node} se detuvo de forma ordenada`,
-    paused: ({ node, ms }) => `${node} se quedó bloqueado durante ${time(ms)}`,
-    cut_off: ({ node, peers }) => `${node} perdió la conexión con ${list(peers)}`,
+    died: ({ node }) => `el nodo ${node} se cayó o se forzó su cierre`,
+    stopped: ({ node }) => `el nodo ${node} se detuvo de forma ordenada`,
+    paused: ({ node, ms }) => `el nodo ${node} se quedó bloqueado durante ${time(ms)}`,
+    cut_off: ({ node, peers }) => `el nodo ${node} perdió la conexión con ${list(peers)}`,
     not_heard: ({ node, nodes = [node], by }) =>
       `no se pudo contactar con ${list(nodes)} desde ${list(by)}; sin su historial no se sabe por qué`,
     link_slow: ({ node, peer, ms }) => `las respuestas entre ${node} y ${peer} tardaron hasta ${time(ms)}`,
@@ -86,13 +86,14 @@ const spanish: Words = {
       all
         ? `todos los nodos ${state ? allStates[state] : 'quedaron fuera de servicio'}`
         : `no había mayoría sin ${list(away)}${state ? `, debido a ${states[state]}` : ''}`,
-    sick: (one) => `${sickWords(one)}${one.to ? `, así que ${one.node} transfirió el liderazgo a ${one.to}` : ''}`,
+    sick: (one) =>
+      `${sickWords(one)}${one.to ? `, así que el nodo ${one.node} transfirió el liderazgo a ${one.to}` : ''}`,
     clocks_apart: ({ apart_ms }) =>
       `los relojes diferían en ${offsetOf(apart_ms, ',')}, así que los plazos fijados entretanto pueden vencer con ese retraso`,
-    handed_over: ({ node, to }) => `${node} transfirió el liderazgo a ${to}, el líder preferido`,
-    renewed: ({ node }) => `${node} renovó su liderazgo en una época posterior`,
+    handed_over: ({ node, to }) => `el nodo ${node} transfirió el liderazgo a ${to}, el líder preferido`,
+    renewed: ({ node }) => `el nodo ${node} renovó su liderazgo en una época posterior`,
     voters_changed: ({ voters }) => `los votantes pasaron a ser ${list(voters)}`,
-    started: ({ node }) => `${node} acababa de arrancar`,
+    started: ({ node }) => `el nodo ${node} acababa de arrancar`,
     no_leader: ({ ms, because }, say) => `no hubo líder durante ${time(ms)} porque ${say(because)}`,
   },
   phrases: {
@@ -166,7 +167,7 @@ export const incidentWords = dictionary(
     nothing: 'The nodes recorded no outage in this period.',
     andMore: (shown: string, all: string) => `Show more (${shown} of ${all} shown)`,
     asked: (node: number, at: string) => `Data from node ${node} and the nodes it could reach, up to ${at}.`,
-    unreachable: (nodes: string) => `${nodes} did not answer: events recorded only there are missing for now.`,
+    unreachable: (nodes: string) => `No answer from ${nodes}: events recorded only there are missing for now.`,
     tooOld: (nodes: string) => `The release running on ${nodes} keeps no incident history.`,
     sinceOnly: (node: number, when: string) => `The history of ${node} only goes back to ${when}.`,
     failure: 'Could not load incidents',

@@ -48,11 +48,11 @@ export const clusterWords = dictionary(
     changing: (who: string) => `A membership change is in progress${who === '' ? '' : `: ${who}`}.`,
     steps: english,
     cutOff: (node: number, self: number, others: string) =>
-      `${self} cannot reach ${node}, but ${others} can, so the node is up. Check the link between ${self} and ${node}.`,
+      `Node ${self} cannot reach ${node}, but ${others} can, so the node is up. Check the link between ${self} and ${node}.`,
     lost: (nodes: string, self: number) =>
-      `${self} cannot reach voter ${nodes}. Start it with its original data folder. If that is permanently lost, start it with an empty one: it will copy the log and can then vote again.`,
+      `Node ${self} cannot reach voter ${nodes}. Start it with its original data folder. If that is permanently lost, start it with an empty one: it will copy the log and can then vote again.`,
     noMajority: (nodes: string, self: number) =>
-      `${self} cannot reach a majority of the voters. Start ${nodes} with the original data folders, or repair the network. If those folders are permanently lost, stop a node that still has its data and run this on its machine`,
+      `Node ${self} cannot reach a majority of the voters. Start ${nodes} with the original data folders, or repair the network. If those folders are permanently lost, stop a node that still has its data and run this on its machine`,
   },
   {
     asSeenBy: (self: number) => `según el nodo ${self}`,
@@ -108,10 +108,10 @@ export const clusterWords = dictionary(
         `El registro llenará el disco de ${nodes} antes de que se eliminen mensajes antiguos. Para conservar como máximo ${gb} GB, ${days > 0 ? `durante un máximo de ${days} días` : 'sin límite de antigüedad'}`,
     },
     cutOff: (node: number, self: number, others: string) =>
-      `${self} no tiene conexión con ${node}, pero ${others} sí, así que el nodo funciona. Revisa el enlace entre ${self} y ${node}.`,
+      `El nodo ${self} no tiene conexión con ${node}, pero ${others} sí, así que el nodo funciona. Revisa el enlace entre ${self} y ${node}.`,
     lost: (nodes: string, self: number) =>
-      `${self} no tiene conexión con el votante ${nodes}. Arráncalo con su carpeta de datos original. Si se ha perdido definitivamente, arráncalo con una vacía: copiará el registro y podrá volver a votar.`,
+      `El nodo ${self} no tiene conexión con el votante ${nodes}. Arráncalo con su carpeta de datos original. Si se ha perdido definitivamente, arráncalo con una vacía: copiará el registro y podrá volver a votar.`,
     noMajority: (nodes: string, self: number) =>
-      `${self} no tiene conexión con una mayoría de los votantes. Arranca ${nodes} con las carpetas de datos originales o repara la red. Si esas carpetas se han perdido definitivamente, detén un nodo que aún conserve sus datos y ejecuta esto en su máquina`,
+      `El nodo ${self} no tiene conexión con una mayoría de los votantes. Arranca ${nodes} con las carpetas de datos originales o repara la red. Si esas carpetas se han perdido definitivamente, detén un nodo que aún conserve sus datos y ejecuta esto en su máquina`,
   },
 );

@@ -49,13 +49,16 @@ Judgement('refuses while a running node cannot be queried', () => {
 Judgement('otherwise says what will be lost, and which nodes must not come back', () => {
   const words = judgementOf({ 2: there(10), 3: lost, 4: lost, 5: lost });
   assert.match(words, /^true: Node 1 has the messages up to 9\./);
-  assert.match(words, /ids continue at 1000\.\n- Messages after 9 are lost.*\n- 2, 3, 4 and 5 must never start again/);
+  assert.match(
+    words,
+    /ids continue at 1000\.\n- Messages after 9 are lost.*\n- The other nodes \(2, 3, 4 and 5\) must never start again/,
+  );
 });
 Judgement('says which messages may not have been committed', () => {
   const words = judgementOf({ 2: lost, 3: lost }, false, 7);
   assert.match(
     words,
-    /\n- It is unknown whether the messages after 7 were committed\. If node 1 was cut off .* these ids\.\n- 2/,
+    /\n- It is unknown whether the messages after 7 were committed\. If node 1 was cut off .* these ids\.\n- The other/,
   );
   assert.not.match(judgementOf({ 2: lost, 3: lost }), /It is unknown/);
 });

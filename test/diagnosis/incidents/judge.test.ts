@@ -43,10 +43,10 @@ Judge('describes each incident in a sentence', () => {
   assert.equal(
     exampleIncidents.incidents.slice(0, 3).map((one) => sentence(one)),
     [
-      'no leader for 263 ms (252 ms to detect, 11 ms to elect): 8003 stalled for 2 s',
+      'no leader for 263 ms (252 ms to detect, 11 ms to elect): node 8003 stalled for 2 s',
       ...[
-        'writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled for 2 s',
-        'writes at 8002 took up to 260 ms: there was no leader for 263 ms because 8003 stalled for 2 s',
+        'writes at 8001 took up to 262 ms: there was no leader for 263 ms because node 8003 stalled for 2 s',
+        'writes at 8002 took up to 260 ms: there was no leader for 263 ms because node 8003 stalled for 2 s',
       ],
     ],
   );
@@ -309,7 +309,7 @@ Judge('reports slow writes even if the whole short period was slow, provided tha
 
 Judge('blames a wait after a restart on the start, not on the shutdown', () => {
   const restart: PastEvent[] = [{ at: 2000, kind: 'stopping' }, { at: 2900, kind: 'started' }, led(1, 3400, 1, 3)];
-  assert.equal(ofWrites(500, restart), ['writes at 1 took up to 500 ms: 1 had just started']);
+  assert.equal(ofWrites(500, restart), ['writes at 1 took up to 500 ms: node 1 had just started']);
 });
 
 Judge('marks the duration of an ongoing wait as incomplete', () => {
@@ -387,8 +387,8 @@ Judge('ranks a killed leader above brief stalls, however quick the failover was'
     past(3, [led(3, 500, 1, 3)], [{ from: 3000, to: 18_000, kind: 'died' }]),
   ];
   assert.equal(summariesOf(nodes), [
-    '3 crashed or was killed: lasted 15 s, no leader for 20 ms, no slow or failed calls recorded',
-    ...stalls.map(() => '1 stalled for 100 ms: clients waited up to that long'),
+    'node 3 crashed or was killed: lasted 15 s, no leader for 20 ms, no slow or failed calls recorded',
+    ...stalls.map(() => 'node 1 stalled for 100 ms: clients waited up to that long'),
   ]);
 });
 
@@ -401,7 +401,7 @@ Judge('does not call a failover harmless if clients waited in an outage that ove
   ];
   assert.is(
     summariesOf(nodes)[0],
-    '3 crashed or was killed: lasted 15 s, no leader for 20 ms, clients waited up to 714 ms in an overlapping outage',
+    'node 3 crashed or was killed: lasted 15 s, no leader for 20 ms, clients waited up to 714 ms in an overlapping outage',
   );
 });
 
@@ -413,7 +413,7 @@ Judge('does not blame a long loss of the majority on the nodes of brief stalls t
     past(2, [led(2, 500, 1, 3)], [long]),
     { ...past(3, [led(3, 500, 1, 3)], brief), delays: [slowWrite(3000, 5100), slowWrite(8500, 420)] },
   ];
-  assert.match(summariesOf(nodes)[0] ?? '', /^1 and 2 stalled, which left no majority: .*waited up to 5.1 s$/);
+  assert.match(summariesOf(nodes)[0] ?? '', /^nodes 1 and 2 stalled, which left no majority: .*waited up to 5.1 s$/);
 });
 
 Judge('does not measure a total outage by the one call that waited at its end', () => {
@@ -430,7 +430,7 @@ Judge('does not measure a total outage by the one call that waited at its end', 
     [down(1, 'stopped', 13_000), 'stopped', 'all nodes were shut down'],
     [down(1, 'died'), 'died', 'all nodes crashed or were killed'],
     [down(1, 'died'), 'stopped', 'all nodes were unavailable'],
-    [away(1), 'stopped', '1, 2 and 3 were unavailable, which left no majority'],
+    [away(1), 'stopped', 'nodes 1, 2 and 3 were unavailable, which left no majority'],
   ] as const)
     assert.equal(summariesOf([first, down(2, others), down(3, others)]), [
       `${cause}: no leader for 8 min, so nobody could write`,

@@ -132,8 +132,8 @@ Route(
     });
     assert.equal(listed, [
       `the new cluster chose log format ${node.cluster().format.agreed}`,
-      '1 carried out PATCH /cluster {"next_id":10}',
-      '1 may have carried out PATCH /cluster {"next_id":40}',
+      'node 1 carried out PATCH /cluster {"next_id":10}',
+      'node 1 may have carried out PATCH /cluster {"next_id":40}',
     ]);
   }),
 );
