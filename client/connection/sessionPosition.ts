@@ -45,7 +45,7 @@ export class SessionPosition {
     const logId = headers.get('log-id');
     if (logId !== null && this.#logId !== undefined && logId !== this.#logId)
       throw new LogError('LOG_REPLACED', 'the log was replaced', {
-        hint: 'Read it from the start in a new session.',
+        hint: 'Connect again.',
       });
     this.#logId ??= logId ?? undefined;
     this.noteTime(Number(headers.get('lamport-time')));

@@ -45,7 +45,7 @@ export const errors = {
   LOG_REPLACED: {
     status: 412,
     error: 'Log replaced',
-    hint: 'This is a new log, without the messages you read or wrote. Read it from the start, and send the new Log-Id.',
+    hint: 'This is a new log, without the messages you read or wrote. Connect again, or send the new Log-Id, and read it from the start.',
   },
   LAMPORT_TIME_ABSURD: {
     status: 400,

@@ -29,6 +29,12 @@ export const corrections: readonly Correction[] = [
     is: /^421 FOREIGN_HOST/,
   },
   {
+    reason: 'The hint for a replaced log did not say that a client of the library has to connect again.',
+    label: /./,
+    was: /^412 LOG_REPLACED/,
+    is: /^412 LOG_REPLACED.*Connect again/s,
+  },
+  {
     reason: 'All calls check in the same order, so a request with two faults may be refused for the other one.',
     operations: [
       'getMessage',
