@@ -21,7 +21,10 @@ Version('refuses the versions that have no zlib.crc32', () => {
 });
 
 Version('names the versions that work', () => {
-  assert.match(checkAs('21.0.0').stderr, 'needs Node.js 20.15.0 or a later 20.x, or 22.2.0 or newer;');
+  assert.match(
+    checkAs('21.0.0').stderr,
+    'needs Node.js 22.2 or later (20.15 also works, but has reached its end of life);',
+  );
 });
 
 Version('accepts all others', () => {
