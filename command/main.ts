@@ -1,6 +1,7 @@
 /** `distributed-log COMMAND …`: dispatches to a subcommand. Subcommands are loaded lazily to keep startup fast. */
 import { writeVisibly } from '../server/program/visible.ts';
 import { release } from '../server/release.ts';
+import { withoutAlias } from './shared/alias.ts';
 import { called } from './shared/called.ts';
 import type { Command, Io } from './shared/command.ts';
 import { exitCodes } from './shared/exitError.ts';
@@ -23,7 +24,7 @@ const commands: Readonly<Record<string, () => Promise<Command>>> = {
   incidents: async () => (await import('./cluster/incidents.ts')).incidents,
   voters: async () => (await import('./cluster/voters.ts')).voters,
   trim: async () => (await import('./cluster/trim.ts')).trim,
-  keep: async () => (await import('./cluster/keep.ts')).keep,
+  retention: async () => (await import('./cluster/retention.ts')).retention,
   upgrade: async () => (await import('./cluster/upgrade.ts')).upgrade,
   backup: async () => (await import('./backup/backup.ts')).backup,
   restore: async () => (await import('./backup/restore.ts')).restore,
@@ -46,7 +47,7 @@ export function askedBy(given: readonly string[], words: readonly string[]): Ask
   if (options.has('--version')) return { what: 'version' };
   if (first === '--help' || first === '-h') return { what: 'list' };
   const named = !first.startsWith('-');
-  const word = named ? first : 'start';
+  const word = named ? withoutAlias(first) : 'start';
   if (!words.includes(word)) return { what: 'unknown', word };
   return { what: wantsHelp ? 'help' : 'run', word, args: named ? given.slice(1) : given };
 }

@@ -13,12 +13,12 @@ import { askNodes, knowsLeader, reports } from '../shared/nodes.ts';
 import { confirm } from '../shared/question.ts';
 import { warnOfUnkeptStreams } from '../streams/streams.ts';
 
-export const archiveKeep = clientCommand({
-  word: 'archive keep',
+export const archiveRetention = clientCommand({
+  word: 'archive retention',
   summary: 'set how long the archive keeps messages',
   usage: '(--days N | --all) [--yes]',
-  help: `Sets how long the archive keeps messages that keep or trim have removed from the disks. Describes the change and asks
-for confirmation.
+  help: `Sets how long the archive keeps messages that retention or trim have removed from the disks. Describes the change and asks
+for confirmation. The action is also called keep.
 
   --days N              keep every moment of the last N days restorable, and delete what is older
   --all                 keep all messages, which is the default
@@ -52,7 +52,7 @@ function wordsOfLimit(seconds: number, { keep }: ClusterView): string {
   const fate = `Messages will be permanently deleted from the archive ${ageIn({ seconds })} after they were removed from the disks.`;
   return keep.bytes + keep.seconds > 0
     ? fate
-    : `${fate}\nThe disks have no retention limits, so only trim removes messages from them. To set limits: ${called} keep --days N`;
+    : `${fate}\nThe disks have no retention limits, so only trim removes messages from them. To set limits: ${called} retention --days N`;
 }
 
 export const archiveOff = clientCommand({

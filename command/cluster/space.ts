@@ -53,7 +53,7 @@ async function fullNodesOf(target: Target): Promise<readonly number[] | undefine
   return answers.length > 0 ? [...new Set(ids)].sort((a, b) => a - b) : undefined;
 }
 
-/** Tells the user of `keep` what the new limits achieve. It fails if the cluster goes on refusing writes. */
+/** Tells the user of `retention` what the new limits achieve. It fails if the cluster goes on refusing writes. */
 export async function followRetention(seen: Seen, limits: ClusterView['keep'], context: CommandContext): Promise<void> {
   const { warn, target } = context;
   const before = await disksAt(seen, target);

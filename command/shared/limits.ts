@@ -22,6 +22,6 @@ export function bothLimits(limits: Limits): string {
   return `${ageLimit(limits)}, ${limits.bytes > 0 ? `size limit ${sizeIn(limits)}` : 'no size limit'}`;
 }
 
-/** Says what becomes of the messages that `keep` or `trim` remove from the disks of a cluster with an archive. */
+/** Says what becomes of the messages that `retention` or `trim` remove from the disks of a cluster with an archive. */
 export const stayInArchive = (archive: ArchiveView): string =>
   `The data stays in the archive's bucket${archive.seconds > 0 ? ` for another ${ageIn(archive)}` : ''}, and can still be read.`;

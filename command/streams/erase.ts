@@ -97,7 +97,7 @@ function wordsOfDeadline(view: ClusterView): string[] {
     `The data may never leave ${place}, because no age limit is set. To set one: ${called} ${command} --days N`;
   const within = (place: string, seconds: number): string =>
     `The data will leave ${place} within ${ageIn({ seconds })}.`;
-  if (disks === null) return [never(view.archive ? 'the disks and the archive' : 'the disks', 'keep')];
-  const inArchive = archive ? within('the archive', archive) : never('the archive', 'archive keep');
+  if (disks === null) return [never(view.archive ? 'the disks and the archive' : 'the disks', 'retention')];
+  const inArchive = archive ? within('the archive', archive) : never('the archive', 'archive retention');
   return [within('the disks of all running nodes', disks), ...(view.archive ? [inArchive] : [])];
 }

@@ -87,7 +87,7 @@ function wordsOfFinish({ keep_seconds, keep_streams }: NonNullable<ListedStream[
 export const staleCallsTo = (url: string, context: CommandContext): StreamCalls =>
   new StreamCalls({ ...context, target: { ...context.target, urls: [url] } }, { isStale: true });
 
-/** Tells the user of `keep` or `trim` what happens to streams and groups. It needs no quorum and never stops them: they free a full disk. */
+/** Tells the user of `retention` or `trim` what happens to streams and groups. It needs no quorum and never stops them: they free a full disk. */
 export async function warnOfUnkeptStreams({ url, view }: Seen, context: CommandContext): Promise<void> {
   const { warn } = context;
   if (view.format.agreed < formatOfStreams) return;

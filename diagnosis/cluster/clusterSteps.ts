@@ -6,7 +6,7 @@
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterView, MemberView } from './clusterView.ts';
-import { advisedLimitOf, advisedShare, keepCommand, voterDisksOf } from './space/sizeLimit.ts';
+import { advisedLimitOf, advisedShare, retentionCommand, voterDisksOf } from './space/sizeLimit.ts';
 
 /** The first log format that supports membership changes. */
 export const formatOfChanges = 2;
@@ -67,7 +67,7 @@ export function keepLess(view: ClusterView, keep: ClusterView['keep'], expected:
   const bytes = advisedLimitOf(view);
   if (small.length === 0 || bytes === null || small.some(({ maxLimit }) => bytes > maxLimit)) return null;
   const days = Math.ceil(keep.seconds / secondsInDay);
-  const command = keepCommand({ bytes, seconds: keep.seconds });
+  const command = retentionCommand({ bytes, seconds: keep.seconds });
   return { kind: 'keepLess', nodes: small.map(({ id }) => id), days, gb: bytes / bytesInGb, command };
 }
 

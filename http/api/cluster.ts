@@ -181,7 +181,7 @@ export const getSpaceAdvice = call({
   id: 'getSpaceAdvice',
   path: '/cluster/space',
   summary: { en: 'See what to do about disk space', es: 'Consultar qué hacer con el espacio en disco' },
-  description: 'Returns the advice that `status`, `keep` and the dashboard show. It needs no leader.',
+  description: 'Returns the advice that `status`, `retention` and the dashboard show. It needs no leader.',
   answers: [jsonAnswer(200, "This node's advice.", spaceAdvice)],
   examples: [
     {

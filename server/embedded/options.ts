@@ -17,7 +17,7 @@ export interface OpenLogOptions extends Omit<Options, 'auth' | 'fetch'> {
    */
   readonly port?: number | undefined;
   /**
-   * Sets both retention limits, as `distributed-log keep` does, so `{}` removes them. Retention deletes old messages, but no jobs,
+   * Sets both retention limits, as `distributed-log retention` does, so `{}` removes them. Retention deletes old messages, but no jobs,
    * timers, workflows or other kept streams. Without this option, the stored limits stay, and a new log has none.
    */
   readonly keep?: { readonly days?: number | undefined; readonly gb?: number | undefined } | undefined;

@@ -38,7 +38,7 @@ Page('lists the commands, and shows only options that exist', async () => {
     'incidents',
     'voters',
     'trim',
-    'keep',
+    'retention',
     'upgrade',
     'backup',
     'restore',

@@ -119,7 +119,7 @@ Success('keep says which limit it removes, and status shows the limits and the f
   node.clusterPatch = { firstId: 42, keep: { bytes: 1e9, seconds: 30 * 86_400 } };
   assertExit(await run([url], ['status']), 0, '\nfirst id 42, age limit 30 days, size limit 1 GB\n');
   const byAge = await run([url], keepWeek);
-  assertExit(byAge, 0, /The size limit of 1 GB will be removed\. To keep it: .* keep --days 7 --gb 1\n/);
+  assertExit(byAge, 0, /The size limit of 1 GB will be removed\. To keep it: .* retention --days 7 --gb 1\n/);
   assert.is(byAge.out, 'Retention is set: age limit 7 days, no size limit.\n');
   assertExit(
     await run([url], ['keep', '--gb', '2', '--yes']),

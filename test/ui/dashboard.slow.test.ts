@@ -316,7 +316,7 @@ heavy(test)('shows voters, learners and their progress, and the command that an 
       'begins at id 2,001. It takes up to 2 GB',
       'Trimming is blocked',
       "About 95 % of the log's 2.00 GB is deleted data",
-      'distributed-log keep --gb 0.5',
+      'distributed-log retention --gb 0.5',
       'the leader is not uploading',
       'The archive begins at id 1, and keeps at least the last 90 days.',
       'a-b is 75 s behind',

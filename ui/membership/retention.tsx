@@ -27,7 +27,7 @@ export function Retention({ firstId, keep, archive, nodes }: ClusterStatus) {
         {archive && leader && (!uploads || uploads.error) && <p class="waits">{w.blocked.archive}</p>}
         {!leader && <p class="faint">{w.noLeaderReport}</p>}
         <p class="faint">
-          {w.toLimit}: <code>distributed-log keep --days N --gb N</code>
+          {w.toLimit}: <code>distributed-log retention --days N --gb N</code>
         </p>
       </section>
       <section class="panel" aria-labelledby="archive">

@@ -1,5 +1,5 @@
 /**
- * Decides what an operator should do about disk space. Pure: /health, `status`, `keep` and the dashboard only show the result.
+ * Decides what an operator should do about disk space. Pure: /health, `status`, `retention` and the dashboard only show the result.
  *
  * Every node knows the stream table and the disks of its peers, so any of them can give this advice.
  */

@@ -6,7 +6,7 @@ import { reasonFor, stepsFor } from '../clusterSteps.ts';
 import { viewOf } from '../clusterView.ts';
 import { nearlyFullShare } from './advice.ts';
 import type { SpaceAdvice } from './spaceView.ts';
-import { english, keptLines, type Line, roomLines } from './words.ts';
+import { english, forPeople, keptLines, type Line, roomLines } from './words.ts';
 
 export interface SpaceProblem {
   readonly code: 'DISK_FULL' | 'DISK_NEARLY_FULL' | 'DISK_TOO_SMALL' | 'TRIM_BLOCKED' | 'KEPT_DATA_TOO_LARGE';
@@ -51,7 +51,7 @@ const smallDisks = ({ cluster, advice: { room } }: Situation): readonly SpacePro
   stepsFor(viewOf(cluster)).flatMap((usual) => {
     if (usual.kind !== 'keepLess') return [];
     // Two hints must not name different limits.
-    const step = room?.limit ? { ...usual, command: room.limit.command, gb: room.limit.bytes / 1e9 } : usual;
+    const step = room?.limit ? { ...usual, command: forPeople(room.limit.command), gb: room.limit.bytes / 1e9 } : usual;
     const hint = `${reasonFor(step)}: distributed-log ${step.command}. Or move the data folder to a larger disk.`;
     return [{ code: 'DISK_TOO_SMALL', nodes: step.nodes, hint }];
   });

@@ -60,9 +60,13 @@ export function rounded(bytes: number, round: (value: number) => number): number
   return round(bytes / unit) * unit;
 }
 
-/** `keep` replaces both limits, so a suggested command has to repeat the one that stays. It takes only whole days. */
-export function keepCommand({ bytes, seconds }: ClusterView['keep']): string {
+/** `retention` replaces both limits, so a suggested command has to repeat the one that stays. It takes only whole days. */
+function optionsFor({ bytes, seconds }: ClusterView['keep']): string {
   const days = seconds > 0 ? ` --days ${Math.ceil(seconds / secondsInDay)}` : '';
   const gb = bytes > 0 ? ` --gb ${bytes / bytesInGb}` : '';
-  return `keep${days + gb || ' --all'}`;
+  return days + gb || ' --all';
 }
+
+export const retentionCommand = (limits: ClusterView['keep']): string => `retention${optionsFor(limits)}`;
+/** The same command for the fields of `GET /cluster/space`. Programs may run those with any release, and all know the name `keep`. */
+export const keepCommand = (limits: ClusterView['keep']): string => `keep${optionsFor(limits)}`;

@@ -11,6 +11,9 @@ export interface Line {
 /** Rounds up, because less space than this would not be enough. */
 export const megabytesOf = (bytes: number): string => `${Math.ceil(bytes / 1e6)} MB`;
 
+/** The advice calls the command `keep`, which the manual calls `retention`. */
+export const forPeople = (command: string): string => command.replace(/^keep /, 'retention ');
+
 export const english = {
   upgrade: 'Nothing can be removed in this log format, so first run',
   limit: (bytes: number) => `To limit the log to ${sizeOf(bytes)}`,
@@ -50,7 +53,7 @@ export const english = {
 };
 
 export const limitLines = (limit: LimitStep, words = english): Line[] => [
-  { text: words.limit(limit.bytes), command: limit.command },
+  { text: words.limit(limit.bytes), command: forPeople(limit.command) },
   { text: words.alsoRemoves(limit.plain_messages, limit.has_unkept_streams) },
 ];
 
@@ -64,7 +67,7 @@ export const roomLines = (room: RoomAdvice, words = english): Line[] => [
 
 export const keptLines = (kept: KeptAdvice, words = english): Line[] => [
   { text: kept.fills_disks ? words.keptFillsDisks(kept.bytes) : words.keptOverLimit(kept.bytes, kept.log_bytes) },
-  ...(kept.raise ? [{ text: words.raise, command: kept.raise }] : []),
+  ...(kept.raise ? [{ text: words.raise, command: forPeople(kept.raise) }] : []),
   ...(kept.largest.length === 0 ? [{ text: words.hidden, command: 'status' }] : []),
   ...kept.largest.flatMap(({ prefix, bytes, queue, steps }) => [
     { text: words.prefix(prefix, bytes, queue) },
@@ -86,6 +89,6 @@ export function warningOfDeleted({ bytes, log_bytes, limit }: DeletedAdvice, isE
   const largerDisk = gb < minOptionGb ? 'move the folder to a larger disk, and ' : '';
   const step = isEmbedded
     ? `To limit the log, ${largerDisk}add this option to openLog(): keep: { gb: ${Math.max(gb, minOptionGb)} }`
-    : `${english.limit(limit.bytes)}, run: distributed-log ${limit.command}`;
+    : `${english.limit(limit.bytes)}, run: distributed-log ${forPeople(limit.command)}`;
   return `${english.deleted(bytes, log_bytes)} ${step}. ${english.alsoRemoves(limit.plain_messages, limit.has_unkept_streams)}`;
 }

@@ -40,11 +40,11 @@ Commands('trim and keep say that the data stays in the bucket, and status shows 
 
 Commands('archive keep asks first, and sets or lifts the limit', async () => {
   await says('archive keep', 2, /--days or --all/);
-  await says('archive keep --days 30', 2, /permanently deleted from the archive 30 days after.*\n.*add --yes/);
+  await says('archive retention --days 30', 2, /permanently deleted from the archive 30 days after.*\n.*add --yes/);
   assert.is((await world.cluster()).archive?.seconds, 0);
-  await says('archive keep --days 30 --yes', 0, /age limit 30 days/);
+  await says('archive retention --days 30 --yes', 0, /age limit 30 days/);
   assert.is((await world.cluster()).archive?.seconds, 30 * 86_400);
-  await says('archive keep --days 30 --json', 0, /^\{"archive":\{"seconds":2592000\}\}\n$/);
+  await says('archive retention --days 30 --json', 0, /^\{"archive":\{"seconds":2592000\}\}\n$/);
   await says('archive keep --all --yes', 0, /no longer be deleted.*\n.*no age limit/);
   assert.is((await world.cluster()).archive?.seconds, 0);
 });

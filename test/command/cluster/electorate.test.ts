@@ -53,7 +53,7 @@ List('identifies new voters by the disk that was shown, and describes the change
   assert.equal(plan.voters, [{ id: 8002 }, { id: 8003 }, { id: 8004, disk: 'disk3' }]);
   assert.is(
     plan.words,
-    '8004 will become a voter.\n8001 will no longer vote.\nVoters after the change: 8002, 8003 and 8004. The cluster can tolerate 1 of 3 failing.',
+    'Node 8004 will become a voter.\nNode 8001 will no longer vote.\nVoters after the change: 8002, 8003 and 8004. The cluster can tolerate 1 of 3 failing.',
   );
 });
 
@@ -64,7 +64,7 @@ List('replaces a lost disk only with --new-disk', () => {
   assert.match(same.words, 'add --new-disk 8003');
   const plan = planOf([8001, 8002, 8003], [8003], cluster);
   assert.equal(plan.kind === 'change' && plan.voters[2], { id: 8003, disk: 'disk3' });
-  assert.match(plan.words, /^8003 will become a voter in place of its lost disk\.\nVoters after the change/);
+  assert.match(plan.words, /^Node 8003 will become a voter in place of its lost disk\.\nVoters after the change/);
 });
 
 List('says what to do first when it is refused', () => {
@@ -123,16 +123,16 @@ Next('sets a size limit that fits the smallest disk of a voter, before it fills 
   const step = (used: number, last: number, more: Partial<ClusterView>): readonly string[] =>
     next(three, { ...more, nodes: nodes(used, last) });
   assert.equal(step(0.1, 50e9, keep(45e9)), [], 'it fits');
-  assert.equal(step(0.1, 50e9, keep(46e9)), ['keep --gb 40']);
-  assert.equal(step(0.1, 20e9, keep(45e9)), ['keep --gb 16']);
+  assert.equal(step(0.1, 50e9, keep(46e9)), ['retention --gb 40']);
+  assert.equal(step(0.1, 20e9, keep(45e9)), ['retention --gb 16']);
   assert.equal(step(0.1, 50e9, keep(46e9, 7)), [], 'age may come first');
-  assert.equal(step(0.81, 50e9, keep(46e9, 7)), ['keep --days 7 --gb 40'], 'it did not');
+  assert.equal(step(0.81, 50e9, keep(46e9, 7)), ['retention --days 7 --gb 40'], 'it did not');
   assert.equal(step(0.81, 50e9, keep(40e9, 7)), [], 'and now it is certain');
-  assert.equal(step(0.81, 50e9, keep(0)), ['keep --gb 40'], 'there is no retention limit');
+  assert.equal(step(0.81, 50e9, keep(0)), ['retention --gb 40'], 'there is no retention limit');
   assert.equal(step(0.9, 1e9, { ...keep(0), format: { agreed: 2, known: 2 } }), [], 'this format has no retention');
   const week = { bytes: 0, seconds: 7 * 86_400 };
   assert.is(keepLess({ ...cluster, nodes: nodes(0.1) }, week, 30e9), null);
-  assert.is(keepLess({ ...cluster, nodes: nodes(0.1) }, week, 60e9)?.command, 'keep --days 7 --gb 40');
+  assert.is(keepLess({ ...cluster, nodes: nodes(0.1) }, week, 60e9)?.command, 'retention --days 7 --gb 40');
   assert.is(keepLess({ ...cluster, nodes: cluster.nodes.map(({ log_bytes: _, ...old }) => old) }, week, 60e9), null);
 });
 Next.run();

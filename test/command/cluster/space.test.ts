@@ -11,7 +11,7 @@ const write = (url: string, stream: string, keep: boolean): Promise<Response> =>
 
 Space('keep waits on full disks until writes are accepted again', async ({ url, node }) => {
   node.statusPatch = { diskFull: true };
-  const call = new Call([url], ['keep', '--gb', '0.3', '--yes']);
+  const call = new Call([url], ['retention', '--gb', '0.3', '--yes']);
   await call.says(/Waiting for retention/);
   node.statusPatch = {};
   const { code, err } = await call.ended;
@@ -23,15 +23,15 @@ Space('keep fails if the disks stay full, and says that the limit is set', async
   const nodes = node.cluster().nodes.map((each) => ({ ...each, space: { log: 2e9, free: 0 } }));
   node.statusPatch = { diskFull: true };
   node.clusterPatch = { nodes };
-  const { code, err } = await run([url], ['keep', '--gb', '5', '--yes']);
+  const { code, err } = await run([url], ['retention', '--gb', '5', '--yes']);
   assert.equal([code, node.cluster().keep.bytes], [1, 5e9]);
-  assert.match(err, /The limit stays set, but writes are still refused.*do not remove enough.* keep --gb 1\.6\n/s);
+  assert.match(err, /The limit stays set, but writes are still refused.*do not remove enough.* retention --gb 1\.6\n/s);
 });
 
 Space('keep and status name kept data that is over half of the limit, and succeed', async ({ url, node }) => {
   await write(url, 'ledger', true);
   node.clusterPatch = { keep: { bytes: 150_000, seconds: 0 } };
-  for (const words of [['status'], ['keep', '--gb', '0.00015']]) {
+  for (const words of [['status'], ['retention', '--gb', '0.00015']]) {
     const { code, err } = await run([url], words);
     assert.equal([code, err.match(/ledger holds about 100 KB/g)?.length], [0, 1], err);
   }
@@ -45,8 +45,8 @@ Space('status reports deleted data in a large log without a limit', async ({ url
   node.statusPatch = { logBytes: 2e9 };
   const { code, err } = await run([url], ['status']);
   assert.is(code, 0);
-  assert.match(err, /2\.00 GB is deleted data.*\n.* keep --gb 0\.5\n.*streams that are not kept/);
-  await run([url], ['keep', '--gb', '0.5', '--yes']);
+  assert.match(err, /2\.00 GB is deleted data.*\n.* retention --gb 0\.5\n.*streams that are not kept/);
+  await run([url], ['retention', '--gb', '0.5', '--yes']);
   assert.is((await run([url], ['status'])).err, '');
 });
 
@@ -54,7 +54,7 @@ Space('trim says what to run if the log has only queues', async ({ url }) => {
   await run([url], ['jobs', 'mails', '--add', '1']);
   const { code, err } = await run([url], ['trim', '100', '--yes']);
   assert.is(code, 1);
-  assert.match(err, /^Nothing was changed: .*no plain messages.*\n.* keep --gb 0\.5\n/);
+  assert.match(err, /^Nothing was changed: .*no plain messages.*\n.* retention --gb 0\.5\n/);
 });
 
 Space('a refused trim says how far it has come', async ({ url, node }) => {

@@ -132,20 +132,20 @@ Commands('trim and keep say what will be deleted, ask for confirmation, and make
   const [unasked, wrong, none] = await Promise.all([
     run([url], ['trim', '100']),
     run([url], ['trim', 'all']),
-    run([url], ['keep']),
+    run([url], ['retention']),
   ]);
   assert.equal([unasked.code, wrong.code, none.code], [2, 2, 2]);
   assert.match(unasked.err, /^Messages 1 to 99 will be permanently deleted from all nodes\./);
   assert.equal(node.orders, []);
   assert.is((await run([url], ['trim', '100', '--yes'])).out, 'The log begins with message 100.\n');
   assert.is((await run([url], ['trim', '1', '--json'])).out, '{"first_id":1}\n', 'there is nothing to trim');
-  const kept = await run([url], ['keep', '--days', '7', '--gb', '50', '--yes']);
+  const kept = await run([url], ['retention', '--days', '7', '--gb', '50', '--yes']);
   assert.match(kept.err, 'are older than 7 days or fall outside the newest 50 GB of the log');
   assert.not.match(kept.err, 'disk');
-  const tooMuch = await run([url], ['keep', '--gb', '50', '--yes']);
+  const tooMuch = await run([url], ['retention', '--gb', '50', '--yes']);
   assert.match(
     tooMuch.err,
-    /fill the disk of 8001, 8002, 8003 before old messages are removed.*distributed-log keep --gb 40\n/,
+    /fill the disk of 8001, 8002, 8003 before old messages are removed.*distributed-log retention --gb 40\n/,
   );
   assert.equal(
     node.orders.map(({ change }) => change),

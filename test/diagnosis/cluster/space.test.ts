@@ -135,7 +135,10 @@ async function deleteMostOf(world: HttpWorld, log: number, free: number): Promis
 Space('a client with workers is told once that deleted data fills the disk, until a limit is set', async (world) => {
   await deleteMostOf(world, 2e9, 1e8);
   const [warning, ...others] = await noticesOfWorkers(world);
-  assert.match(warning ?? '', /is deleted data.* run: distributed-log keep --gb 0.5\. .* removes only deleted data/);
+  assert.match(
+    warning ?? '',
+    /is deleted data.* run: distributed-log retention --gb 0.5\. .* removes only deleted data/,
+  );
   assert.equal(others, []);
   world.node.clusterPatch = { keep: { bytes: 5e8, seconds: 0 } };
   assert.equal(await noticesOfWorkers(world), []);

@@ -99,7 +99,7 @@ Status(
       );
       assert.match(
         String(full?.hint),
-        'disk of nodes 1 and 3. To limit the log to 800 MB: distributed-log keep --gb 0.8.',
+        'disk of nodes 1 and 3. To limit the log to 800 MB: distributed-log retention --gb 0.8.',
       );
       assert.equal([status, hint], leaderId ? ['healthy', undefined] : ['unhealthy', full?.hint]);
     }
@@ -112,7 +112,7 @@ Status(
     node.statusPatch = {};
     const [small] = (await health()).troubles as readonly Record<string, unknown>[];
     assert.equal([small?.code, small?.nodes], ['DISK_TOO_SMALL', [1, 2, 3]]);
-    assert.match(String(small?.hint), 'at most 8 GB, with no age limit: distributed-log keep --gb 8. Or move');
+    assert.match(String(small?.hint), 'at most 8 GB, with no age limit: distributed-log retention --gb 8. Or move');
     node.clusterPatch = {};
     const doubles = [{ node: 2, first: 'here', second: 'there' }];
     node.statusPatch = { peers, identityTrouble: 'DAMAGED', doubles };
@@ -140,10 +140,10 @@ Status(
     assert.match(await hintFor({ identityTrouble: 'DAMAGED', leaderId: null, refused }), /^LEFT_BEHIND: .*$/);
     const nodes = node.cluster().nodes.map((one) => ({ ...one, space: { log: 10e9, free: 0 } }));
     node.clusterPatch = { nodes, format: { agreed: 1, known: 2 } };
-    assert.match(await hintFor({ diskFull: true }), /first run: distributed-log upgrade\..*keep --gb 8\./);
+    assert.match(await hintFor({ diskFull: true }), /first run: distributed-log upgrade\..*retention --gb 8\./);
     node.clusterPatch = { nodes, format: { agreed: 3, known: 3 }, keep: { bytes: 0, seconds: 30 * 86_400 } };
     assert.not.match(await hintFor({ diskUsed: 0.95 }), 'upgrade');
-    assert.match(await hintFor({ diskUsed: 0.95 }), /^DISK_NEARLY_FULL: .*keep --days 30 --gb 8\./);
+    assert.match(await hintFor({ diskUsed: 0.95 }), /^DISK_NEARLY_FULL: .*retention --days 30 --gb 8\./);
   },
 );
 Status(

@@ -107,6 +107,15 @@ export const reasons: readonly Reason[] = [
     reason: 'It is a new example, which no program imports.',
   },
   {
+    lines: ['is now called `retention`'],
+    reason:
+      'Only help and hints have the new name. The tests of the command still run `keep` and `archive keep`, and check the field of the advice.',
+  },
+  {
+    lines: ["The dashboard's Overview shows queues", 'now says to connect again', 'instead of "1 stalled"'],
+    reason: 'Only what people read has changed. The codes and the other fields of errors and incidents are the same.',
+  },
+  {
     lines: ['speak of jobs where a queue is the cause'],
     reason: 'Only sentences for people have changed. The codes of problems and the names of alerts are the same.',
   },

@@ -1,6 +1,6 @@
 /** Lets a simulated process run the real commands against the simulated nodes. */
 import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
-import { keep } from '../../../command/cluster/keep.ts';
+import { retention } from '../../../command/cluster/retention.ts';
 import { status } from '../../../command/cluster/status.ts';
 import { trim } from '../../../command/cluster/trim.ts';
 import { group } from '../../../command/groups/group.ts';
@@ -13,7 +13,7 @@ import type { Terminal } from '../../support/space/operator.ts';
 import type { World } from './world.ts';
 
 /** The real entry point imports a command when it is needed, which would take real time. */
-const commands: Readonly<Record<string, Command>> = { group, jobs, keep, status, streams, timers, trim };
+const commands: Readonly<Record<string, Command>> = { group, jobs, retention, status, streams, timers, trim };
 
 function main([word = '', ...args]: readonly string[], io: Io): Promise<number> {
   const command = commands[word];

@@ -31,7 +31,7 @@ const patientRounds = 24;
 const commandsIn = (hint: string): string[] => hint.match(/(?<=distributed-log ).+?(?=\.(?:\s|$))/g) ?? [];
 
 export async function setLimit(terminal: Terminal, bytes: number): Promise<void> {
-  const { code, err } = await terminal.run(['keep', '--gb', `${bytes / 1e9}`, '--yes']);
+  const { code, err } = await terminal.run(['retention', '--gb', `${bytes / 1e9}`, '--yes']);
   assert.is(code, 0, err);
 }
 
@@ -60,7 +60,7 @@ export async function followHints(terminal: Terminal, permissions: Permissions =
     }
     const commands = commandsIn(troubles.find(({ code }) => code === 'DISK_FULL')?.hint ?? '');
     const find = (word: string): string | undefined => commands.find((command) => command.startsWith(word));
-    const harmless = (trimsFirst && find('trim')) || find('keep');
+    const harmless = (trimsFirst && find('trim')) || find('retention');
     trimsFirst = false;
     const steps = harmless ? [harmless] : receipts && round >= patientRounds ? giveUpLargest(text, receipts) : [];
     if (steps.length === 0) continue;

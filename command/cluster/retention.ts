@@ -1,7 +1,7 @@
-/** `distributed-log keep`: sets the retention limits. */
+/** `distributed-log retention`: sets the retention limits. */
 import { formatOfRetention, keepLess, reasonFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
-import { keepCommand } from '../../diagnosis/cluster/space/sizeLimit.ts';
+import { retentionCommand } from '../../diagnosis/cluster/space/sizeLimit.ts';
 import { called } from '../shared/called.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, confirmState, oldestAt, unchanged } from '../shared/clusterCalls.ts';
@@ -10,13 +10,14 @@ import { confirm } from '../shared/question.ts';
 import { warnOfUnkeptStreams } from '../streams/streams.ts';
 import { followRetention } from './space.ts';
 
-export const keep = clientCommand({
-  word: 'keep',
+export const retention = clientCommand({
+  word: 'retention',
   summary: 'set retention limits, so that old messages are deleted automatically',
   usage: '([--days N] [--gb N] | --all) [--yes]',
   help: `Sets both retention limits: one that you leave out is removed. A message is deleted once it exceeds either limit.
 With an archive, it is deleted only from the disks, and stays in the bucket. Describes the change and asks for confirmation.
 On full disks, it waits until writes are accepted again. If the limits do not achieve that, it says why and exits with 1.
+The command is also called keep.
 
   --days N              delete messages older than N days
   --gb N                delete the oldest messages when a node's log exceeds N GB, such as 50 or 0.5
@@ -71,7 +72,7 @@ function expectedBytes({ nodes }: ClusterView, { seconds }: Limits, oldest: numb
 /** Says which limit of `before` will be removed, and how to keep it. */
 function removedLimits(before: Limits, after: Limits): readonly string[] {
   const both = { bytes: after.bytes || before.bytes, seconds: after.seconds || before.seconds };
-  const toKeep = after.bytes + after.seconds > 0 ? ` To keep it: ${called} ${keepCommand(both)}` : '';
+  const toKeep = after.bytes + after.seconds > 0 ? ` To keep it: ${called} ${retentionCommand(both)}` : '';
   return [
     ...(both.seconds > after.seconds ? [`The age limit of ${ageIn(before)} will be removed.${toKeep}`] : []),
     ...(both.bytes > after.bytes ? [`The size limit of ${sizeIn(before)} will be removed.${toKeep}`] : []),
