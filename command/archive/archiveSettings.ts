@@ -1,4 +1,4 @@
-/** `distributed-log archive keep` and `archive off`: change what a running cluster does with its archive. */
+/** `distributed-log archive retention` and `archive off`: change what a running cluster does with its archive. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { formatOfArchives } from '../../actors/protocol/archive/state.ts';
 import type { ArchiveChange } from '../../actors/protocol/membership/changes.ts';
