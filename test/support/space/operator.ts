@@ -83,7 +83,7 @@ function giveUpLargest(text: string, receipts: Receipts): readonly string[] {
 async function type(terminal: Terminal, command: string): Promise<void> {
   if (command.startsWith('read ')) return; // It would only print messages.
   const words = command.split(' ');
-  const asks = /^(keep|trim) |--delete-prefix/.test(command);
+  const asks = /^(retention|trim) |--delete-prefix/.test(command);
   const { code, out, err } = await terminal.run(asks ? [...words, '--yes'] : words);
   terminal.tell(`$ ${command}\n${out.slice(0, 300)}${err}The exit code is ${code}.`);
   assert.is.not(code, exitCodes.usage, `${command}: ${err}`);
