@@ -19,8 +19,13 @@
  *
  * `8` was written by version 0.11.0. It adds declared queues with their settings, jobs in every state, attempts, unique keys, and a
  * workflow with sealed records.
+ *
+ * `9` was written by version 0.12.0. It adds slots in the log, in a checkpoint and in the image, batches with their replies, raised limits,
+ * runs that are counted apart, and streams and workflows that have used `take` and `handled`. `9/embedded` is a folder of `openLog`, with a
+ * small first segment and a lease that names its opening.
  */
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
@@ -28,6 +33,7 @@ import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { connect } from '../../client/node.ts';
+import { openLog } from '../../server/index.ts';
 import { run } from '../command/running.ts';
 import { withInProcessCluster, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
@@ -37,6 +43,8 @@ import { type Lease, postJson } from '../support/shopLoad.ts';
 import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
 import { finishesQueue, finishesWorkflow, hasQueue, hasWorkflow } from './applicationOfFormat7.ts';
 import { finishesRefund, finishesReports, hasReports } from './applicationOfFormat8.ts';
+import { finishesFormat9, hasFormat9 } from './applicationOfFormat9.ts';
+import { finishesJobs, hasEndedLease } from './embeddedJobs.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
 import { dueAfterMs, exchange, historyOf, parts, type Recording, settingsOf, withFieldsOf } from './recording.ts';
 
@@ -231,17 +239,20 @@ async function continuesFormat7(node: RealNode, recording: Recording): Promise<v
   }
 }
 
-/** Adds the checks of format 8, if the recording has its queues, around those of format 7, which let the time pass. */
+/** Adds the checks of formats 8 and 9, if the recording has their queues, around those of format 7, which let the time pass. */
 async function continuesApplications(node: RealNode, recording: Recording, { isBackup = false } = {}): Promise<void> {
   const log = connect(urlsOf([node]));
   const reports = Object.entries(recording.reports ?? {});
+  const parcels = Object.entries(recording.parcels ?? {});
   try {
+    for (const [name, saved] of parcels) await hasFormat9(node, log, name, isBackup ? undefined : saved);
     for (const [name, saved] of reports) await hasReports(node, log, name, saved, isBackup);
     await continuesFormat7(node, recording);
     for (const [name] of reports) {
       await finishesReports(node, log, name);
       await finishesRefund(log, name);
     }
+    await Promise.all(parcels.map(([name]) => finishesFormat9(log, name, isBackup)));
   } finally {
     await log.close({ timeoutMs: 0 });
   }
@@ -294,40 +305,44 @@ function preservedIn(path: string): unknown[] {
   });
 }
 
-const recordedVersions = [5, 6, 7, 8];
+const recordedVersions = [5, 6, 7, 8, 9];
 for (const version of recordedVersions) {
   const recording: Recording = JSON.parse(String(unpacked(join(folderOf(version), 'recording.json'))));
-  // CI opens every data folder. It restores only the oldest and the newest archive and backup.
+  // CI checks all of the oldest and the newest format, and opens the data folder of the one before the newest.
   const atEnds = endsOf(recordedVersions).includes(version) ? Formats : heavy(Formats);
+  const withFolder = version === recordedVersions.at(-2) ? Formats : atEnds;
 
-  Formats(`version ${version} keeps its messages, keys, streams, groups, settings and incident history`, async () => {
-    setClockAfter(recording);
-    await withInProcessCluster({ nodes: 1 }, async (cluster) => {
-      const node = withSavedArchive(cluster, version);
-      unpackFolder(join(folderOf(version), '1'), node.dataDir);
-      cluster.start();
-      await cluster.ready();
-      mustMatch(await settingsOf(node), recording.settings, 'the settings');
-      mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
-      // The image's layout has changed since version 7, so the node must notice that and read its log.
-      if (version >= 7) await node.logged(version === 7 ? 'image_dropped' : 'image_loaded');
-      await continuesAll(node, recording, version);
+  withFolder(
+    `version ${version} keeps its messages, keys, streams, groups, settings and incident history`,
+    async () => {
+      setClockAfter(recording);
+      await withInProcessCluster({ nodes: 1 }, async (cluster) => {
+        const node = withSavedArchive(cluster, version);
+        unpackFolder(join(folderOf(version), '1'), node.dataDir);
+        cluster.start();
+        await cluster.ready();
+        mustMatch(await settingsOf(node), recording.settings, 'the settings');
+        mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
+        // The image's layout has changed since version 7, so the node must notice that and read its log.
+        if (version >= 7) await node.logged(version === 7 ? 'image_dropped' : 'image_loaded');
+        await continuesAll(node, recording, version);
 
-      // Without the archive, only its copy in the log can supply the kept stream.
-      await node.kill('SIGTERM');
-      node.env.ARCHIVE_URL = undefined;
-      cluster.start();
-      await cluster.ready();
-      await ok(node.call('/cluster', { method: 'PATCH', body: '{"archive":"off"}' }));
-      assert.is((await node.call('/v1/stream/trimmed/json')).json.code, 'OFFSET_GONE');
-      assert.equal(await valuesOf(node, 'trimmed/kept'), ['kept 1', 'kept 2', 'atomic']);
-      if (version < 6) return;
-      for (const name of ['trimmed/changed', 'trimmed/promoted'])
-        mustMatch(await forwards(node, name), recording.contents[name], name);
-      assert.equal((await node.call('/v1/stream/trimmed/truncated?offset=first')).json, ['left']);
-      assert.is((await node.call('/v1/stream/trimmed/cleared')).json.code, 'OFFSET_GONE');
-    });
-  });
+        // Without the archive, only its copy in the log can supply the kept stream.
+        await node.kill('SIGTERM');
+        node.env.ARCHIVE_URL = undefined;
+        cluster.start();
+        await cluster.ready();
+        await ok(node.call('/cluster', { method: 'PATCH', body: '{"archive":"off"}' }));
+        assert.is((await node.call('/v1/stream/trimmed/json')).json.code, 'OFFSET_GONE');
+        assert.equal(await valuesOf(node, 'trimmed/kept'), ['kept 1', 'kept 2', 'atomic']);
+        if (version < 6) return;
+        for (const name of ['trimmed/changed', 'trimmed/promoted'])
+          mustMatch(await forwards(node, name), recording.contents[name], name);
+        assert.equal((await node.call('/v1/stream/trimmed/truncated?offset=first')).json, ['left']);
+        assert.is((await node.call('/v1/stream/trimmed/cleared')).json.code, 'OFFSET_GONE');
+      });
+    },
+  );
 
   // An image is only a cache. A release that changes its layout reads the log instead.
   if (version >= 7)
@@ -388,5 +403,19 @@ for (const version of recordedVersions) {
     });
   });
 }
+
+Formats('version 9 of openLog ends the lease of the opening that is gone, and runs each job once', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'embedded-'));
+  unpackFolder(join(folderOf(9), 'embedded'), dir);
+  const log = await openLog({ dir });
+  try {
+    await hasEndedLease(log);
+    log.queue<string>('mails').work(({ value, attach }) => attach({ stream: 'sent', values: [value] }));
+    await finishesJobs(log);
+  } finally {
+    await log.close();
+    rmSync(dir, { recursive: true });
+  }
+});
 
 Formats.run();

@@ -31,6 +31,13 @@ export interface Recording {
   readonly taskKeys?: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** From format 8 on, the queue of reports in each part. */
   readonly reports?: Readonly<Record<string, SavedReports>>;
+  /** From format 9 on, the open leases on a plain job and on a taken stream in each part. */
+  readonly parcels?: Readonly<Record<string, SavedParcels>>;
+}
+
+export interface SavedParcels {
+  readonly jobReceipt: string;
+  readonly takenReceipt: string;
 }
 
 export interface SavedReports {
@@ -47,7 +54,9 @@ function bodyOf(answer: HttpAnswer): unknown {
   if (body.length === 0) return null;
   if (status >= 400) return { code: answer.json.code }; // The wording of an error may change.
   const isLines = headers['content-type']?.includes('ndjson');
-  return isLines ? JSON.parse(`[${String(body).trim().split('\n').join()}]`) : answer.json;
+  const json = isLines ? `[${String(body).trim().split('\n').join()}]` : String(body);
+  // A node measures a group's stall since its own start, so that is no stored data.
+  return JSON.parse(json, (name, value) => (name === 'stalled' ? undefined : value));
 }
 
 export async function exchange(node: RealNode, path: string, request: Exchange['request'] = {}): Promise<Exchange> {

@@ -7,12 +7,15 @@
  *                  kept streams. Some are shortened, because they hold an erasure
  *   the image of the stream table: it ends where the writes of the last part begin
  *   the last segment: open when the node is killed with -9; the archive has its newest writes in deltas
+ *
+ * Beside it, `embedded` is the folder of a program with `openLog` that was killed while a job ran. It has a small first segment.
  */
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import * as assert from 'uvu/assert';
+import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
@@ -29,10 +32,13 @@ import {
 } from '../support/realCluster.ts';
 import type { Envelope, Lease } from '../support/shopLoad.ts';
 import { newestFormatOf } from '../support/upgrade.ts';
+import { automaticUses, usesOfFormat9 } from '../support/usesOfFormat9.ts';
 import { until } from '../support/waiting.ts';
 import { forwards } from '../support/wholeReads.ts';
 import { saveQueue, saveWorkflow } from './applicationOfFormat7.ts';
 import { saveRefund, saveReports } from './applicationOfFormat8.ts';
+import { saveFormat9 } from './applicationOfFormat9.ts';
+import { startProgram, todaysPackage } from './embeddedJobs.ts';
 import { filesIn, folderOf, packFolder } from './folders.ts';
 import {
   dueAfterMs,
@@ -41,6 +47,7 @@ import {
   historyOf,
   parts,
   type Recording,
+  type SavedParcels,
   type SavedReports,
   settingsOf,
 } from './recording.ts';
@@ -53,6 +60,7 @@ class Writer {
   readonly repeatable: Exchange[] = [];
   readonly taskKeys: Record<string, Record<string, string>> = {};
   readonly reports: Record<string, SavedReports> = {};
+  readonly parcels: Record<string, SavedParcels> = {};
 
   constructor(node: RealNode) {
     this.#node = node;
@@ -213,6 +221,10 @@ class Writer {
     this.taskKeys[name] = await saveWorkflow(log, name);
     this.reports[name] = await saveReports(this.#node, log, name);
     await saveRefund(this.#node, log, name);
+    this.parcels[name] = await saveFormat9(this.#node, log, name, async (path, body) => {
+      const key = `${name}-${path.split('/').at(-1)}-9`;
+      return (await this.send('POST', path, body, { 'Idempotency-Key': key })).answer.body;
+    });
     await log.close();
   }
 
@@ -273,7 +285,7 @@ class Writer {
 const streams = [
   ...['json', 'binary', 'closed', 'fork', 'produced', 'ttl', 'expiring', 'kept', 'results'],
   ...['timed', 'changed', 'cleared', 'promoted', 'jobs'],
-  ...['scheduled', 'limited', 'risky'],
+  ...['scheduled', 'limited', 'risky', 'passes'],
 ];
 const idleGroups = [
   'leased',
@@ -290,13 +302,17 @@ const idleGroups = [
 const otherGroups = [
   ...['acked', 'failed', 'deleted', 'letters', 'finishing', 'turns', 'released', 'crashed'],
   ...['mails', 'mails.dead', 'reports', 'deliveries', 'deliveries.tasks'],
+  ...['parcels', 'ticks', 'shortcuts', 'returns', 'returns.tasks'],
 ];
+const queues = ['mails', 'reports', 'parcels', 'ticks'];
 const prefixes = ['dead/*', 'jobs/*', 'sent/*', 'tasks/*', 'snapshots/*'];
 const prefixesOf = (name: string): string[] => [
   `${name}/finished/*`,
   `${name}/tenants/*`,
   `${name}-deliveries/*`,
   `${name}-refunds/*`,
+  `${name}-returns/*`,
+  `${name}/shortcuts/*`,
 ];
 
 /** Asks for the state of the streams below `name/` and of their groups, and tries writes that this state must refuse. */
@@ -307,7 +323,7 @@ function questionsAbout(name: string): (readonly [string, Exchange['request']?])
     ...[...idleGroups, ...otherGroups].map((group) => [`/v1/groups/${name}-${group}`] as const),
     ...idleGroups.map((to) => [`/v1/groups/${name}-${to}/claim?timeout=0`, { body: '{}' }] as const),
     [`/v1/groups/${name}-letters/dead`],
-    ...['mails', 'mails/jobs', 'reports', 'reports/jobs'].map((path) => [`/v1/queues/${name}-${path}`] as const),
+    ...queues.flatMap((queue) => ['', '/jobs'].map((path) => [`/v1/queues/${name}-${queue}${path}`] as const)),
     [`/v1/timers/${name}/timed`],
     [`/v1/timers/${name}/scheduled`],
     [`/v1/timers/${name}-deliveries/waiting`],
@@ -354,6 +370,9 @@ async function record(cluster: RealCluster, backup: string): Promise<Recording> 
   setTimeout(() => cluster.resume(1), 1500);
   await writer.send('POST', '/', { message: 'delayed' });
   const receipt = await writer.writeEverything('open');
+  // The stream of a finished task expires after a minute, which must not happen in the middle of a test. These are the last ones.
+  const returnsTasks = async () => String((await node.call('/v1/streams?prefix=tasks/open-returns/')).body);
+  await untilTrue('the finished tasks to expire', async () => !(await returnsTasks()).includes('.0.000'), 180_000);
 
   const questions = [
     ...['/messages', '/v1/streams', '/v1/groups', '/v1/schedules'].map((path) => [path] as const),
@@ -387,7 +406,22 @@ async function record(cluster: RealCluster, backup: string): Promise<Recording> 
     receipt,
     taskKeys: writer.taskKeys,
     reports: writer.reports,
+    parcels: writer.parcels,
   };
+}
+
+function assertUses(dataDir: string, expected: readonly string[]): void {
+  const uses = usesOfFormat9(dataDir);
+  for (const use of expected) assert.ok(uses.has(use), `no write in ${dataDir} has used ${use}`);
+}
+
+async function saveEmbedded(dir: string): Promise<void> {
+  const kill = await startProgram(todaysPackage, dir, 'leave');
+  await kill();
+  assertUses(dir, ['opening']);
+  assert.ok(statSync(join(dir, segmentName(1))).size < 1024 * 1024);
+  // This file names a process of this machine.
+  rmSync(join(dir, 'access'));
 }
 
 const folder = folderOf(newestFormat);
@@ -407,8 +441,16 @@ await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
   assert.equal([...kinds].sort(), ['absence', 'delay', 'event', 'sign', 'slice']);
   for (const kind of ['chunks', 'deltas']) assert.match(filesIn(archive).join(), kind);
   assert.is(filesIn(dataDir).filter(isImageName).length, 1);
+  assertUses(dataDir, [...automaticUses, 'dropSlots', 'raise', 'run']);
+  // Only the slots of an image store a queue's prefix as a text of its own.
+  const image = readFileSync(join(dataDir, filesIn(dataDir).find(isImageName) as string));
+  assert.ok(image.includes(new ByteWriter().text('jobs/indexed-parcels/').finish()), 'the image has no slots');
+  const embedded = join(cluster.folder, 'embedded');
+  await saveEmbedded(embedded);
+
   rmSync(folder, { recursive: true, force: true });
   packFolder(dataDir, join(folder, '1'));
+  packFolder(embedded, join(folder, 'embedded'));
   packFolder(archive, join(folder, 'archive'));
   packFolder(backup, join(folder, 'backup'));
   writeFileSync(join(folder, 'recording.json.gz'), gzipSync(JSON.stringify(recording, null, 2)));

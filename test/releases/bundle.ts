@@ -1,6 +1,7 @@
 /** Bundles the node and the library of a built checkout, each into one file. The node's includes its dependencies and their licences. */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { build, type Plugin } from 'esbuild';
 
 interface Manifest {
@@ -91,4 +92,23 @@ export async function bundleLibrary(checkout: string, folder: string): Promise<s
     outfile,
   });
   return outfile;
+}
+
+/**
+ * Writes embedded-VERSION.json.gz into this folder and returns its path. It holds the files of the package that `openLog` needs, by
+ * their paths. They stay as they were built, because the library finds its node as a file of the package.
+ */
+export async function keepEmbedded(checkout: string, folder: string): Promise<string> {
+  const modules = readdirSync(join(checkout, 'dist', 'library')).filter((name) =>
+    /^(?:index|client|chunk-.*)\.mjs$/.test(name),
+  );
+  const paths = [
+    'package.json',
+    'dist/server/embedded/threadEntry.js',
+    ...modules.map((name) => `dist/library/${name}`),
+  ];
+  const files = Object.fromEntries(paths.map((path) => [path, readFileSync(join(checkout, path), 'utf8')]));
+  const file = join(folder, `embedded-${manifestOf(checkout).version}.json.gz`);
+  writeFileSync(file, gzipSync(JSON.stringify(files), { level: 9 }));
+  return file;
 }

@@ -1,6 +1,7 @@
 /**
  * `npm run keep -- REF` bundles a release's node for the tests, as one file that plain Node runs: `test/releases/VERSION.mjs`.
- * Its library goes into `library-VERSION.mjs`, and its examples, manual and tests into `programs-VERSION.json.gz`.
+ * Its library goes into `library-VERSION.mjs`, its `openLog` into `embedded-VERSION.json.gz`, and its examples, manual and tests
+ * into `programs-VERSION.json.gz`.
  *
  * REF is a tag, branch or commit of this repository. It is installed from its lock file and built in a temporary folder.
  */
@@ -9,7 +10,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundleLibrary, bundleNode } from './bundle.ts';
+import { bundleLibrary, bundleNode, keepEmbedded } from './bundle.ts';
 import { keepPrograms } from './programs/collect.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -31,7 +32,7 @@ async function main([ref, ...more]: readonly string[]): Promise<number> {
   try {
     run(root, 'git', 'worktree', 'add', '--quiet', '--detach', checkout, ref);
     run(checkout, process.execPath, 'scripts/bootstrap.mjs', 'build');
-    for (const keep of [bundleNode, bundleLibrary, keepPrograms])
+    for (const keep of [bundleNode, bundleLibrary, keepEmbedded, keepPrograms])
       process.stdout.write(`${relative(process.cwd(), await keep(checkout, join(root, 'test', 'releases')))}\n`);
     return 0;
   } catch (error) {

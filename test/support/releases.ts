@@ -1,6 +1,8 @@
 /** Locates the node script of the current build, or of an earlier release that `npm run keep` saved in test/releases/. */
-import { readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { gunzipSync } from 'node:zlib';
 
 const folder = fileURLToPath(new URL('../../../test/releases/', import.meta.url));
 const built = (path: string): string => fileURLToPath(new URL(`../../scripts/${path}`, import.meta.url));
@@ -32,3 +34,20 @@ export const libraryOf = (
   release: string,
 ): Promise<typeof import('../../client/node.ts') & typeof import('../../client/xstate.ts')> =>
   import(pathToFileURL(`${folder}library-${release}.mjs`).href);
+
+const embeddedFileOf = (release: string): string => `${folder}embedded-${release}.json.gz`;
+
+/** The kept releases that have `openLog`. */
+export const embeddedReleases = keptReleases.filter((release) => existsSync(embeddedFileOf(release)));
+
+/** Unpacks a release's `openLog` below this folder, with today's dependencies. Returns the URL of the module that exports it. */
+export function unpackEmbedded(release: string, parent: string): URL {
+  const root = join(parent, `package-${release}`);
+  const files: Record<string, string> = JSON.parse(String(gunzipSync(readFileSync(embeddedFileOf(release)))));
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text);
+  }
+  symlinkSync(join(folder, '..', '..', 'node_modules'), join(root, 'node_modules'), 'junction');
+  return pathToFileURL(join(root, 'dist', 'library', 'index.mjs'));
+}

@@ -1,0 +1,65 @@
+/** The jobs that embeddedProgram.ts leaves in the folder of `openLog`, how to run that program, and how the jobs must continue. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import * as assert from 'uvu/assert';
+import type { Log } from '../../client/node.ts';
+import { all } from '../client/outcomes.ts';
+import { everyChild } from '../support/realNode.ts';
+import { untilTrue } from '../support/waiting.ts';
+
+/** The state of each job, by its value, which is also its id unless it has a unique key. The run of a schedule, with the value `scheduled`, is waiting too. */
+export const leftJobs = {
+  done: 'done',
+  dead: 'dead',
+  retrying: 'retrying',
+  running: 'running',
+  waiting: 'waiting',
+  next: 'waiting',
+  tenant: 'waiting',
+  unique: 'waiting',
+  delayed: 'delayed',
+  cancelled: 'cancelled',
+} as const;
+
+export const todaysPackage = new URL('../../library/index.mjs', import.meta.url);
+const program = fileURLToPath(new URL('embeddedProgram.js', import.meta.url));
+
+/** Resolves once the program is ready, with a function that kills it. */
+export async function startProgram(url: URL, dir: string, mode: 'leave' | 'share'): Promise<() => Promise<unknown>> {
+  const child = spawn(process.execPath, [program, url.href, dir, mode], { stdio: ['ignore', 'pipe', 'inherit'] });
+  everyChild.add(child);
+  const ended = once(child, 'close');
+  const isReady = await Promise.race([once(child.stdout, 'data').then(() => true), ended.then(() => false)]);
+  assert.ok(isReady, 'the program has ended before it was ready');
+  return () => {
+    child.kill('SIGKILL');
+    return ended;
+  };
+}
+
+/** Asserts that the killed program's lease has ended as a crash, long before its time. */
+export async function hasEndedLease(log: Log): Promise<void> {
+  const status = () => log.queue('mails').job('running').status();
+  await untilTrue('the lease to end', async () => (await status()).state !== 'running');
+  const { attempts } = await status();
+  assert.equal(
+    attempts.map(({ worker }) => worker),
+    ['w1'],
+  );
+  assert.match(attempts[0]?.error?.message ?? '', 'lease');
+}
+
+/** Call this while a worker runs. It makes all jobs due, and asserts that each has succeeded once, unless it was cancelled. */
+export async function finishesJobs(log: Log): Promise<void> {
+  const queue = log.queue<string, string>('mails');
+  for (const state of ['delayed', 'retrying', 'dead'] as const) await queue.retry({ state });
+  const expected = [...Object.keys(leftJobs).filter((id) => id !== 'cancelled'), 'scheduled'];
+  await untilTrue('the jobs to finish', async () => {
+    const { done: _done, cancelled: _cancelled, ...open } = await queue.counts();
+    return Object.values(open).every((count) => count === 0);
+  });
+  const sent = (await all(log.stream<string>('sent').read())).map(({ value }) => value);
+  assert.equal(sent.toSorted(), expected.sort());
+  assert.ok(sent.indexOf('retrying') < sent.indexOf('next'), 'the order in the sequence');
+}

@@ -1,0 +1,49 @@
+/** Tells from a node's files which features of log format 9 were really used. No answer of a node shows that, because they only save work. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { decodeFrameBatch, findFrames } from '../../actors/protocol/formats/record.ts';
+import { openingOf } from '../../actors/protocol/groups/holders.ts';
+import { isShorthand } from '../../actors/protocol/slots/operations.ts';
+import { type LoggedWrite, writesIn } from '../../actors/protocol/streams/loggedWrites.ts';
+import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
+
+function* writesInFolder(dataDir: string): Iterable<LoggedWrite> {
+  for (const segment of segmentsAmong(readdirSync(dataDir))) {
+    const bytes = readFileSync(join(dataDir, segmentName(segment)));
+    for (const frame of findFrames(bytes, { segment, offset: 0 })) {
+      const batch = decodeFrameBatch(bytes, frame.offset, frame);
+      if (!batch || typeof batch === 'string' || batch.type !== 'streams') continue;
+      const writes = writesIn(batch);
+      if (writes === 'malformed') throw new Error(`segment ${segment} in ${dataDir} has a malformed write`);
+      yield* writes;
+    }
+  }
+}
+
+function* usesOf({ storedSteps, steps, firstAt }: LoggedWrite): Iterable<string> {
+  for (const { head } of storedSteps) if (isShorthand(head)) yield head.kind;
+  const appends = steps.flatMap(({ head }) => (head.kind === 'append' ? [head] : []));
+  const [first] = steps;
+  if (first?.head.kind === 'reply' && String(first.messages[0]).includes('"leftOut"') && appends.length > 1)
+    yield appends[0]?.finish ? 'complete-many' : 'add-many';
+
+  for (const { head } of steps) {
+    if (head.kind === 'group' && head.row.queue?.raises) yield 'raise';
+    if ((head.kind === 'append' || head.kind === 'mark') && head.job?.isRun) yield 'run';
+    if (head.kind !== 'position') continue;
+    const { stream, lease, offset } = head.position;
+    if (lease && openingOf(lease) !== undefined) yield 'opening';
+    // A shortcut leases or passes a message of its own write.
+    const append = appends.find(({ id }) => id === stream);
+    if (lease && append?.settings) yield 'take';
+    // The leader moves the group `QUEUE.dead` past new dead letters in log format 8 too.
+    if (!lease && append && offset > firstAt && !append.name.startsWith('dead/')) yield 'handled';
+  }
+}
+
+/** The names that `usesOf` gives to the writes in this folder. The node may be running. */
+export const usesOfFormat9 = (dataDir: string): ReadonlySet<string> =>
+  new Set([...writesInFolder(dataDir)].flatMap((write) => [...usesOf(write)]));
+
+/** What an application with plain jobs and workflows uses without asking for it. */
+export const automaticUses = ['addSlots', 'leaseSlots', 'endSlots', 'add-many', 'complete-many', 'take', 'handled'];
