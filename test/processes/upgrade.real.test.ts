@@ -30,6 +30,7 @@ import {
 } from '../support/upgrade.ts';
 import { Application } from '../support/upgradeApplication.ts';
 import { type Backlog, backlogOf } from '../support/upgradeBacklog.ts';
+import { automaticUses, usesOfFormat9 } from '../support/usesOfFormat9.ts';
 import { drain, ok } from '../support/wholeReads.ts';
 
 const Upgrade = suite('a rolling upgrade');
@@ -39,6 +40,7 @@ const firstWithWorkflows = '0.9.0';
 const hasWorkflows = (release: string): boolean => (newestFormatOf[release] as number) >= 6;
 const hasNewestFormat = (release: string): boolean => newestFormatOf[release] === newestFormat;
 const hasQueues = (release: string): boolean => (newestFormatOf[release] as number) >= 7;
+const hasJobState = (release: string): boolean => (newestFormatOf[release] as number) >= 8;
 
 /** How often each library must do each kind of work in a mixture of releases. Only the soak dwells in each. */
 const workPerMixture = isSoak ? 5 : 1;
@@ -170,6 +172,7 @@ async function addApplication(clients: Clients, application: Application, releas
   await application.startOrders(release);
   if (hasWorkflows(release)) await application.startWorkflows(release);
   if (hasQueues(release)) await application.startJobs(release);
+  if (hasJobState(release)) await application.startPlainJobs(release);
   const begunAt = performance.now();
   const served: Clients['served'] = async (count, running) => {
     await Promise.all([clients.served(count, running), application.served(isSoak ? 100 : 1, /orders/)]);
@@ -247,6 +250,7 @@ for (const release of isSoak ? keptReleases : [lastRelease]) {
         }
         const first = cluster.node(1);
         assert.is(await agreedFormat(first), newestFormatOf[release]);
+        if ((newestFormatOf[release] as number) < 9) assert.equal([...usesOfFormat9(first.dataDir)], []);
         const isUpgraded = !hasNewestFormat(release);
         await (isUpgraded ? upgradesFormat : keepsFormat)(cluster, clients, release, application);
         await Promise.all([
@@ -255,6 +259,8 @@ for (const release of isSoak ? keptReleases : [lastRelease]) {
           application.served(workPerMixture),
           backlog?.finish(),
         ]);
+        // The clients have run since before the upgrade, so they must have noticed it by themselves.
+        if (hasJobState(release)) await application.uses(automaticUses);
         await allIsWell(cluster, await clients.stop(), 3 * (1 + passes.length) + (isUpgraded ? 3 : 1));
         await succeeds(cluster.nodes, ['backup', backup]);
         assert.ok(

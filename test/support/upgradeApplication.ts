@@ -2,7 +2,7 @@
  * An application that is half way through a deploy: one process has the library of an earlier release, and another has today's.
  *
  * Each process places orders, bills the orders of both in one consumer group, and counts in a replica that both share. Once the log
- * format allows it, both also start, pay and run workflows, and share a job queue. The libraries hide every outage, so any call that
+ * format allows it, both also start, pay and run workflows, and share two job queues. The libraries hide every outage, so any call that
  * fails is a fault.
  */
 import * as assert from 'uvu/assert';
@@ -15,6 +15,7 @@ import { urlsOf } from './operator.ts';
 import { pause, type RealNode, untilTrue } from './realCluster.ts';
 import { libraryOf } from './releases.ts';
 import { Breaks } from './upgrade.ts';
+import { usesOfFormat9 } from './usesOfFormat9.ts';
 import { forwards, valuesOf } from './wholeReads.ts';
 
 const todaysLibrary = { ...xstate, connect, PermanentFailure, RetryLater };
@@ -34,6 +35,8 @@ const rest = { afterOrders: 100, ms: 150 };
 const countEveryMs = 500;
 const workflowEveryMs = 1_000;
 const jobsEveryMs = 1_000;
+/** The plain jobs of a burst are added at once and end at once, so that they can travel in batches. */
+const burst = { jobs: 8, everyMs: 1_000 };
 /**
  * A node that stops may have granted a lease that no worker has heard of. Its stream waits this long. On a busy machine a call can take
  * two seconds, and a lease that is not renewed in time counts as a crash.
@@ -180,6 +183,49 @@ export class Application {
       await queue.schedule('digest', 'scheduled', { everyMs: 1_000 });
       this.#addJobs(queue, release);
       if (release === today) this.#checks.push(() => this.#checkJobs(queue));
+    }
+  }
+
+  /** Starts the producers and workers of a queue that has only plain jobs, with this release and with today's. */
+  async startPlainJobs(oldRelease: string): Promise<void> {
+    const ids: string[] = [];
+    for (const release of [oldRelease, today]) {
+      const queue = this.#connect(await load(release)).queue<string, string>('thumbnails');
+      const countRun = this.#counter(`${release} runs plain jobs`);
+      const handle = async ({ value }: RunningJob<string>): Promise<string> => {
+        countRun();
+        await pause(20);
+        return value;
+      };
+      // One worker cannot take a whole burst.
+      void this.#watch(queue.work(handle, { concurrency: burst.jobs / 2, leaseMs, worker: release }).done);
+      const countBurst = this.#counter(`bursts of ${release} end`);
+      const runJob = async (value: string): Promise<void> => {
+        // Without an id of our own, only the library keeps a repeated call from adding a second job.
+        const job = await queue.add(value);
+        ids.push(job.id);
+        assert.is(await job.result(patience), value);
+      };
+      this.#repeat(burst.everyMs, async (n) => {
+        await Promise.all(Array.from({ length: burst.jobs }, (_, i) => runJob(`${release}-${n}-${i}`)));
+        countBurst();
+      });
+    }
+    this.#checks.push(() => this.#checkPlainJobs(ids));
+  }
+
+  /** Waits until every node has stored writes with all of these features of log format 9. */
+  async uses(features: readonly string[]): Promise<void> {
+    for (const { id, dataDir } of this.#nodes) {
+      let uses = usesOfFormat9(dataDir);
+      for (const feature of features)
+        await this.#until(`node ${id} to store a write with ${feature}`, async () => {
+          if (uses.has(feature)) return true;
+          // Reading the whole log is expensive, and holds up the clients in this process.
+          await pause(500);
+          uses = usesOfFormat9(dataDir);
+          return uses.has(feature);
+        });
     }
   }
 
@@ -377,6 +423,18 @@ export class Application {
         assert.ok(mailed.indexOf(`${round}-first`) < mailed.indexOf(`${round}-second`), `the order in ${round}`);
       const digests = await valuesOf(node, 'digests');
       assert.equal(digests, [...new Set(digests)], `the schedule's runs at node ${node.id}`);
+    }
+  }
+
+  /** Asserts that the record of each job has its value and one outcome, and that there are no other records. */
+  async #checkPlainJobs(ids: readonly string[]): Promise<void> {
+    const expected = ids.flatMap((id) => ['added', 'done'].map((what) => `jobs/thumbnails/${id} ${what}`)).sort();
+    for (const node of this.#nodes) {
+      const messages = await forwards(node, 'jobs/thumbnails/*');
+      // A lease that no worker has heard of runs out, and leaves an attempt.
+      const records = messages.filter(({ stream }) => !stream.includes('/attempts/'));
+      const stored = records.map(({ stream, value }) => `${stream} ${Object(value).state ?? 'added'}`);
+      assert.equal(stored.sort(), expected, `the plain jobs at node ${node.id}`);
     }
   }
 

@@ -178,10 +178,13 @@ class GroupBacklog extends Backlog {
 const tenantOptions = { tenant: 'acme', priority: 2, headers: { trace: 'ab12' } };
 const isRun = (name: string): boolean => name.endsWith('-schedule');
 
-/** Each fate has a plain job, a job of a tenant, one in a sequence and, where that is possible, the run of a schedule. */
+/** Each fate has a plain job, a job of a tenant, one in a sequence and, where that is possible, the run of a schedule. From log format 8, two more jobs hold a unique key. */
 class QueueBacklog extends Backlog {
   readonly #oldQueue: Queue<string, string> = this.oldLog.queue('backlog');
   readonly #queue: Queue<string, string> = this.log.queue('backlog');
+  readonly #uniqueJobs = this.oldFormat >= 8 ? ['waiting-unique', 'delayed-unique'] : [];
+  /** A job's id is its name, unless it has a unique key. */
+  readonly #ids = new Map<string, string>();
   #before: readonly unknown[] = [];
 
   async create(): Promise<void> {
@@ -202,6 +205,8 @@ class QueueBacklog extends Backlog {
     for (const id of this.named('cancelled')) assert.ok(await this.#oldQueue.job(id).cancel());
     for (const fate of ['running', 'retrying'])
       await this.#addJob(`waiting-behind-${fate}`, { sequence: `${fate}-sequence` });
+    for (const id of this.#uniqueJobs)
+      await this.#addJob(id, { unique: id, ...(fateOf(id) === 'delayed' && { afterMs: hourMs }) });
 
     const before = await this.#look(this.#oldQueue);
     for (const { id, state } of before) assert.is(state, stateByFate[fateOf(id)], id);
@@ -211,6 +216,9 @@ class QueueBacklog extends Backlog {
   async isUnchanged(): Promise<void> {
     for (const queue of [this.#oldQueue, this.#queue])
       for (const [i, job] of (await this.#look(queue)).entries()) assert.equal(job, this.#before[i], job.id);
+    for (const queue of [this.#oldQueue, this.#queue])
+      for (const unique of this.#uniqueJobs)
+        assert.is((await queue.add('again', { unique })).id, this.#ids.get(unique));
   }
 
   async finish(): Promise<void> {
@@ -219,7 +227,8 @@ class QueueBacklog extends Backlog {
     const recordsRuns = this.oldFormat >= 8;
     const known = this.names.filter((name) => recordsRuns || !isRun(name) || stateByFate[fateOf(name)] !== 'done');
     const done = recordsRuns ? 8 : 6;
-    const counts = { delayed: 3, waiting: 10, running: 4, retrying: 4, done, dead: 4, cancelled: 3 };
+    const [delayed, waiting] = this.#uniqueJobs.length > 0 ? [4, 11] : [3, 10];
+    const counts = { delayed, waiting, running: 4, retrying: 4, done, dead: 4, cancelled: 3 };
     assert.equal(await queue.counts(), counts);
     assert.equal(
       (await all(queue.jobs())).map(({ value, status }) => `${value} ${status.state}`).sort(),
@@ -245,6 +254,10 @@ class QueueBacklog extends Backlog {
         assert.equal(status, fateOf(id) === 'cancelled' ? { state: 'cancelled' } : { state: 'done', result }, id);
       }
     for (const name of this.names.filter(isRun)) assert.ok(await queue.unschedule(name), `${name} is gone`);
+    for (const unique of this.#uniqueJobs) {
+      const job = await queue.add('again', { unique, afterMs: hourMs });
+      assert.ok(job.isNew && (await job.cancel()), `the key ${unique} is still held`);
+    }
   }
 
   async #add(fate: Fate): Promise<void> {
@@ -258,9 +271,10 @@ class QueueBacklog extends Backlog {
     await this.#oldQueue.schedule(name, name, { everyMs: hourMs, at: new Date() });
   }
 
-  async #addJob(id: string, options: JobOptions): Promise<void> {
-    this.names.push(id);
-    await this.#oldQueue.add(id, { ...options, id });
+  async #addJob(name: string, options: JobOptions): Promise<void> {
+    this.names.push(name);
+    const job = await this.#oldQueue.add(name, options.unique ? options : { ...options, id: name });
+    this.#ids.set(name, job.id);
   }
 
   #work(queue: Queue<string, string>, concurrency: number): Consumer {
@@ -279,8 +293,7 @@ class QueueBacklog extends Backlog {
   }
 
   #look(queue: Queue<string, string>) {
-    const ids = this.names.filter((name) => !isRun(name));
-    return Promise.all(ids.map(async (id) => ({ id, ...(await queue.job(id).status()) })));
+    return Promise.all([...this.#ids].map(async ([name, id]) => ({ id: name, ...(await queue.job(id).status()) })));
   }
 }
 
