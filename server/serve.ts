@@ -3,7 +3,6 @@ import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
 import type { Logger } from './logger.ts';
 import { requirePackageFile } from './packageFile.ts';
-import { problemsOnStderr, withoutPeers } from './problemsOnStderr.ts';
 import type { serveNode } from './serveNode.ts';
 import type { NodeListeners, Serving } from './startNode.ts';
 
@@ -16,12 +15,7 @@ import type { NodeListeners, Serving } from './startNode.ts';
  * @param logger By default, warnings and errors go to stderr.
  * @param on `failed` is called if the node cannot go on, and must end the process. By default, that is an uncaught exception.
  */
-export async function serve(
-  config: Config,
-  logger: Logger = problemsOnStderr(config.peers.length === 0 ? withoutPeers : {}),
-  on: NodeListeners = {},
-  clock?: Clock,
-): Promise<Serving> {
+export async function serve(config: Config, logger?: Logger, on: NodeListeners = {}, clock?: Clock): Promise<Serving> {
   // Loading the node only now keeps it, and its dependencies, out of the import and out of the application's bundle.
   const node = requirePackageFile('dist/library/serveNode.cjs') as { readonly serveNode: typeof serveNode };
   return node.serveNode(config, logger, on, clock);

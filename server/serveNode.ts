@@ -2,11 +2,17 @@
 import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
 import type { Logger } from './logger.ts';
+import { problemsOnStderr, withoutPeers } from './problemsOnStderr.ts';
 import { StartFault } from './startFault.ts';
 import { type NodeListeners, type Serving, startNode } from './startNode.ts';
 import { untilWritable } from './writable.ts';
 
-export async function serveNode(config: Config, logger: Logger, on: NodeListeners, clock?: Clock): Promise<Serving> {
+export async function serveNode(
+  config: Config,
+  logger: Logger = problemsOnStderr(config.peers.length === 0 ? withoutPeers : {}),
+  on: NodeListeners = {},
+  clock?: Clock,
+): Promise<Serving> {
   const { facade, stop, failure } = await startNode(config, logger, on, { clock });
   if (config.peers.length > 0) return { facade, stop };
 
