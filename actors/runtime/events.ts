@@ -423,6 +423,7 @@ export type WriterProgress =
   | { readonly type: 'files.dropped'; readonly before: Index; readonly isDone: boolean }
   | { readonly type: 'order.saved' }
   | { readonly type: 'commit.marked'; readonly commit: Index }
+  | { readonly type: 'end.saved' }
   /** Whether the next segment fits on the disk has changed. */
   | { readonly type: 'room.changed' }
   | { readonly type: 'group.due' }

@@ -188,6 +188,8 @@ export class Writer {
       case 'commit.marked':
         queue.markedCommit = event.commit;
         return this.#goOn();
+      case 'end.saved':
+        return this.#finish();
       case 'room.changed':
         return this.#noteRoom();
       case 'retry.due':
@@ -248,7 +250,7 @@ export class Writer {
     else if (!this.#isFinishing) this.#scheduleMarker();
     // A final marker records the commit index for the next startup.
     else if (queue.commit > queue.markedCommit) this.#mark();
-    else this.#finish();
+    else this.#saveEnd();
   }
 
   /** Schedules a marker if the commit index is not yet recorded on disk. */
@@ -303,6 +305,14 @@ export class Writer {
       if (outcome.kind === 'failed') return this.#fail(outcome.error.message);
       this.#tellSelf({ type: 'commit.marked', commit }); // Even if the disk was full: the marker is only a hint for startup.
     });
+  }
+
+  /** After a clean stop no write can be torn, so the next start must find all that was written (R-D3). */
+  #saveEnd(): void {
+    this.#state = 'busy';
+    this.#input.queue.segments.saveEnd((outcome) =>
+      outcome.kind === 'failed' ? this.#fail(outcome.error.message) : this.#tellSelf({ type: 'end.saved' }),
+    );
   }
 
   #dropUpTo(before: Index): void {

@@ -17,8 +17,8 @@
  *   can be deleted without one.
  * - Segments may start small and grow (segmentSizes.ts). A write that is too large for the next one waits for a larger one.
  * - A segment that holds an erasure is closed before it is full, and shortened, so that it can be deleted in time (R-D5).
- * - The log's extent is saved after the first write to a segment and before that is reported, and also before a segment is
- *   shortened. So it names the newest segment with acknowledged entries, and never claims more than the disk holds.
+ * - The log's extent is saved after the first write to a segment and before that is reported, before a segment is shortened,
+ *   and at a clean stop. So it names the newest segment with acknowledged entries, and never claims more than the disk holds.
  * - Segments are never reused. A frame replaces everything after `previous`, but never a committed entry (R7).
  * - A read returns only complete, live, verified and contiguous batches, starting with the one that holds `after + 1`.
  * - The log may start at any index. Files are deleted oldest first, after a marker has recorded the new start on disk (R35). A
@@ -307,6 +307,11 @@ export class SegmentedLog {
     this.#begin([marker], commit, done);
   }
 
+  /** Saves the present end as the log's extent. No write may be in flight. */
+  saveEnd(done: (outcome: WriteOutcome) => void): void {
+    this.#saveExtent(this.extent, done, () => done({ kind: 'written' }));
+  }
+
   /** Whether `drop` would find a file to delete. */
   hasFileBefore(first: Index): boolean {
     return (this.#locations.beginningBefore(first)?.before.index ?? 0) > this.beginning.index;
@@ -458,7 +463,7 @@ export class SegmentedLog {
       this.#prepareEarly();
       this.#unlink();
       if (this.extentKeeper?.extent?.segment === this.#segment) done({ kind: 'written' });
-      else this.#saveExtent(this.extent, done, () => done({ kind: 'written' }));
+      else this.saveEnd(done);
     });
   }
 

@@ -67,7 +67,7 @@ export const reasons: readonly Reason[] = [
     reason: 'Only a backup that has failed changes. The backup of an empty log still restores.',
   },
   {
-    lines: ['in which a message had been changed', 'opened a damaged log'],
+    lines: ['in which a message had been changed', 'opened a damaged log', 'overwritten with zeros after a clean stop'],
     reason:
       'Only damaged data is refused. The tests of backups still extend files that are whole or cut, and logs still open after kill -9.',
   },

@@ -222,6 +222,18 @@ test('a damaged folder is refused with the reason', async ({ open, dir }) => {
   assert.equal([code, /identity/.test(message)], ['NODE_FAILED', true]);
 });
 
+test('a folder whose last write has turned into zeros since it was closed is refused', async ({ open, dir }) => {
+  const log = await open();
+  await log.append('first');
+  await log.append('second');
+  await log.close();
+  const file = join(dir, 'segment-0000000001');
+  const bytes = readFileSync(file);
+  writeFileSync(file, bytes.fill(0, bytes.indexOf('second')));
+  const { code, message } = await failureOf(open());
+  assert.equal([code, /damaged/.test(message)], ['NODE_FAILED', true]);
+});
+
 test('commands reach an open log, open a closed one, and restore into a new one', async (world) => {
   const { open, command, parent, dir } = world;
   const file = join(parent, 'backup.ndjson');
