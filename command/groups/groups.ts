@@ -15,6 +15,7 @@ import { counted } from '../shared/counted.ts';
 import { spanOf } from '../shared/span.ts';
 import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
+import { noteOnRights } from '../shared/target.ts';
 import { staleCallsTo } from '../streams/streams.ts';
 import { tableOfTenants, wordsOfLimits, wordsOfLimitUse } from './groupLimits.ts';
 
@@ -48,7 +49,7 @@ that it waits for, and the 20 tenants and 20 streams with the most lag.
 async function list(context: CommandContext): Promise<void> {
   const rows = await context.log.listGroups({ signal: context.signal });
   if (context.isJson) for (const row of rows) await context.out.say(`${JSON.stringify(row)}\n`);
-  else if (rows.length === 0) context.warn('There are no consumer groups.\n');
+  else if (rows.length === 0) context.warn(`There are no consumer groups.\n${noteOnRights(context.target)}`);
   else await context.out.say(tableOf(rows));
 }
 

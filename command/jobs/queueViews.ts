@@ -10,6 +10,7 @@ import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { describeQueue, listQueues, pageOfJobs } from '../shared/queueCalls.ts';
 import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
+import { noteOnRights } from '../shared/target.ts';
 import { filterIn } from './jobInput.ts';
 
 const jobsInPage = 100;
@@ -21,7 +22,7 @@ export async function showCounts(name: string | undefined, context: CommandConte
   const calls = new StreamCalls(context);
   const reading = name === undefined ? listQueues(calls, signal) : Promise.all([describeQueue(calls, name)]);
   const queues = await withUpgradeHint(reading, 'counting jobs');
-  if (queues.length === 0) return warn('There are no queues.\n');
+  if (queues.length === 0) return warn(`There are no queues.\n${noteOnRights(context.target)}`);
   if (queues.some(({ ready }) => !ready))
     for (const words of wordsOfSuspensions(await calls.listGroups())) warn(`${words}\n`);
   if (isJson) return out.say(queues.map((queue) => `${JSON.stringify(queue)}\n`).join(''));

@@ -41,12 +41,12 @@ export async function runInFolder(wanted: Wanted, io: Io, run: (target: Target) 
     return error.code;
   }
   const { url, token } = reached.access;
-  const target = {
+  const target: Target = {
     urls: [url],
     timeoutMs: wanted.timeoutMs,
     // The command never takes the folder over, because a program that is restarting would find it in use.
     fetch: followingFetch(reached.access, () => liveAccessTo(wanted.dir).catch(() => undefined)),
-    ...(token !== undefined && { auth: () => token }),
+    ...(token !== undefined && { auth: () => token, hasAllRights: true }),
   };
   return run(target).finally(reached.leave);
 }

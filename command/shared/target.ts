@@ -14,7 +14,13 @@ export interface Target {
   readonly fetch?: typeof fetch;
   /** Set if the only address is that of the node in this container. */
   readonly isOwnNode?: true;
+  /** Set if the token comes from a folder of `openLog`, and so has every right. */
+  readonly hasAllRights?: true;
 }
+
+/** Adds a line to the report of an empty listing if a token may have hidden something. */
+export const noteOnRights = ({ auth, hasAllRights }: Target): string =>
+  auth && !hasAllRights ? 'The listing has only what your token may read.\n' : '';
 
 /** The log of `openLog` in this folder. folderTarget.ts finds its address. */
 export interface Folder extends Pick<Target, 'timeoutMs'> {

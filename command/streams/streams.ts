@@ -11,6 +11,7 @@ import type { NodeAnswer } from '../shared/nodes.ts';
 import { routingOptions } from '../shared/routing.ts';
 import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
+import { noteOnRights } from '../shared/target.ts';
 import { actions, planAction } from './streamActions.ts';
 
 export const streams = clientCommand({
@@ -56,8 +57,9 @@ async function list(prefix: string, context: CommandContext): Promise<void> {
     }
     isFirst = false;
   }
-  if (isFirst && !context.isJson)
-    context.warn(prefix ? `No stream begins with ${prefix}\n` : 'There are no streams.\n');
+  if (!isFirst || context.isJson) return;
+  const none = prefix ? `No stream begins with ${prefix}` : 'There are no streams.';
+  context.warn(`${none}\n${noteOnRights(context.target)}`);
 }
 
 function cellsOf(row: ListedStream): readonly string[] {

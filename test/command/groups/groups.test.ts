@@ -178,6 +178,14 @@ Groups('a refused token is named by the variable that holds it', async (user) =>
     await user.fails(line, /^the node needs a token. Set API_TOKEN/);
 });
 
+Groups('an empty listing says that a token may hide something', async (user) => {
+  for (const word of ['groups', 'jobs', 'streams']) {
+    assert.not.match((await user.succeeds(word)).err, 'token');
+    const { err } = await run(user.urls, [word], { env: { API_TOKEN: 'secret' } });
+    assert.match(err, /^There are no .*\nThe listing has only what your token may read/);
+  }
+});
+
 slow(Groups)('read --group keeps its lease for a reader that is slower than the lease', async (user) => {
   await aGroup(user, ['a', 'b', 'c'], { lease_ms: 1_000 });
   let renewals = 0;
