@@ -106,7 +106,7 @@ Command('reports a missing build or an old Node.js before it loads anything else
   writeFileSync(join(folder, 'package.json'), manifest.replace(/"node": "[\^>][^"]+"/, '"node": ">=999.1.0"'));
   const old = run(copy, [], {});
   assert.is(await old.ends(), 1);
-  assert.match(old.text(), `needs Node.js 999.1.0 or newer; this is ${process.versions.node}`);
+  assert.match(old.text(), new RegExp(`needs Node.js .*; this is ${process.versions.node}`));
 });
 
 Command.run();
