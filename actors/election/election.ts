@@ -180,8 +180,10 @@ const chart = setup({
     noteHealed: ({ context: { ballot } }) => {
       ballot.damaged = false;
     },
-    noteLeaving: ({ context: { ballot } }) => {
-      ballot.leaving = true;
+    /** Pings at once, because the node may be gone before its next heartbeat, and its peers would count a failure (R100). */
+    noteLeaving: (acting, leading: boolean) => {
+      acting.context.ballot.leaving = true;
+      ping(acting, leading, 0);
     },
     noteDurable: ({ context: { ballot, writes }, event }) => {
       writes.promiseSince = null;
@@ -228,6 +230,8 @@ const chart = setup({
     drain,
     sendHandover,
     resume,
+    /** Events are delivered in order, so by way of this one, the ping passes the pipeline before the node can stop it. */
+    letPingOut: ({ self, system }) => tell({ self, system }, 'election', { type: 'ping.passed' }),
     announceLeft: ({ self, system }) => tell({ self, system }, 'node', { type: 'office.left' }),
   },
 }).createMachine({
@@ -284,7 +288,8 @@ const chart = setup({
       actions: [{ type: 'noteConfiguration', params: ({ event }) => event.configuration }, 'endRest'],
     },
     'damage.cleared': { actions: 'noteHealed' },
-    'node.leave': { actions: ['noteLeaving', 'announceLeft'] },
+    'node.leave': { actions: [{ type: 'noteLeaving', params: false }, 'letPingOut'] },
+    'ping.passed': { actions: 'announceLeft' },
   },
   states: {
     follower: {
@@ -403,7 +408,7 @@ const chart = setup({
           actions: [{ type: 'stepDown', params: ({ event }) => ({ why: 'stuck', reason: event.reason }) }, 'turnGrey'],
         },
         'disk.filled': { actions: [{ type: 'noteDisk', params: true }, 'endRest', 'checkOffice'] },
-        'node.leave': { actions: ['noteLeaving', 'endRest', 'checkOffice'] },
+        'node.leave': { actions: [{ type: 'noteLeaving', params: true }, 'endRest', 'checkOffice'] },
       },
       states: {
         establishing: { on: { 'barrier.committed': { guard: 'isMine', target: 'leading', actions: 'established' } } },

@@ -225,7 +225,12 @@ export function announceDiskSpace({ context, self, system }: Args): void {
   }
 }
 
-export function ping({ context, self, system }: Acting, leading: boolean): void {
+/** Leases age by `intervalMs`, so that is 0 for a ping between two heartbeats. */
+export function ping(
+  { context, self, system }: Acting,
+  leading: boolean,
+  intervalMs = context.timers.intervalMs,
+): void {
   const { ballot } = context;
   const at = now({ context });
   announceDiskSpace({ context, self, system });
@@ -235,7 +240,7 @@ export function ping({ context, self, system }: Acting, leading: boolean): void 
   tell({ self, system }, 'pipeline', {
     type: 'ping.fill',
     timing: ballot.timing,
-    intervalMs: context.timers.intervalMs,
+    intervalMs,
     quorumConnected: ballot.quorumConnected(at),
     hasLeader: ballot.leaderAlive(at),
     ping: {

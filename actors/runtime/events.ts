@@ -197,6 +197,7 @@ export type ElectionEvent =
   | ConfigurationChanged
   | { readonly type: 'damage.cleared' }
   | { readonly type: 'node.leave' }
+  | { readonly type: 'ping.passed' }
   | PeerConnected
   | PeerDisconnected;
 

@@ -492,7 +492,7 @@ export class SimulatedCluster {
     if (!machine.node) return;
     machine.process.kill();
     machine.disk.crash(how === 'power' || how === 'failpoint' ? 'power' : 'kill');
-    this.network.crash(id, { silent });
+    this.network.crash(id, { silent, isOrderly: how === 'stop' });
     machine.node = null;
     this.#options.watch?.ended?.(id, how);
   }

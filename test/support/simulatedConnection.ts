@@ -220,10 +220,11 @@ export class End implements Connection {
   }
 
   /** Called when the process dies. The kernel resets the connection, unless `silent` is set (a power cut). */
-  die(silent: boolean): void {
+  die(silent: boolean, isOrderly = false): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
-    this.breakOff(silent ? undefined : 'connection reset by peer');
+    if (isOrderly) this.#options.out.push({ kind: 'end', reason: 'connection reset by peer' });
+    else this.breakOff(silent ? undefined : 'connection reset by peer');
   }
 
   /** Drops this side of the connection without notifying the other side (a half-open connection). */

@@ -175,13 +175,16 @@ export class SimulatedNetwork {
     for (const end of this.#ends) if (end.self === id && end.peer === other) end.forget(swallows);
   }
 
-  /** Kills a node's process, so its ports never call back again. If `silent`, its peers notice nothing until it restarts. */
-  crash(id: NodeId, { silent = false } = {}): void {
+  /**
+   * Kills a node's process, so its ports never call back again. If `silent`, its peers notice nothing until it restarts. If
+   * `isOrderly`, all that it has sent still arrives, as when a node closes its connections.
+   */
+  crash(id: NodeId, { silent = false, isOrderly = false } = {}): void {
     const host = this.#host(id);
     host.down = silent;
     host.process?.kill();
     for (const end of this.#ends) {
-      if (end.process === host.process) end.die(silent);
+      if (end.process === host.process) end.die(silent, isOrderly);
     }
   }
 

@@ -160,6 +160,18 @@ Fitness('is not one that restarts on purpose, however often (R100)', () => {
   }
 });
 
+Fitness('is not a follower that stops on purpose between two heartbeats (R100)', () => {
+  const world = new SickWorld(1);
+  const { cluster } = world;
+  for (let round = 0; round < 4; round++) {
+    cluster.stop(1);
+    cluster.runUntil(() => !cluster.isUp(1));
+    cluster.start(1);
+    cluster.run(3010);
+  }
+  assert.not.match(world.scenario.withLogLines(''), 'node_sick');
+});
+
 Fitness('is not one whose pauses grow slowly, because the timeout grows with them (R102)', () => {
   const world = new SickWorld(1);
   const { cluster, scenario } = world;
