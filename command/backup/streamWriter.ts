@@ -19,6 +19,7 @@ import {
   withUpgradeHint,
 } from '../shared/streamCalls.ts';
 import { haveSameLimits, type KeepLimits } from './savedFinish.ts';
+import { timersWithoutTie } from './sequenceOrder.ts';
 import { type StreamPiece, timersJson } from './streamsFile.ts';
 import { hasTimeRunOut, limitsAtOnce, mayBeCleanedUp, notNew, type StreamsPlan, wantedOf } from './streamsPlan.ts';
 import { cronsIn, isRunIn, timersInWrite, timersSetIn } from './timerCounts.ts';
@@ -114,9 +115,14 @@ export class StreamWriter {
     const step = cronsIn(timers) > 0 ? scheduleLimits.cronsInWrite : timersInWrite;
     const limits = limitsAtOnce(piece, this.#plan);
     const setsLimits = limits !== undefined && timersSet === 0 && !haveSameLimits(limits, row?.finish);
-    if (setsLimits) await this.#finish([], this.#tail, limits, timers.slice(0, step));
-    for (let from = setsLimits ? step : timersSet; from < timers.length; from += step)
-      await this.#plan.calls.changeTimers(stream, timersJson(timers.slice(from, from + step)));
+    let from = timersSet;
+    const takeTimers = (): readonly SavedTimer[] => {
+      const count = timersWithoutTie(stream, timers.slice(from, from + step));
+      from += count;
+      return timers.slice(from - count, from);
+    };
+    if (setsLimits) await this.#finish([], this.#tail, limits, takeTimers());
+    while (from < timers.length) await this.#plan.calls.changeTimers(stream, timersJson(takeTimers()));
     if (closed) await this.#send({ path: pathOf(stream), method: 'POST', headers: { 'Stream-Closed': 'true' } });
   }
 

@@ -13,6 +13,7 @@ import { NameSet } from './nameSet.ts';
 import { QueuesRestore } from './queuesRestore.ts';
 import { RowFinder } from './rowFinder.ts';
 import type { KeepLimits } from './savedFinish.ts';
+import { SequenceOrder } from './sequenceOrder.ts';
 import {
   type Header,
   headerOf,
@@ -32,6 +33,7 @@ export interface StreamsPlan {
   readonly groups: GroupsRestore;
   readonly queues: QueuesRestore;
   readonly addedTimes: AddedTimes;
+  readonly sequenceOrder: SequenceOrder;
   readonly checkpoint: Checkpoint;
   /** What the checkpoint of an earlier run says. */
   readonly verified: Totals | undefined;
@@ -58,7 +60,8 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   const addedTimes = new AddedTimes([...queues.saved.keys()]);
   const checkpoint = new Checkpoint(header, calls);
   const verified = await checkpoint.read();
-  const plan = { calls, names, groups, queues, addedTimes, checkpoint, verified, overdue, header };
+  const sequenceOrder = new SequenceOrder();
+  const plan = { calls, names, groups, queues, addedTimes, sequenceOrder, checkpoint, verified, overdue, header };
   const finder = new RowFinder(calls);
   let needsFormat7 = false;
   let hasFinishes = false;
@@ -67,6 +70,7 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
     groups.learn(piece);
     queues.learn(settings.stream);
     addedTimes.learn(piece);
+    sequenceOrder.learn(piece);
     hasFinishes ||= piece.finish !== undefined;
     if (!isLast || verified) continue;
     needsFormat7 ||= hasRouting(settings) || timers.some(isSchedule);
@@ -103,11 +107,11 @@ const completed = (row: ListedStream, { closed, truncated, tenant, priority }: S
 });
 
 export function piecesToRestore(
-  { groups, queues, addedTimes }: StreamsPlan,
+  { groups, queues, addedTimes, sequenceOrder }: StreamsPlan,
   job: RestoreJob,
 ): AsyncGenerator<StreamPiece> {
   const pieces = groups.fitLetters(piecesIn(streamsPathOf(job.path), job));
-  return groups.notes.addTo(queues.count > 0 ? addedTimes.addTo(pieces) : pieces);
+  return groups.notes.addTo(sequenceOrder.sort(queues.count > 0 ? addedTimes.addTo(pieces) : pieces));
 }
 
 export const wantedOf = (settings: StreamSettings, { overdue }: Pick<StreamsPlan, 'overdue'>): StreamSettings =>

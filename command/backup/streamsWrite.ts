@@ -8,6 +8,7 @@ import { ExitError } from '../shared/exitError.ts';
 import { hasCode, parallelStreams } from '../shared/streamCalls.ts';
 import type { RestoreJob } from './jobs.ts';
 import { RowFinder } from './rowFinder.ts';
+import { timersWithoutTie } from './sequenceOrder.ts';
 import { pieceBytes, pieceMessages, type StreamPiece, timersJson } from './streamsFile.ts';
 import { limitsAtOnce, piecesToRestore, type StreamsPlan } from './streamsPlan.ts';
 import { appendJson, StreamWriter } from './streamWriter.ts';
@@ -58,6 +59,7 @@ function shareOfWrite({ settings, values, timers, finish, isLast }: StreamPiece)
   if (!isLast || !hasUsualType || closed || expires_at || truncated || values.length + timers.length === 0)
     return Number.POSITIVE_INFINITY;
   if (finish && finish.count < values.length) return Number.POSITIVE_INFINITY;
+  if (timersWithoutTie(settings.stream, timers) < timers.length) return Number.POSITIVE_INFINITY;
   const bytes = values.reduce((sum, { length }) => sum + length, timersJson(timers).length);
   const timersShare = timers.length / timersInWrite + cronsIn(timers) / scheduleLimits.cronsInWrite;
   return bytes / pieceBytes + values.length / pieceMessages + timersShare;

@@ -1,15 +1,23 @@
 /** The order in which delayed jobs become due, and so join their sequences. Pure. */
+import type { StreamRow } from '../streams/rows.ts';
 import type { Timer } from '../streams/timers.ts';
 import { folderOf, ownTimer, prefixOf, queueNameOf } from './names.ts';
 import { asOpenJob, type JobRow, type Table } from './state.ts';
 
+/** The record of the job that a timer is named after, if any. It has no mark yet if its queue is new (R93). */
+export function recordDelayedBy(table: Table, { stream, name }: Timer): StreamRow | undefined {
+  const row = table.get(stream);
+  const queue = row && queueNameOf(row.name);
+  if (!row || queue === undefined) return undefined;
+  const folder = folderOf(row.name);
+  if (folder === 'sequences') return table.named(prefixOf(queue) + name);
+  return !folder && name === ownTimer ? row : undefined;
+}
+
 /** The open job that a timer makes due, if any. */
-export function jobDelayedBy(table: Table, { stream, name }: Timer): JobRow | undefined {
-  const row = table.jobs.isEmpty ? undefined : table.get(stream);
-  if (row?.job) return name === ownTimer ? asOpenJob(row) : undefined;
-  const queue = row && folderOf(row.name) === 'sequences' ? queueNameOf(row.name) : undefined;
-  const record = queue === undefined ? undefined : asOpenJob(table.named(prefixOf(queue) + name));
-  return record?.job.line === stream ? record : undefined;
+export function jobDelayedBy(table: Table, timer: Timer): JobRow | undefined {
+  const record = asOpenJob(recordDelayedBy(table, timer));
+  return record && (record.id === timer.stream || record.job.line === timer.stream) ? record : undefined;
 }
 
 /** One append has set both timers for the same time. The table has such timers in the order of their names. */
@@ -17,6 +25,6 @@ export const areTied = (a: Timer, b: Timer | undefined): boolean => a.dueAt === 
 
 /** Sorts timers as they fire. Those of jobs that are tied go in the order in which the jobs were added. */
 export function inDueOrder(table: Table, timers: readonly Timer[]): Timer[] {
-  const addedAt = (timer: Timer): number => jobDelayedBy(table, timer)?.id ?? 0;
+  const addedAt = (timer: Timer): number => recordDelayedBy(table, timer)?.id ?? 0;
   return timers.toSorted((a, b) => a.dueAt - b.dueAt || a.setAt - b.setAt || addedAt(a) - addedAt(b));
 }

@@ -54,6 +54,19 @@ test('a sequence keeps its order through retries and deaths, and holds back no o
   assert.equal(await jobs[1]?.status(), { state: 'dead', failures: 2, error: 'broken failed' });
 });
 
+const steps = ['open', 'deposit', 'withdraw', 'close'];
+queueTests(Working)(
+  'overdue jobs in the first write to a queue join their sequence as they were added',
+  async (log) => {
+    const queue = log.queue<string>('q');
+    const runs: string[] = [];
+    const jobs = await queue.addAll(steps, (id) => ({ id, sequence: 's', at: new Date(0) }));
+    queue.work(({ value }) => void runs.push(value));
+    await Promise.all(jobs.map((job) => job.result()));
+    assert.equal(runs, steps);
+  },
+);
+
 test('a handler can add the next job of its own sequence', async (log) => {
   const queue = log.queue<number>('q');
   const runs: number[] = [];

@@ -74,6 +74,27 @@ Backup(
   },
 );
 
+Backup("a sequence's jobs that are due together keep their order", async (user) => {
+  const steps = ['open', 'deposit', 'withdraw', 'close', 'audit'];
+  const at = new Date(Date.now() + 10 * hourMs);
+  const options = (id: string) => ({ id, sequence: 's', at });
+  await withLog(user, async (log) => {
+    await log.queue<string>('q').addAll(steps.slice(0, 3), options);
+    for (const step of steps.slice(3)) await log.queue('q').add(step, options(step));
+  });
+  const file = await backUp(user);
+  await asUser(async (other) => {
+    await other.succeeds(['restore', file]);
+    await other.succeeds('jobs q --retry --state delayed');
+    const runs: string[] = [];
+    await withLog(other, async (log) => {
+      log.queue<string>('q').work(({ value }) => void runs.push(value));
+      await Promise.all(steps.map((id) => log.queue('q').job(id).result()));
+    });
+    assert.equal(runs, steps);
+  })();
+});
+
 Backup('a restore continues after a failure at any step, and workers of 0.10.0 then run its jobs', async (user) => {
   await withLog(user, addJobs);
   const file = await backUp(user);

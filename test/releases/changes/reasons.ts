@@ -72,6 +72,10 @@ export const reasons: readonly Reason[] = [
       'Only damaged data is refused. The tests of backups still extend files that are whole or cut, and logs still open after kill -9.',
   },
   {
+    lines: ['ran in the order of their ids'],
+    reason: "Only a wrong order changes. The release's tests of timers and of delayed jobs still run.",
+  },
+  {
     lines: ['It now has the mode 700'],
     reason:
       'Another user could not use such a log before either, because its token was private. Whoever makes the folder first still chooses its mode.',
