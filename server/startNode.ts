@@ -189,7 +189,14 @@ export async function startNode(
   const flushLog = (): void => logger.flushSync();
   const chaos =
     cuttable && new NodeChaos({ nodeId: config.nodeId, links: cuttable, logger: logger.module('chaos'), flushLog });
-  const disk = fileDisk(dataDir, fileSystem);
+  const disk = fileDisk(dataDir, fileSystem, {
+    onShortage: (error) =>
+      logger.write(
+        'warn',
+        'files_exhausted',
+        `the log must wait, although its disk is fine: ${explainDiskError(error)}`,
+      ),
+  });
   const removal = new RemovalGuard(dataDir, identityName, hasPeerPort ? undefined : on.failed);
   closers.push(() => removal.close());
   const node = createNode({

@@ -173,12 +173,12 @@ function makeAll(folder: string): string | undefined {
 /**
  * A Disk on an existing folder that no other process may write to (folderLock.ts). It ignores files that start with a dot. With
  * `isSparse`, a new file reads as zeros but has no blocks yet, which suits only a caller that fills it at once. `spareMs` is how
- * long a deleted file waits to be recycled.
+ * long a deleted file waits to be recycled. `onShortage` hears that an operation is waiting for a file descriptor.
  */
 export function fileDisk(
   folder: string,
   fileSystem: FileSystem = fileSystemAt(folder),
-  { isSparse = false, spareMs = 600_000 } = {},
+  { isSparse = false, spareMs = 600_000, onShortage = (_: NodeJS.ErrnoException): void => {} } = {},
 ): Disk {
   const { hasSyncFlag, folderFlags } = fileSystem;
   const fileFlags = hasSyncFlag ? constants.O_RDWR | constants.O_DSYNC : constants.O_RDWR;
@@ -193,13 +193,13 @@ export function fileDisk(
     name === undefined ? done() : unlink(path(name), () => removeUnfinished(others, done));
 
   const syncFolder = (done: DiskCallback): void => {
-    open(folder, folderFlags, (error, fd) => {
+    open(folder, folderFlags, onShortage, (error, fd) => {
       if (error) return done(cannotSync(error) ? success : failure(error));
       fsync(fd, (fault) => closeFile(fd, () => report(done)(fault && cannotSync(fault) ? null : fault)));
     });
   };
   const openFile = (name: string, done: DiskCallback<DiskFile>): void => {
-    open(path(name), fileFlags, (error, fd) => {
+    open(path(name), fileFlags, onShortage, (error, fd) => {
       if (error) return done(failure(error, undefined, folder));
       fstat(fd, (fault, stats) => {
         if (fault) return closeFile(fd, () => done(failure(fault)));
@@ -234,7 +234,7 @@ export function fileDisk(
   /** A spare keeps its name until it holds only zeros, so that the next process finds and frees it after a crash. */
   const fillAndName = (spare: string | null, name: string, bytes: number, done: DiskCallback<DiskFile>): void => {
     const from = spare ?? hidden(name);
-    open(path(from), spare ? 'r+' : 'w', (error, fd) => {
+    open(path(from), spare ? 'r+' : 'w', onShortage, (error, fd) => {
       if (error) return done(failure(error));
       (isSparse ? stretch : fill)(fd, 0, bytes, (filled) => {
         closeFile(fd, () => {

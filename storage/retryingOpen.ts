@@ -6,14 +6,23 @@ import { open as openAtOnce } from 'node:fs';
 
 const retryForMs = 30_000;
 const retryEveryMs = 50;
+const failuresBeforeWarning = 10;
 
 type Opened = (error: NodeJS.ErrnoException | null, fd: number) => void;
 
-export function open(path: string, flags: string | number, done: Opened): void {
+/** `waiting` is called once if the shortage lasts, because meanwhile it looks like a disk that hangs. */
+export function open(
+  path: string,
+  flags: string | number,
+  waiting: (error: NodeJS.ErrnoException) => void,
+  done: Opened,
+): void {
   const giveUpAt = performance.now() + retryForMs;
+  let failures = 0;
   const attempt = (): void =>
     openAtOnce(path, flags, (error, fd) => {
       const isShortage = error?.code === 'EMFILE' || error?.code === 'ENFILE';
+      if (isShortage && ++failures === failuresBeforeWarning) waiting(error);
       if (isShortage && performance.now() < giveUpAt) setTimeout(attempt, retryEveryMs);
       else done(error, fd);
     });

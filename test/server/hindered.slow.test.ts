@@ -68,23 +68,23 @@ for (const [what, command] of [
   });
 }
 
-Files('are waited for if they briefly run out', () => {
+Files('are waited for if they run out, and the wait is reported', () => {
   const folder = mkdtempSync(join(tmpdir(), 'files-'));
   const disk = JSON.stringify(new URL('../../storage/fileDisk.js', import.meta.url).href);
   const program = `
     import { closeSync, openSync } from 'node:fs';
     import { fileDisk } from ${disk};
-    const disk = fileDisk(${JSON.stringify(folder)});
     const taken = [];
+    const onShortage = ({ code }) => (console.log('waits for', code), taken.splice(0, 10).forEach(closeSync));
+    const disk = fileDisk(${JSON.stringify(folder)}, undefined, { onShortage });
     try { for (;;) taken.push(openSync('/dev/null')); } catch ({ code }) { console.log(code); }
-    setTimeout(() => taken.splice(0, 10).forEach(closeSync), 200);
     disk.create('segment', 4096, ({ ok, error }) => console.log(ok ? 'made' : error.message));`;
   const node = [process.execPath, '--input-type=module', '--eval', program];
   const { stdout } = spawnSync('sh', ['-c', 'ulimit -n 60; exec "$0" "$@"', ...node], {
     encoding: 'utf8',
     timeout: 60_000,
   });
-  assert.is(stdout, 'EMFILE\nmade\n');
+  assert.is(stdout, 'EMFILE\nwaits for EMFILE\nmade\n');
   rmSync(folder, { recursive: true });
 });
 
