@@ -4,6 +4,7 @@ import { type Connect, connectBy } from './connect.ts';
 import type { Reach } from './connection/nodes.ts';
 import { serverTransport, type Transport } from './connection/request.ts';
 import { type WorkerListener, workerListenerKey } from './copies.ts';
+import { untilIdle } from './idle.ts';
 import { addBatches } from './queues/addBatches.ts';
 import { rethrowFor } from './queues/failures.ts';
 import { listSchedules } from './queues/schedules.ts';
@@ -67,6 +68,7 @@ export const connectIn = (
       noteTaken,
       noteWait,
       drain: drainWorkers,
+      idle: untilIdle,
       consume,
       startWorkers: watching(startWorkersAs(workerName)),
     },

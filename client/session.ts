@@ -5,6 +5,7 @@ import type { Nodes, Reach } from './connection/nodes.ts';
 import { SessionPosition } from './connection/sessionPosition.ts';
 import { release, sourceKey } from './copies.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
+import type { untilIdle } from './idle.ts';
 import { Stream, type StreamParts } from './messages/appendFrom.ts';
 import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
@@ -72,6 +73,7 @@ export interface Platform extends Reach {
       readonly consume: typeof consume;
       readonly startWorkers: StartWorkers;
       readonly drain: typeof drainWorkers;
+      readonly idle: typeof untilIdle;
       readonly group: typeof groupOf;
       readonly workOnQueue: typeof workOnQueue;
       readonly listSchedules: typeof listSchedules;
@@ -291,7 +293,8 @@ export class Client<T> extends ClientSession<T> implements Log<T> {
     const draining = full?.drain(this.#shared, timeoutMs, signal);
     if (draining) await draining;
     closing.abort();
-    await within(runtime, until - runtime.now(), Promise.allSettled([...busy].map(({ idle }) => idle)), signal);
+    const calls: Promise<unknown> = full?.idle(this.#shared) ?? Promise.allSettled([...busy].map(({ idle }) => idle));
+    await within(runtime, until - runtime.now(), calls, signal);
     await Promise.all([...busy].map((each) => each.abandon(new Error('the client was closed'))));
     nodes.close();
   }

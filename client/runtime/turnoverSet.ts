@@ -2,6 +2,7 @@ const minAdditions = 128;
 
 /** What a `Set` and a `TurnoverSet` have in common. */
 export interface SetLike<T> extends Iterable<T> {
+  readonly size: number;
   has(thing: T): boolean;
   add(thing: T): unknown;
   delete(thing: T): boolean;

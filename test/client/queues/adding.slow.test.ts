@@ -200,6 +200,14 @@ test('a write that waits for its sequence keeps its other values, and close() wa
   assert.equal(await valuesOf(kit, 'rows'), [{ n: 0 }, { n: 1 }, { n: 2 }]);
 });
 
+test('close() waits for all writes of addAll', async (kit) => {
+  const log = connect(kit.url);
+  const adding = log.queue('q').addAll(numbers(1_700));
+  await log.close();
+  assert.is((await kit.queue('q').counts()).waiting, 1_700);
+  await adding;
+});
+
 test('a delayed job of a sequence can have any id', async (log) => {
   assert.ok((await log.queue('q').add(1, { id: 'a\nb', sequence: 's', afterMs: 1_000 })).isNew);
 });

@@ -76,6 +76,11 @@ export const reasons: readonly Reason[] = [
     reason: "Only a wrong order changes. The release's tests of timers and of delayed jobs still run.",
   },
   {
+    lines: ['did not wait for an `addAll`'],
+    reason: "The manual promised that wait, and it has the same timeout. The release's tests of `close()` still run.",
+  },
+  { lines: ['ran out of file descriptors'], reason: 'It only adds a line to the log of a node.' },
+  {
     lines: ['It now has the mode 700'],
     reason:
       'Another user could not use such a log before either, because its token was private. Whoever makes the folder first still chooses its mode.',
