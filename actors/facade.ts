@@ -150,6 +150,8 @@ export interface StreamsView {
   streamClock(): number;
   /** The log format that the cluster has agreed on. */
   readonly format: number;
+  /** The newest log format that the cluster may agree on by itself, before its first message (R40). */
+  maxInitialFormat(): number;
   readonly commit: Lamport;
   /** Messages before this offset have been trimmed (R50), and are not in the archive either. */
   readonly start: Lamport;

@@ -14,9 +14,16 @@ import { failureOf, setHeaders } from './answers.ts';
 
 const formatPollMs = 20;
 
+const formatTooOld = ({ format }: StreamsView): HttpError =>
+  new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${format}`);
+const stillAgreeing = (): HttpError =>
+  new HttpError('STARTING', 'the new cluster has not agreed on its log format yet', {
+    hint: 'Retry in a moment. If this lasts, check that all nodes are running and connected.',
+  });
+
 /**
  * A new cluster agrees on its format right after its first election, so on an empty log the call waits for that. A format that
- * supports trims shows that it has agreed already.
+ * supports trims shows that it has agreed already. If the wait ends first, the error must be one that clients retry.
  */
 export async function viewAt(node: NodeFacade, request: ReadRequest): Promise<StreamsView | HttpError> {
   const deadline = performance.now() + request.timeoutMs;
@@ -28,8 +35,9 @@ export async function viewAt(node: NodeFacade, request: ReadRequest): Promise<St
     if (isError(view)) return refusalOf(view);
     if (view.format >= formatOfStreams) return view;
     const hasAgreed = point.lastId > 0 || view.format >= formatOfTrims;
-    if (linearizable && (hasAgreed || performance.now() + formatPollMs >= deadline))
-      return new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`);
+    if (linearizable && hasAgreed) return formatTooOld(view);
+    if (linearizable && performance.now() + formatPollMs >= deadline)
+      return view.maxInitialFormat() >= formatOfStreams ? stillAgreeing() : formatTooOld(view);
     await sleep(formatPollMs);
   }
 }

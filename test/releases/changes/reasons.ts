@@ -22,6 +22,11 @@ export const reasons: readonly Reason[] = [
       'No program can rely on losing a job that it is running. The tests of `openLog` check that a handler that hangs still loses it, and that the leases of other workers are as before.',
   },
   {
+    lines: ['The first call to a new cluster with slow disks'],
+    reason:
+      'Only a wrong refusal is gone. The tests of the stream calls check that a cluster that needs `upgrade` gets the same code as before.',
+  },
+  {
     lines: ['a long outage after several short ones'],
     reason: "Only a false report is gone. The release's own test of a real outage still runs.",
   },
