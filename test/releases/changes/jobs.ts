@@ -163,7 +163,8 @@ export const jobs: readonly Program[] = [
   {
     lines: ['as they are at the call'],
     name: 'a prepared job can be kept as JSON, and `addAll` stores what `toJSON` returns, with all its digits',
-    async run({ log, call }) {
+    async run({ log, call, declare }) {
+      await declare('copied');
       const queue = log.queue('copied');
       const prepared = queue.prepare({ at: new Date(0) }, { id: 'a', sequence: 's', headers: { trace: 'ab12' } });
       await log.appendAll([JSON.parse(JSON.stringify(prepared))]);
@@ -171,7 +172,8 @@ export const jobs: readonly Program[] = [
       // Node 20 has no `rawJSON`.
       const long = Object(JSON).rawJSON?.(digits) ?? digits;
       await queue.addAll([{ toJSON: () => [long, 0.1 + 0.2] }]);
-      const { body } = await call('/v1/queues/copied/jobs');
+      const { status, body } = await call('/v1/queues/copied/jobs');
+      assert.is(status, 200, `${body}`);
       for (const text of ['{"at":"1970-01-01T00:00:00.000Z"}', '{"trace":"ab12"}', digits, '0.30000000000000004'])
         assert.match(`${body}`, text);
     },

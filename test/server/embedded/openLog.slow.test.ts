@@ -149,9 +149,9 @@ heavy(test)(
     const worker = log.queue('q').work(() => {});
     const job = await log.queue('idle').add(1);
     const waiting = [job.result(), all(log.follow()), all(log.stream('jobs/*').follow()), worker.done].map(failureOf);
-    // The node cannot create its next segment once the folder has another name.
+    let acknowledged = (await log.append('early')).id;
+    // The node fails when it notices that the folder has another name, which is at its next segment at the latest.
     renameSync(dir, join(parent, 'moved'));
-    let acknowledged = 0;
     const failure = await failureOf(
       (async () => {
         while (acknowledged < 500) acknowledged = (await log.append('x'.repeat(1_000_000))).id;
