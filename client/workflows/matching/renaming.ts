@@ -9,7 +9,7 @@ import { isMismatch } from '../mismatch.ts';
 import { isDelay, recordedDelay, todaysDelay } from './delays.ts';
 import { type Invocation, invocationsOf, todaysInvocations } from './invocations.ts';
 import { actionOf, logicOf, skipped, sourceOf } from './sources.ts';
-import { activeStatesOf, crowdedIn, statesToEnter } from './states.ts';
+import { activeStatesOf, crowdedIn, lacksRegion, statesToEnter } from './states.ts';
 
 /** Returns the new states that an operator has chosen to enter. */
 export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
@@ -98,12 +98,16 @@ export function applyChosenCode(actors: Actors, id: string): void {
  * finds comes from a deploy.
  *
  * XState can enter a state without having left it, as in a transition to its parent's history state. It can also drop a state without
- * running its exit.
+ * running its exit, or leave a region out of its value, which it fills in when the value is restored.
  */
 export function alignWithStates(actors: Actors, id: string, count: number): void {
-  const { state, effects } = actors.get(id);
-  const states = activeStatesOf(actors.machineOf(id).root, state);
+  const machine = actors.machineOf(id);
+  const { state: value, effects } = actors.get(id);
+  const named = activeStatesOf(machine.root, value);
+  const state = lacksRegion(named) ? machine.resolveState({ value, context: {} }).value : value;
+  const states = state === value ? named : activeStatesOf(machine.root, state);
   actors.update(id, {
+    state,
     isCrowded: crowdedIn(states) && true,
     effects: effects.flatMap((effect) => (isDelay(effect) ? (recordedDelay(effect, states) ?? []) : effect)),
   });

@@ -20,6 +20,14 @@ export function activeStatesOf(node: AnyStateNode, value: StateValue | undefined
 export const crowdedIn = (states: readonly AnyStateNode[]): AnyStateNode | undefined =>
   states.find((node) => node.type === 'compound' && states.filter(({ parent }) => parent === node).length > 1);
 
+/** Whether one of these active states is parallel, but has a region that is not among them. */
+export const lacksRegion = (states: readonly AnyStateNode[]): boolean =>
+  states.some(
+    (node) =>
+      node.type === 'parallel' &&
+      Object.values(node.states).some((region) => region.type !== 'history' && !states.includes(region)),
+  );
+
 /** Throws if the recorded state no longer exists, or was parallel and no longer is. */
 export function checkState(machine: AnyStateMachine, { state, isCrowded }: Actor, answers: Answers): void {
   const crowded = crowdedIn(activeStatesOf(machine.root, state));

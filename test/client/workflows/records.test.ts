@@ -75,6 +75,14 @@ Records('a state that XState enters again without leaving it is not taken for a 
   assert.is((await delaying.end()).snapshot.value, 'late');
 });
 
+Records('a region that XState leaves out of its value is not taken for a new one', () => {
+  const left = { initial: 'busy', states: { busy: { on: { go: 'history' } }, history: { type: 'history' } } };
+  const right = { after: { 1000: {} }, on: { go: '#(machine).away' } };
+  const away = { type: 'parallel', on: { pay: 'paid' } };
+  const instance = new PureInstance(aMachine({ open: { type: 'parallel', states: { left, right } }, away }));
+  assert.is(instance.send({ type: 'go' }).send({ type: 'pay' }).snapshot.status, 'done');
+});
+
 Records('an instance waits, and says why, if its state or its invocation is gone; it can still be cancelled', () => {
   for (const [states, reason] of [
     [{ paying: charging }, /the state "charging" no longer exists/],

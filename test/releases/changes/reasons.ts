@@ -27,6 +27,11 @@ export const reasons: readonly Reason[] = [
       'Only a wrong refusal is gone. The tests of the stream calls check that a cluster that needs `upgrade` gets the same code as before.',
   },
   {
+    lines: ['as if a deploy had added a region'],
+    reason:
+      'Only a false alarm is gone, and readers were already shown that region. The tests of deploys check that a region that is really new still makes the instance wait.',
+  },
+  {
     lines: ['a long outage after several short ones'],
     reason: "Only a false report is gone. The release's own test of a real outage still runs.",
   },
