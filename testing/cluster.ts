@@ -195,19 +195,23 @@ export class TestCluster {
     this.#clock.jump(ms);
   }
 
-  /** Advances the clock until the highest of these nodes leads, and all of them have caught up with it. */
+  /** Advances the clock until the highest fit node among these leads, and all of them have caught up with it. If none is fit, any may lead (R100). */
   async settle(nodes = this.nodes.filter(({ isRunning }) => isRunning)): Promise<void> {
-    const leaderId = Math.max(...nodes.map(({ id }) => id));
-    const statuses = () => nodes.map(({ parts }) => parts.facade.status());
-    const isLed = (): boolean => statuses().every((status) => status.leaderId === leaderId);
+    const statusOf = ({ parts }: TestNode) => parts.facade.status();
+    const rightfulLeader = (): TestNode | undefined => {
+      const fitIds = nodes.filter((node) => statusOf(node).fitness.state === 'fit').map(({ id }) => id);
+      const leader = nodes.find(({ id }) => nodes.every((node) => statusOf(node).leaderId === id));
+      return fitIds.length === 0 || leader?.id === Math.max(...fitIds) ? leader : undefined;
+    };
     // A new leader appends more than one entry of its own, so it must lead for a whole step. Clients may go on writing.
     for (let waitedMs = 0; waitedMs < settleWithinMs; waitedMs += 100) {
-      const target = isLed() ? this.node(leaderId).parts.facade.status().lastIndex : Number.POSITIVE_INFINITY;
+      const leader = rightfulLeader();
+      const target = leader ? statusOf(leader).lastIndex : Number.POSITIVE_INFINITY;
       await this.advance(100);
-      if (isLed() && statuses().every(({ commitIndex }) => commitIndex >= target)) return;
+      if (leader === rightfulLeader() && nodes.every((node) => statusOf(node).commitIndex >= target)) return;
     }
     throw new Error(
-      `node ${leaderId} did not lead within ${settleWithinMs / 1000} s: is a majority running and connected?`,
+      `the highest fit node did not lead within ${settleWithinMs / 1000} s: is a majority running and connected?`,
     );
   }
 
