@@ -1,5 +1,5 @@
 /**
- * Retention measures the age of messages by the wall clock times in the writes (R37). If one node's clock is a day ahead,
+ * Retention measures the age of messages by the wall clock times in the writes (R37). If the clocks jump a day ahead,
  * messages written a minute ago are removed.
  */
 

@@ -109,13 +109,13 @@ export const leadsAnew = (seed: number): readonly string[] => {
 const isInOffice = ({ cluster }: Scenario, id: NodeId): boolean =>
   cluster.node(id).root.system.get('election').getSnapshot().matches('inOffice');
 
-/** Retention is a little over a minute, and one node's wall clock jumps by a day. */
+/** Retention is a little over a minute, and all wall clocks jump by a day. A single one would be outvoted (R101). */
 export const keptForAWhile = (seed: number): readonly string[] => {
   const scenario = up(seed);
   scenario.ordered(2, { keep: { bytes: 0, seconds: 64 + (seed % 10) } });
   scenario.writeAlways(500);
   scenario.run(15_000);
-  scenario.cluster.jumpWall(1, 86_400_000);
+  for (const id of scenario.cluster.voters) scenario.cluster.jumpWall(id, 86_400_000);
   scenario.run(15_000);
   return end(scenario);
 };

@@ -102,8 +102,10 @@ export function unsteadyNode(plan: Sick, forMs: number, pauseMs?: number): strin
   const changes = world.changesSince(since);
   check(changes <= 4, `R100: the leader has changed ${changes} times`);
   const fitness = world.fitnessAt(witness, sick);
+  // Only a leader counts failures, and one of an older release cannot tell the witness.
+  const isTold = !plan.withoutVitals?.some((old) => old === cluster.leader);
   // A short pause is a failure only if it costs the node the lead.
-  if (changes > 0 || pauseMs === undefined)
+  if (isTold && (changes > 0 || pauseMs === undefined))
     check(fitness.state === 'sick', `R100: node ${sick} is ${JSON.stringify(fitness)}`);
   return [...wrong, ...scenario.verdict()];
 }
