@@ -25,10 +25,16 @@ export class StreamWriter extends real.StreamWriter {
     this.#isDeciding = true;
     return super.decide(submitted, at);
   }
-  /** Only the first use in a decision is replaced. The later ones apply its result. */
+  /** Only the table that the decision reads is replaced. The earlier use tells the time, and the later ones apply the result. */
   override get table(): StreamTable {
-    const table = this.#isDeciding ? this.#core.streams.table : super.table;
-    this.#isDeciding = false;
-    return table;
+    if (!this.#isDeciding) return super.table;
+    const committed = this.#core.streams.table;
+    return new Proxy(committed, {
+      get: (_, key) => {
+        if (key !== 'firstTime') this.#isDeciding = false;
+        const value = Reflect.get(committed, key);
+        return typeof value === 'function' ? value.bind(committed) : value;
+      },
+    });
   }
 }

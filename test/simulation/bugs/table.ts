@@ -87,7 +87,7 @@ export const seededBugs: readonly SeededBug[] = [
     8,
     /^I2|log continuity:|batch boundary:/,
   ]),
-  bug(['sameEpochCut', 'R7', 'replication/follower', ['one-way cut', 'slow disk'], 10, /R7|R8/]),
+  bug(['sameEpochCut', 'R7', 'replication/follower', ['one-way cut', 'slow disk'], 3, /R7|R8/]),
   bug(['tornTailTaken', 'R-D3', 'protocol/formats/record', ['power', 'slow disk'], 15, /^I[3-9]/], { seeds: 48 }),
   bug(['lamportForgets', 'PROTOCOL §9', 'clock', ['blackout'], 1, /^I10/]),
   // Membership changes
@@ -96,7 +96,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['learnersCount', 'R31', 'replication/leader/followers', ['wipe', 'isolate', 'kill'], 7, /^I5/]),
   bug(['promiseToAnyDisk', 'R31', 'protocol/election/ballot', 'foundDisk', 1, /^I1/]),
   bug(['bootsFromOne', 'R31', 'store/startup', ['wipe'], 2, /^H/]),
-  bug(['writesItselfOut', 'R30', 'replication/leader/changes', ['change'], 2, /^I17/]),
+  bug(['writesItselfOut', 'R30', 'replication/leader/changes', ['change'], 1, /^I17/]),
   bug(['idsGivenAgain', 'R42', 'protocol/membership/rescue', ['rescue', 'isolate', 'cut'], 8, /^H/]),
   // Trimming
   bug(['beginsThoughHeld', 'R34', 'replication/follower', 'endsAtStart', 1, /R7/]),
@@ -109,7 +109,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['lastFileFilled', 'R38', 'protocol/election/ballot', 'fullDisks', 1, /^R38/]),
   bug(['toldKeysUnread', 'R33', 'protocol/logicalLog', 'leadsAnew', 2, /^R10a/]),
   // Reads
-  bug(['tokenIgnored', 'PROTOCOL §6, §8', 'reads/reads', 'all', 1, /^H(13|14|15|20)/]),
+  bug(['tokenIgnored', 'PROTOCOL §6, §8', 'reads/reads', 'all', 5, /^H(13|14|15|20)/]),
   bug(['readBeforeBarrier', 'R6, PROTOCOL §6', 'replication/leader/leader', ['power', 'kill', 'isolate'], 28, /^H12/], {
     seeds: 40,
   }),
@@ -120,7 +120,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['unknownIsNotDone', 'R10', 'ingress/ingress', 'all', 1, /^H18/]),
   bug(['greetingForgets', 'R10a, R24', 'replication/leader/leader', ['reset', 'strand'], 2, /^H2/]),
   bug(['forwardsKept', 'R24', 'replication/leader/submissions', ['reset', 'slow disk'], 8, /^H2/]),
-  bug(['anyEpochForwards', 'R24', 'replication/leader/leader', ['stall', 'pause', 'strand'], 35, /^H2/]),
+  bug(['anyEpochForwards', 'R24', 'replication/leader/leader', ['stall', 'pause', 'strand'], 11, /^H2/]),
   bug(['laneOvertakes', 'R10a, R24', 'ingress/writeOrder', ['stop'], 22, /^H21/]),
   bug(['keysForgotten', 'PROTOCOL §8', 'store/startup', ['blackout', 'failpoint', 'power'], 5, /^H2/], { seeds: 140 }),
   bug(
@@ -136,9 +136,9 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['decidesOnCommitted', 'R43', 'replication/leader/streamWriter', ['slow disk'], 1, /^H22/], streams),
   bug(['refusesBeforeCommit', 'R44', 'replication/leader/streamWriter', ['slow disk'], 10, /^H22/], streams),
   bug(['conditionsBeforeKey', 'R45', 'replication/leader/deduplicator', ['reset'], 1, /^H22.*its key/], streams),
-  bug(['clockCountedTwice', 'R47', 'replication/core', ['stop'], 12, /^I38:.*early/], streams),
-  bug(['keptDuringTrim', 'R77', 'replication/leader/trimmer', ['trim'], 15, /^I27/], streams),
-  bug(['checkpointOfCommitted', 'R49', 'replication/leader/checkpointer', ['trim'], 4, /^I26/], streams),
+  bug(['clockCountedTwice', 'R47', 'replication/core', ['stop'], 13, /^I38:.*early/], streams),
+  bug(['keptDuringTrim', 'R77', 'replication/leader/trimmer', ['trim'], 1, /^I27/], streams),
+  bug(['checkpointOfCommitted', 'R49', 'replication/leader/checkpointer', ['trim'], 11, /^I26/], streams),
   bug(['startPassesTable', 'R49', 'replication/leader/trimmer', ['trim', 'kill'], 5, /^I26/], streams),
   bug(['imageUnconfirmed', 'R79', 'store/image/tableRecovery', ['trim', 'kill'], 5, /^I26/], streams),
   bug(['servesBeforeStart', 'R50', 'replication/core', 'copiesStreams', 1, /^I26/], streams),
@@ -167,7 +167,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['deadlinesForgotten', 'R58', 'protocol/groups/deadlines', ['stop'], 3, /^H26.*lag/], groups),
   // Timers and job control
   bug(['timerSurvivesFiring', 'R71', 'protocol/streams/decide', ['stop'], 2, /^I36:.*fired before/], controlled),
-  bug(['checkpointWithoutTimers', 'R71', 'protocol/streams/checkpoint', ['trim', 'stop'], 1, /^I26/], controlled),
+  bug(['checkpointWithoutTimers', 'R71', 'protocol/streams/checkpoint', ['trim', 'stop'], 12, /^I26/], controlled),
   bug(['lettersTakenTwice', 'R74', 'protocol/groups/decide', [], 3, /^I37:.*twice/], controlled),
   // The archive
   bug(['uploadsUncommitted', 'R61', 'archive/localLog', 'isolatedUploader', 1, /^I31/]),
@@ -187,7 +187,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['failoverRenewsLeases', 'R58', 'protocol/groups/leaseAges', 'manyFailovers', 1, /^R58: a dead worker/]),
   // Liveness: these bugs are safe, but prevent progress
   bug(['neverProbes', 'R13, R15', 'protocol/election/ballot', ['wall clock'], 1, /^I16/]),
-  bug(['neverHandsOver', 'R17', 'protocol/election/ballot', ['kill'], 7, /^I17/]),
+  bug(['neverHandsOver', 'R17', 'protocol/election/ballot', ['kill'], 11, /^I17/]),
   bug(['gateStaysShut', 'R10', 'ingress/gateway', ['isolate'], 1, /^I18/]),
   bug(['neverGoesBack', 'R7, R9', 'protocol/progress', ['isolate', 'power'], 1, /^I19/]),
   bug(['troubleUntold', 'PROTOCOL §6', 'reads/reads', ['isolate', 'blackout'], 9, /^I20/]),
