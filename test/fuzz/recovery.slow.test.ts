@@ -132,13 +132,16 @@ function strike(story: Story, blows: readonly DiskFault[], frames: readonly Kept
     const name = names[Math.floor(blow.segment * names.length)];
     if (name === undefined) return;
     const content = platter.content(name);
+    // An earlier blow may have swapped this segment for a smaller one.
+    const own = frames.filter(
+      ({ segment, offset, bytes }) => segment === numberOf(name) && offset + bytes.length <= content.length,
+    );
     switch (blow.kind) {
       case 'rot':
         // The damage can land anywhere in the segment, including the part that was never written.
         platter.overwrite(name, 0, damaged(content.subarray(0, content.length), [blow.damage]));
         break;
       case 'frame': {
-        const own = frames.filter(({ segment }) => segment === numberOf(name));
         const frame = own[Math.floor(blow.frame * own.length)];
         if (!frame) break;
         const end = blow.toEnd ? content.length : frame.offset + frame.bytes.length;
@@ -146,7 +149,6 @@ function strike(story: Story, blows: readonly DiskFault[], frames: readonly Kept
         break;
       }
       case 'moved': {
-        const own = frames.filter(({ segment }) => segment === numberOf(name));
         const [from, to] = [blow.frame, blow.to].map((where) => own[Math.floor(where * own.length)]);
         if (!from || !to) break;
         // The copy overwrites another frame, or lands after the last one.
