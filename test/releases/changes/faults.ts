@@ -24,6 +24,8 @@ export const faults: readonly Program[] = [
     name: 'a cluster whose disks are all slow runs its jobs, and stays ready',
     nodes: { count: 3, symptoms: { writeMs: 300 } },
     async run({ log, cluster }) {
+      // A message waits until the new cluster has agreed on its format. In 0.11.0, a job could fail meanwhile.
+      await log.append('first');
       const queue = log.queue<number, number>('slow');
       queue.work(({ value }) => value);
       for (const n of upTo(12)) assert.is(await (await queue.add(n)).result(), n);
