@@ -123,7 +123,7 @@ Pages('open with the ten rows of the README', () => {
   const block = (file: string, name: string): string => read(file).split(`speed:${name} -->`)[1]!;
   assert.is(block('docs/speed.md', 'summary'), block('README.md', 'table'));
   for (const file of ['README.md', 'README.es.md'])
-    assert.is(block(file, 'table').match(/(wins|loses|gana|pierde)[a-z ]* \|$/gm)?.length, 10, file);
+    assert.is(block(file, 'table').match(/(wins|loses|ties|gana|pierde|empata)[a-z ]* \|$/gm)?.length, 10, file);
 });
 
 Pages('have a column for pg-boss only if it was measured', () => {
@@ -134,16 +134,19 @@ Pages('have a column for pg-boss only if it was measured', () => {
   assert.match(pageWith({ 'pg-boss': [100, 0, 0] }), '| 50/s | 40/s | 30/s | **100/s** | loses | 0.50 |');
 });
 
-Pages('let the paired ratio decide a row, even against the medians', () => {
+Pages('let the paired ratio decide a row, which is a tie if the medians contradict it', () => {
   const figures = {
     'workflows rate': { ours: [210, 0, 0], restate: [100, 0, 0], 'restate-http': [200, 0, 0] },
     'workflows rate ratio': { restate: [2, 0, 0], 'restate-http': [0.92, 0, 0] },
-    'workflows alone': { ours: [21, 0, 0], restate: [20, 0, 0] },
     'workflows alone ratio': { restate: [0.8, 0, 0] },
   } as const;
-  const page = pagesOf(changed('workflows', { figures }), read)['docs/speed.md']!;
-  assert.match(page, '| 64 workflows at a time | 210/s | **200/s** | loses narrowly | 0.92 |');
-  assert.match(page, '| one workflow alone | **21 ms** | 20 ms | wins | 0.80 |');
+  const pageWith = (aloneMs: number): string => {
+    const alone = { 'workflows alone': { ours: [aloneMs, 0, 0], restate: [20, 0, 0] } } as const;
+    return pagesOf(changed('workflows', { figures: { ...figures, ...alone } }), read)['docs/speed.md']!;
+  };
+  assert.match(pageWith(19), '| one workflow alone | **19 ms** | 20 ms | wins | 0.80 |');
+  assert.match(pageWith(21), '| one workflow alone | 21 ms | 20 ms | ties | 0.80 |');
+  assert.match(pageWith(21), '| 64 workflows at a time | 210/s | 200/s | ties | 0.92 |');
 });
 
 Pages('name the commit and the date under each table', () => {

@@ -176,7 +176,8 @@ export function entrantsOf(saved: Saved, { scenario, systems }: PublishedRow): S
 }
 
 export interface Outcome {
-  readonly winner: SystemName;
+  /** There is none if the medians contradict the paired ratio. */
+  readonly winner: SystemName | undefined;
   /** This log's figure divided by that of its strongest rival. */
   readonly ratio: number;
   /** This log is within a tenth of that rival, on either side. */
@@ -185,7 +186,7 @@ export interface Outcome {
 
 /**
  * The paired ratio decides where the scenario has saved one, because the machine's speed changes between the rounds of turns. Otherwise,
- * the medians do. Returns nothing unless every entrant was measured. A tie counts as a loss.
+ * the medians do. Returns nothing unless every entrant was measured. A ratio of 1 counts as a loss.
  */
 export function outcomeOf(saved: Saved, published: PublishedRow): Outcome | undefined {
   const { scenario, row, best } = published;
@@ -196,10 +197,13 @@ export function outcomeOf(saved: Saved, published: PublishedRow): Outcome | unde
     columnsOf(system).flatMap((column) => {
       const figure = figureIn(saved, scenario, row, column);
       const paired = figureIn(saved, scenario, `${row} ratio`, column);
-      return figure ? [{ system, ratio: paired?.[0] ?? own / figure[0] }] : [];
+      return figure ? [{ system, ratio: paired?.[0] ?? own / figure[0], ofMedians: own / figure[0] }] : [];
     }),
   );
   const leadOf = (ratio: number): number => (best === 'high' ? ratio : 1 / ratio);
   const { system, ratio } = ratios.sort((a, b) => leadOf(a.ratio) - leadOf(b.ratio))[0]!;
-  return { winner: leadOf(ratio) > 1 ? 'ours' : system, ratio, isNarrow: Math.max(ratio, 1 / ratio) <= 1.1 };
+  const leads = leadOf(ratio) > 1;
+  const isTie = leads !== ratios.every(({ ofMedians }) => leadOf(ofMedians) > 1);
+  const leader = leads ? 'ours' : system;
+  return { winner: isTie ? undefined : leader, ratio, isNarrow: Math.max(ratio, 1 / ratio) <= 1.1 };
 }

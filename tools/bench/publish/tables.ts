@@ -10,6 +10,7 @@ import {
   entrantsOf,
   figureOf,
   logRows,
+  type Outcome,
   ordinaryRows,
   outcomeOf,
   type PublishedRow,
@@ -25,6 +26,12 @@ import { type Cells, type Language, type Sheet, table } from './sheet.ts';
 
 // ---------------------------------------------------------------------------------------------- beside other systems
 
+function resultOf({ phrases }: Sheet, { winner, isNarrow }: Outcome): string {
+  if (winner === undefined) return phrases.ties;
+  const verb = winner === 'ours' ? phrases.wins : phrases.loses;
+  return isNarrow ? `${verb} ${phrases.narrowly}` : verb;
+}
+
 function cellsOf(sheet: Sheet, published: PublishedRow, columns: readonly SystemName[], showsHttp = false): Cells {
   const { scenario, row, unit } = published;
   const outcome = outcomeOf(sheet.saved, published);
@@ -36,9 +43,7 @@ function cellsOf(sheet: Sheet, published: PublishedRow, columns: readonly System
     const http = hasHttp ? ` (${sheet.figure(scenario, row, '', 'ours-http')})` : '';
     return `${outcome?.winner === system ? `**${text}**` : text}${http}`;
   });
-  const { wins, loses, narrowly } = sheet.phrases;
-  const result = outcome && `${outcome.winner === 'ours' ? wins : loses}${outcome.isNarrow ? ` ${narrowly}` : ''}`;
-  return [...figures, result ?? ''];
+  return [...figures, outcome ? resultOf(sheet, outcome) : ''];
 }
 
 const headOf = ({ phrases }: Sheet, columns: readonly SystemName[]): Cells => [
@@ -247,7 +252,6 @@ const workflowsBesideRelease: readonly Required<ValueRow>[] = [
   ['one workflow alone', 'alone', 'ms'],
   ['tasks of 50 ms in another process, 64 workflows at a time', 'slow rate', '/s'],
   ['the same: CPU time for a workflow', 'slow cpu', 'ms'],
-  ['a job at 25 a second: time to the result', 'job', 'ms'],
 ];
 
 /** The release and DBOS each have a table only if they took part. */
