@@ -4,6 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pictureOf, scaleOf } from '../../tools/bench/picture.ts';
 import { chartFile, chartOf } from '../../tools/bench/publish/chart.ts';
+import { entrantsOf, publishedRows } from '../../tools/bench/publish/rows.ts';
 import { type Saved, savedFile } from '../../tools/bench/publish/saved.ts';
 import { result } from './aResult.ts';
 
@@ -60,6 +61,12 @@ Picture('that is published matches the saved result, and says if a figure is fro
   assert.ok(read(chartFile) === chartOf(saved), `${chartFile} differs from ${savedFile}: run npm run bench -- --pages`);
   const scenarios = { ...saved.scenarios, tls: { ...saved.scenarios.tls!, isTrial: true } };
   assert.match(chartOf({ ...saved, scenarios }), 'quick trial run');
+});
+
+Picture('that is published has a colour for each system', () => {
+  const saved = JSON.parse(read(savedFile)) as Saved;
+  const systems = new Set(publishedRows.flatMap((row) => entrantsOf(saved, row)));
+  assert.is(new Set(barsIn(read(chartFile)).map(({ fill }) => fill)).size, systems.size);
 });
 
 Picture.run();

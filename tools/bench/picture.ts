@@ -18,7 +18,16 @@ const laneHeight = 15;
 /** Values that differ by more than this factor are drawn on a logarithmic scale. */
 const logFactor = 30;
 
-const systemColours = [colours.blue, colours.red, colours.green, colours.orange, colours.pink, colours.sky, '#B8A800'];
+const systemColours = [
+  colours.blue,
+  colours.red,
+  colours.green,
+  colours.orange,
+  colours.pink,
+  colours.sky,
+  '#B8A800',
+  '#7B4FB3',
+];
 /** The machine's limits are grey, because they are not competitors. */
 const limitColours = ['#57606a', '#8a949e', '#c3cbd3', '#6e7781'];
 const darkMode =
