@@ -37,6 +37,7 @@ const pages = [
   'examples/README.md',
   'gcp/README.md',
   'report/README.md',
+  'tools/bench/README.md',
 ];
 
 const lines = (text: string): string[] => text.split('\n');
@@ -159,7 +160,9 @@ Pages('leave older releases and log formats to the page about upgrading', () => 
 
 Pages('refer to nothing outside the repository', () => {
   for (const page of pages) {
-    assert.not.match(textOf(page), /(?:^|[\s(`'"])(?:\/(?:home|root|work|Users)\/|\.\.\/\.\.)/m, page);
+    // The benchmark's page is two folders deep, and links to the manual.
+    const text = page === 'tools/bench/README.md' ? textOf(page).replaceAll('(../../docs/', '(') : textOf(page);
+    assert.not.match(text, /(?:^|[\s(`'"])(?:\/(?:home|root|work|Users)\/|\.\.\/\.\.)/m, page);
   }
 });
 

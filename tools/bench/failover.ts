@@ -1,4 +1,10 @@
-/** Kills the leader under a steady load. Systems are measured one after another, because a gap can last for seconds. */
+/**
+ * Kills the leader under a steady load. Systems are measured one after another, because a gap can last for seconds.
+ *
+ * A gap is the longest time without an acknowledgement at 1,000 writes a second, with every system's default timeouts. This log notices a
+ * killed process by its closed connections, so these gaps say nothing about a machine that falls silent. Its nodes restart between the
+ * kills, because a node that keeps crashing would stay a follower.
+ */
 import type { Row } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';

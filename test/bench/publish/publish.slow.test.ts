@@ -16,6 +16,7 @@ import {
 import type { BenchResult } from '../../../tools/bench/result.ts';
 
 const read = (file: string): string => readFileSync(new URL(`../../../../${file}`, import.meta.url), 'utf8');
+const details = 'tools/bench/README.md';
 const saved = JSON.parse(read(savedFile)) as Saved;
 
 /** The saved result, with other findings for one scenario. */
@@ -41,7 +42,7 @@ Pages('mark a loss as plainly as a win, in both languages', () => {
     return pagesOf(changed('failover', { figures }), read);
   };
   assert.match(pagesWith(20)['README.md']!, /\| \*\*20 ms\*\* (\| )+5,000 ms (\| )+wins \|/);
-  assert.match(pagesWith(2100)['docs/speed.md']!, '| 2,100 ms | **2,000 ms** | 5,000 ms | | loses narrowly | 1.05 |');
+  assert.match(pagesWith(2100)['docs/speed.md']!, '| 2,100 ms | **2,000 ms** | 5,000 ms | loses narrowly | 1.05 |');
   assert.match(pagesWith(6000)['README.es.md']!, /\| 6\.000 ms (\| )+\*\*5\.000 ms\*\* (\| )+pierde \|/);
 });
 
@@ -54,7 +55,7 @@ Pages('show a value without its limit, and a check that did not hold, and treat 
   judge.look(false, 'some writes failed');
   const result = { systems: [], figures: [], failures: [], verdicts: [judge.verdict('stream-table', 'ours')] };
   const missed = changed('stream-table', findingsOf(result as unknown as BenchResult));
-  const page = pagesOf(missed, read)['docs/speed.md']!;
+  const page = pagesOf(missed, read)[details]!;
   assert.match(page, '| a million streams: extra start time | 3,000 ms |\n');
   assert.match(page, '- `stream-table` **failed** a check: some writes failed');
   assert.not.match(page, 'too slow');
@@ -63,10 +64,12 @@ Pages('show a value without its limit, and a check that did not hold, and treat 
 
 Pages('name a failed scenario, and treat a missing figure as a failure', () => {
   const failed = changed('stream-table', { failures: ['the disk is full'] });
-  const page = pagesOf(failed, read)['docs/speed.md']!;
+  const page = pagesOf(failed, read)[details]!;
   assert.match(page, '- `stream-table` **failed**: the disk is full');
   assert.match(page, 'extra start time | not measured |');
   assert.equal(faultsOf('stream-table', failed), ['the disk is full']);
+  const failedQueue = changed('queue', { failures: ['the disk is full'] });
+  assert.match(pagesOf(failedQueue, read)['docs/speed.md']!, '- `queue` **failed**: the disk is full');
   assert.equal(faultsOf('stream-table', changed('stream-table', {})), [
     'no figure for memoryMiB, startMs, killedStartMs, gapMs, pauseMs',
   ]);
@@ -83,9 +86,10 @@ Pages('have a column for each system that promises the same, which can win a row
   const rates = { ours: [50, 0, 0], rabbitmq: [80, 0, 0], nats: [20, 0, 0], bullmq: [30, 0, 0] } as const;
   const pages = pagesOf(changed('application', { figures: { 'application place 64': rates } }), read);
   assert.match(pages['docs/speed.md']!, '| place orders, 64 callers | 50/s | **80/s** | 20/s | 30/s | loses |');
-  assert.match(pages['README.md']!, '| | this log | RabbitMQ | Restate | NATS | BullMQ |');
-  assert.match(pages['README.md']!, '| a majority | a majority | a majority | no node | one node |');
-  assert.match(pages['README.md']!, '| place orders, 64 callers | 50/s | **80/s** | | 20/s | 30/s |');
+  const readme = pagesOf(changed('queue', { figures: { 'queue place 64': rates } }), read)['README.md']!;
+  assert.match(readme, '| | this log | RabbitMQ | Restate | NATS | BullMQ |');
+  assert.match(readme, '| a majority | a majority | a majority | no node | one node |');
+  assert.match(readme, '| `add` jobs, 64 callers | 50/s | **80/s** | | | 30/s |');
 });
 
 Pages('compare workflows with Restate, and the wake of a long instance with that of a short one', () => {
@@ -96,17 +100,17 @@ Pages('compare workflows with Restate, and the wake of a long instance with that
     'workflows-wake send': { long: [30, 0, 0], short: [20, 0, 0] },
     'workflows-wake send ratio': { short: [1.5, 0, 0] },
   } as const;
-  assert.match(pagesOf(changed('workflows-wake', { figures }), read)['docs/speed.md']!, '| 30 ms | 20 ms | 1.50 |');
+  assert.match(pagesOf(changed('workflows-wake', { figures }), read)[details]!, '| 30 ms | 20 ms | 1.50 |');
 });
 
-Pages('show workflows beside the compared release, and DBOS only if it took part', () => {
+Pages('show workflows with slow tasks, and DBOS only if it took part', () => {
   const figures = {
     'workflows slow cpu': { ours: [12, 0, 0], '0.11.0': [20, 0, 0] },
     'workflows slow cpu ratio': { '0.11.0': [0.6, 0, 0] },
   } as const;
-  const page = pagesOf(changed('workflows', { figures, versions: { '0.11.0': '0.11.0' } }), read)['docs/speed.md']!;
-  assert.match(page, '| the same: CPU time for a workflow | 12 ms | 20 ms | 0.60 |');
-  assert.not.match(page, 'DBOS, one Postgres');
+  const pages = pagesOf(changed('workflows', { figures, versions: { '0.11.0': '0.11.0' } }), read);
+  assert.match(pages[details]!, '| the same: CPU time for a workflow | 12 ms |\n');
+  assert.not.match(pages['docs/speed.md']!, 'DBOS, one Postgres');
 });
 
 Pages('show Restate with its faster client in each row', () => {
@@ -119,11 +123,19 @@ Pages('show Restate with its faster client in each row', () => {
   assert.match(readme, /\| 20 ms \| \| \*\*16 ms\*\* (\| )+loses \|/);
 });
 
-Pages('open with the ten rows of the README', () => {
+Pages('have no column for an earlier release', () => {
+  for (const [file, text] of Object.entries(pagesOf(saved, read))) assert.not.match(text, /^\|.*\b0\.\d+\.\d+/m, file);
+});
+
+Pages('keep docs/speed.md within 2,000 words', () => {
+  const count = read('docs/speed.md').trim().split(/\s+/).length;
+  assert.ok(count <= 2_000, `it has ${count} words: move details to ${details}, and methods to their source files`);
+});
+
+Pages('show the same eight rows in both READMEs', () => {
   const block = (file: string, name: string): string => read(file).split(`speed:${name} -->`)[1]!;
-  assert.is(block('docs/speed.md', 'summary'), block('README.md', 'table'));
   for (const file of ['README.md', 'README.es.md'])
-    assert.is(block(file, 'table').match(/(wins|loses|ties|gana|pierde|empata)[a-z ]* \|$/gm)?.length, 10, file);
+    assert.is(block(file, 'table').match(/(wins|loses|ties|gana|pierde|empata)[a-z ]* \|$/gm)?.length, 8, file);
 });
 
 Pages('have a column for pg-boss only if it was measured', () => {
@@ -151,9 +163,9 @@ Pages('let the paired ratio decide a row, which is a tie if the medians contradi
 
 Pages('name the commit and the date under each table', () => {
   const result = changed('tls', { commit: 'abc123', began: '2030-05-06T07:08:09Z' });
-  const page = pagesOf(result, read)['docs/speed.md']!;
+  const page = pagesOf(result, read)[details]!;
   assert.match(page, '*Measured on 2030-05-06 at commit abc123.*\n<!-- /speed:tls -->');
-  for (const [, name, text] of page.matchAll(/<!-- speed:(\S+) -->(.*?)<!--/gs))
+  for (const [, name, text] of (page + read('docs/speed.md')).matchAll(/<!-- speed:(\S+) -->(.*?)<!--/gs))
     if (text!.includes('| --- |')) assert.match(text!, /Measured on \S+ at commit \w+/, name);
 });
 
@@ -163,32 +175,39 @@ Pages('show the embedded log once it is published', () => {
   assert.match(page, '| the owner is killed: until calls go on | 1,234 ms |');
 });
 
-Pages("show the queue's CPU time, and its rate beside the compared release", () => {
+Pages("show the queue's CPU time beside that of its rivals", () => {
   const figures = {
     'queue bill 100 ratio': { '0.11.0': [1.5, 0, 0], rabbitmq: [1.2, 0, 0] },
     'queue bill 100 cpu': { ours: [200, 0, 0], '0.11.0': [300, 0, 0], rabbitmq: [400, 0, 0], bullmq: [100, 0, 0] },
   } as const;
-  const page = pagesOf(changed('queue', { figures, versions: { '0.11.0': '0.11.0' } }), read)['docs/speed.md']!;
-  assert.match(page, '| work jobs off, concurrency 100 | 200 µs | 400 µs | 100 µs | 300 µs | 1.50 |');
+  const page = pagesOf(changed('queue', { figures, versions: { '0.11.0': '0.11.0' } }), read)[details]!;
+  assert.match(page, '| drain, concurrency 100 | 200 µs | 400 µs | 100 µs |\n');
 });
 
 Pages('show the rows, sides and sizes that a scenario with many jobs ran with, and name its options', () => {
   const findings = {
     overrides: '--rows alone --sizes 500',
-    versions: { ours: 'abc', '0.11.0': '0.11.0' },
-    figures: { 'jobs-retry cpu 500': { ours: [50, 0, 0], '0.11.0': [100, 0, 0] } },
-    values: { 'jobs-retry cpu 500: ours ÷ 0.11.0': 0.5 },
+    versions: { ours: 'abc', '0.11.0': '0.11.0', bullmq: '8' },
+    figures: { 'jobs-retry cpu 500': { ours: [50, 0, 0], '0.11.0': [70, 0, 0], bullmq: [100, 0, 0] } },
   } as const;
-  const page = pagesOf(changed('jobs-retry', findings), read)['docs/speed.md']!;
+  const page = pagesOf(changed('jobs-retry', findings), read)[details]!;
   const lines = [
-    '| `jobs-retry` | this log, 500 jobs | 0.11.0, 500 jobs |',
+    '| `jobs-retry` | this log, 500 jobs | BullMQ, 500 jobs |',
     '| --- | --- | --- |',
     '| alone: CPU time for retrying | 50 ms | 100 ms |',
-    '',
-    "With 500 jobs, this log's CPU time ÷ that of 0.11.0 is 0.50.",
   ];
   assert.match(page, lines.join('\n'));
   assert.match(page, 'Options: `--rows alone --sizes 500`.');
+});
+
+Pages('sum up a scenario with many jobs by its largest size', () => {
+  const figures = {
+    'jobs-retry act alone 500': { ours: [50, 0, 0], bullmq: [10, 0, 0] },
+    'jobs-retry act alone 5000': { ours: [400, 0, 0], bullmq: [90, 0, 0] },
+  } as const;
+  const page = pagesOf(changed('jobs-retry', { figures }), read)['docs/speed.md']!;
+  assert.match(page, '| retry 5,000 jobs | 400 ms | 90 ms |');
+  assert.not.match(page, 'retry 500 jobs');
 });
 
 Pages('say which figures are older than their method, and excuse only those for being incomplete', () => {
@@ -204,14 +223,17 @@ Pages('say which figures are older than their method, and excuse only those for 
 
 Pages('name the scenarios that ran on another machine', () => {
   const machine = { ...saved.machine, cores: 64, cpu: 'Other' };
-  assert.match(pagesOf(changed('tls', { machine }), read)['docs/speed.md']!, 'For `tls`, it had 64 cores (Other), ');
+  assert.match(pagesOf(changed('tls', { machine }), read)[details]!, 'For `tls`, it had 64 cores (Other), ');
+  const page = pagesOf(changed('failover', { machine }), read)['docs/speed.md']!;
+  assert.match(page, 'For `failover`, it had 64 cores (Other), ');
 });
 
 Pages('mark a time of a bad day that had not ended at its limit', () => {
   const row = 'bad-days poison total 10';
   const findings = { figures: { [row]: { ours: [800, 0, 0], bullmq: [960, 0, 0] } } } as const;
   const page = pagesOf(changed('bad-days', { ...findings, loads: { [`${row}, bullmq`]: 'at least' } }), read);
-  assert.match(page['docs/speed.md']!, '| not measured | 800 s | not measured | ≥ 960 s |');
+  assert.match(page[details]!, '| not measured | 800 s | not measured | ≥ 960 s |');
+  assert.match(page['docs/speed.md']!, 'done or dead | 800 s | ≥ 960 s |');
 });
 
 Pages('all say so if any figure is from a trial run', () => {

@@ -1,6 +1,8 @@
 /**
  * Rolling deploys in a row. The queue has one job for each slot, and the new worker starts before the old one closes, so a free
  * slot awaits every job that is stopped. Until the last deploy, the jobs end only when their signal aborts.
+ *
+ * There are ten deploys, and in each the old worker calls `close({ timeoutMs: 1000 })` on its 100 jobs.
  */
 import { pause, times } from '../stage.ts';
 import { type BadDay, timeOf } from './badDay.ts';

@@ -1,4 +1,10 @@
-/** All bad days, in the order of their rows. */
+/**
+ * The scenario `bad-days` measures what crashes and deploys cost a queue on an aged log. This file lists the days in the order of their rows.
+ *
+ * One worker process at a time runs 100 jobs of 1 s, with leases of 30 s and a back-off of 1 s (sizes.ts). Each figure is a single
+ * measurement, and a wait that reaches its limit is published with `≥`. The 100 slots limit the rates, so if those are far below 100/s, the
+ * machine was too busy. bullJobs.ts has BullMQ's settings.
+ */
 import type { BenchOptions } from '../commandLine.ts';
 import { type Contest, judging, noWorse } from '../comparison/compare.ts';
 import { wantsRow } from '../stage.ts';
@@ -10,7 +16,7 @@ import { poison } from './poison.ts';
 import { type Lane, sideBySide } from './sideBySide.ts';
 import { triesCompared } from './sizes.ts';
 
-/** The poisonous job takes longer than all the others together, and leaves the machine idle after its first minute. */
+/** The poison job takes longer than all the others together, and leaves the machine idle after its first minute. */
 const lanes: readonly Lane[] = [[poison], [oneKill, twoKills, deploys]];
 
 export const badDays: readonly BadDay[] = lanes.flat();

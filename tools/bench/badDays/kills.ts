@@ -1,4 +1,9 @@
-/** A busy worker is killed, and a new one takes its place at once. No job is to blame. */
+/**
+ * A worker whose slots are all taken gets `kill -9`, and a new one takes its place at once. No job is to blame. The rates are measured for
+ * 10 s before the kill, and from 35 s after it.
+ *
+ * With two kills, the new worker is killed too, while the same jobs run again. Times then count from the second kill.
+ */
 import { pause } from '../stage.ts';
 import { type BadDay, timeOf } from './badDay.ts';
 import { now } from './messages.ts';

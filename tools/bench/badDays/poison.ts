@@ -1,4 +1,6 @@
-/** One job among many kills every process that runs it. A supervisor starts a new worker at once. */
+/**
+ * One of 5,000 jobs kills every process that runs it, after half a second. A supervisor starts a new worker within half a second.
+ */
 import { times } from '../stage.ts';
 import { type BadDay, timeOf } from './badDay.ts';
 import { now } from './messages.ts';
@@ -10,11 +12,11 @@ const limitInLeases = 32;
 
 export const poison: BadDay<'dead' | 'caught' | 'runs' | 'healthy' | 'total'> = {
   id: 'poison',
-  words: 'a poisonous job',
+  words: 'a poison job',
   rows: {
     dead: { words: 'healthy jobs that died', unit: '' },
-    caught: { words: 'poisonous jobs that died', unit: '', best: 'high' },
-    runs: { words: 'runs of the poisonous job', unit: '' },
+    caught: { words: 'poison jobs that died', unit: '', best: 'high' },
+    runs: { words: 'runs of the poison job', unit: '' },
     healthy: { words: 'until the last healthy job is done', unit: 's' },
     total: { words: 'until all jobs are done or dead', unit: 's' },
   },

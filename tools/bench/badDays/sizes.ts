@@ -14,7 +14,7 @@ export interface Sizes {
   readonly deploys: number;
   /** How long a closing worker waits for its jobs before it aborts them. */
   readonly closeMs: number;
-  /** The number of jobs among which one is poisonous. */
+  /** The number of jobs among which one is a poison job. */
   readonly jobsWithPoison: number;
 }
 

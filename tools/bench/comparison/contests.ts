@@ -1,4 +1,10 @@
-/** The rows of a comparison that the load generator measures: throughput and delivery. */
+/**
+ * The rows of a comparison that the load generator measures: throughput and delivery.
+ *
+ * - In the rows for single messages, each client has one message in flight. Batches come from 8 clients.
+ * - The *best load* is the fastest of several pipelines and batch sizes for each system, measured again.
+ * - Delivery is the time from a write at the leader to a live reader at the slower follower.
+ */
 import type { Row } from '../book.ts';
 import { VerdictBuilder } from '../own.ts';
 import { type Bench, inTurns, restMs, textBytes, words } from '../stage.ts';

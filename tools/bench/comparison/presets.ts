@@ -178,7 +178,7 @@ export const presets: readonly Comparison[] = [
   queueComparison,
   {
     name: 'bad-days',
-    words: `what killed workers, deploys and a poisonous job cost a queue, on an aged log, beside ${comparedRelease} and BullMQ`,
+    words: `what killed workers, deploys and a poison job cost a queue, on an aged log, beside ${comparedRelease} and BullMQ`,
     isLong: true,
     rows: badDays.map(({ id }) => id),
     sides: (wanted) => among(wanted, [aged, agedRelease, onBull]),

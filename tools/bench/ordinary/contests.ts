@@ -2,6 +2,12 @@
  * What a job costs at an ordinary rate, where little is batched and V8 is still compiling. Each run restarts the nodes and the
  * applications on their data. The sides then take turns of one second, and every job counts, from the first one on.
  *
+ * One process adds 25 jobs a second, runs them and awaits each result, beside 2,000 finished jobs. Times begin at the call of `add`, and
+ * the CPU time is that of all processes. The published figures count the first 150 jobs of each run.
+ *
+ * pg-boss has `notify` and `useListenNotify` on, and a `batchSize` of 10. It has no call that awaits a result, so once the handler has
+ * run, the caller reads the job every millisecond until it is completed.
+ *
  * If IMAGE_NODE names another executable of Node.js, every run is also made with that one.
  */
 import { baselineRelease } from '../../../test/support/releases.ts';

@@ -1,4 +1,4 @@
-/** Opens a pg-boss queue, and works it off with the options for low latency and high throughput. */
+/** Opens a pg-boss queue, and drains it with the options for low latency and high throughput. */
 import type { Job, PgBoss } from 'pg-boss';
 import type { Endpoint } from '../systems.ts';
 

@@ -1,11 +1,9 @@
 /** The tables for bad days and for many jobs, whose rows their scenarios define. */
 import { lowerBoundNote, rowIdOf } from '../badDays/badDay.ts';
 import { badDays } from '../badDays/index.ts';
-import { comparedRelease } from '../badDays/libraries.ts';
 import { type ScaledDay, scaledRowIdOf } from '../badDays/scale/day.ts';
 import { scaledDays } from '../badDays/scale/index.ts';
 import { triesCompared } from '../badDays/sizes.ts';
-import { aimIdOf } from '../comparison/compare.ts';
 import { captioned } from './caption.ts';
 import { systemNames } from './rows.ts';
 import { figureIn } from './saved.ts';
@@ -14,13 +12,20 @@ import { type Sheet, table } from './sheet.ts';
 /** The units of the bad days that `Sheet` spells differently. */
 const badDayUnits: Readonly<Record<string, string>> = { '': 'count', '×': '', 'jobs/s': '/s' };
 
-/** A release is shown under its version. */
 const nameOf = (side: string): string => (systemNames as Record<string, string>)[side] ?? side;
 
-export function onBadDays(sheet: Sheet): string {
-  const hasRelease = sheet.saved.scenarios['bad-days']?.versions[comparedRelease] !== undefined;
-  const sides = ['ours', ...(hasRelease ? [comparedRelease] : []), 'bullmq'];
-  const columns = sides.flatMap((system) => triesCompared.map((tries) => ({ system, tries })));
+/** The rows of each bad day that docs/speed.md shows: those in which the systems differ. */
+const briefBadDayRows: Readonly<Record<string, readonly string[]>> = {
+  poison: ['dead', 'healthy', 'total'],
+  'one-kill': ['recovery'],
+  'two-kills': ['recovery'],
+  deploys: ['gap'],
+};
+
+/** The brief table has only the highest number of tries, which is a queue's default. */
+export function onBadDays(sheet: Sheet, extent: 'brief' | 'full'): string {
+  const shownTries = extent === 'full' ? triesCompared : triesCompared.slice(-1);
+  const columns = ['ours', 'bullmq'].flatMap((system) => shownTries.map((tries) => ({ system, tries })));
   const cell = (row: string, unit: string, system: string): string => {
     const isLowerBound = sheet.saved.scenarios['bad-days']?.loads[`${row}, ${system}`] === lowerBoundNote;
     return `${isLowerBound ? '≥ ' : ''}${sheet.figure('bad-days', row, badDayUnits[unit] ?? unit, system)}`;
@@ -28,10 +33,12 @@ export function onBadDays(sheet: Sheet): string {
   return table(
     ['', ...columns.map(({ system, tries }) => `${nameOf(system)}, ${tries} ${tries === 1 ? 'try' : 'tries'}`)],
     badDays.flatMap((day) =>
-      Object.entries(day.rows).map(([id, { words, unit }]) => [
-        `${day.words}: ${words}`,
-        ...columns.map(({ system, tries }) => cell(rowIdOf(day, id, tries), unit, system)),
-      ]),
+      Object.entries(day.rows)
+        .filter(([id]) => extent === 'full' || briefBadDayRows[day.id]?.includes(id))
+        .map(([id, { words, unit }]) => [
+          `${day.words}: ${words}`,
+          ...columns.map(({ system, tries }) => cell(rowIdOf(day, id, tries), unit, system)),
+        ]),
     ),
   );
 }
@@ -39,49 +46,78 @@ export function onBadDays(sheet: Sheet): string {
 /** `jobs-lookups` also counts the requests of each call, and divides its time by that in a short queue. The page leaves those rows to speed.json. */
 const isDetail = (words: string): boolean => /^requests for|the same beside/.test(words);
 
+/** The numbers of jobs with which a scenario was measured. */
+function measuredSizes({ saved }: Sheet, day: ScaledDay): number[] {
+  const rows = Object.keys(saved.scenarios[day.name]?.figures ?? {});
+  return [...new Set(rows.map((row) => Number(row.split(' ').at(-1))))];
+}
+
 /** The table has the rows, the systems and the sizes that were measured. It is absent if there are none. */
-function partsOf(sheet: Sheet, day: ScaledDay): string[] {
-  const { figures = {}, versions = {}, values = {} } = sheet.saved.scenarios[day.name] ?? {};
+function scaledTable(sheet: Sheet, day: ScaledDay): string | undefined {
+  const { versions = {} } = sheet.saved.scenarios[day.name] ?? {};
   const has = (id: string, jobs: number, system: string): boolean =>
     figureIn(sheet.saved, day.name, scaledRowIdOf(day, id, jobs), system) !== undefined;
-  const sizes = [...new Set(Object.keys(figures).map((row) => Number(row.split(' ').at(-1))))];
-  const columns = sizes
+  const columns = measuredSizes(sheet, day)
     .flatMap((jobs) => Object.keys(versions).map((system) => ({ jobs, system })))
-    .filter(({ system }) => system in systemNames || system === comparedRelease)
+    .filter(({ system }) => system in systemNames)
     .filter(({ jobs, system }) => Object.keys(day.rows).some((id) => has(id, jobs, system)));
-  if (columns.length === 0) return [];
+  if (columns.length === 0) return undefined;
   const rows = Object.entries(day.rows).filter(
     ([id, { words }]) => !isDetail(words) && columns.some(({ jobs, system }) => has(id, jobs, system)),
   );
-  const ratios = sizes.flatMap((jobs) => {
-    const ratio = values[aimIdOf(scaledRowIdOf(day, 'cpu', jobs), ['ours', comparedRelease])];
-    return ratio === undefined
-      ? []
-      : `With ${sheet.number(jobs, 'count')} jobs, this log's CPU time ÷ that of ${comparedRelease} is ${sheet.number(ratio)}.`;
-  });
-  return [
-    table(
-      [
-        `\`${day.name}\``,
-        ...columns.map(({ jobs, system }) => `${nameOf(system)}, ${sheet.number(jobs, 'count')} jobs`),
-      ],
-      rows.map(([id, { words, unit }]) => [
-        words,
-        ...columns.map(({ jobs, system }) =>
-          has(id, jobs, system)
-            ? sheet.figure(day.name, scaledRowIdOf(day, id, jobs), badDayUnits[unit] ?? unit, system)
-            : '',
-        ),
-      ]),
-    ),
-    ...ratios,
-  ];
+  return table(
+    [`\`${day.name}\``, ...columns.map(({ jobs, system }) => `${nameOf(system)}, ${sheet.number(jobs, 'count')} jobs`)],
+    rows.map(([id, { words, unit }]) => [
+      words,
+      ...columns.map(({ jobs, system }) =>
+        has(id, jobs, system)
+          ? sheet.figure(day.name, scaledRowIdOf(day, id, jobs), badDayUnits[unit] ?? unit, system)
+          : '',
+      ),
+    ]),
+  );
 }
+
+const unpublished = 'These scenarios have no published figures yet.';
 
 export const withManyJobs = (sheet: Sheet): string =>
   scaledDays
     .flatMap((day) => {
-      const parts = partsOf(sheet, day);
-      return parts.length === 0 ? [] : captioned(sheet, [day.name], parts.join('\n\n'));
+      const text = scaledTable(sheet, day);
+      return text === undefined ? [] : captioned(sheet, [day.name], text);
     })
-    .join('\n\n') || 'These scenarios have no published figures yet.';
+    .join('\n\n') || unpublished;
+
+/** The rows that docs/speed.md shows, by scenario and id. N stands for the largest number of jobs that was measured. */
+const briefRows: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'jobs-results': { alone: 'drain N jobs', awaited: 'the same, with every result awaited' },
+  'jobs-deaths': { done: 'N jobs succeed, 50 ms away', dead: 'N jobs die, 50 ms away' },
+  'jobs-retry': { 'act alone': 'retry N jobs' },
+  'jobs-cancel': {
+    'act alone': 'cancel N jobs',
+    share: "another queue's rate during such a call ÷ before",
+  },
+  'jobs-lookups': {
+    status: 'status of one job among N',
+    counts: 'count N jobs',
+    'a page of waiting jobs': 'list 100 of N jobs',
+  },
+};
+
+export const briefScenarios: readonly string[] = Object.keys(briefRows);
+
+export function manyJobsInBrief(sheet: Sheet): string {
+  const sides = ['ours', 'bullmq'];
+  const rows = Object.entries(briefRows).flatMap(([name, labels]) => {
+    const day = scaledDays.find((each) => each.name === name)!;
+    const jobs = Math.max(...measuredSizes(sheet, day));
+    return Object.entries(labels).flatMap(([id, label]) => {
+      const { unit } = day.rows[id]!;
+      const figures = sides.map((side) => figureIn(sheet.saved, name, scaledRowIdOf(day, id, jobs), side));
+      if (figures.every((figure) => figure === undefined)) return [];
+      const cells = figures.map((figure) => (figure ? sheet.number(figure[0], badDayUnits[unit] ?? unit) : ''));
+      return [[label.replace('N', sheet.number(jobs, 'count')), ...cells]];
+    });
+  });
+  return rows.length === 0 ? unpublished : captioned(sheet, briefScenarios, table(['', ...sides.map(nameOf)], rows));
+}

@@ -1,4 +1,4 @@
-/** The line under each table of docs/speed.md, which says where its figures come from. */
+/** The line under each published table, which says where its figures come from. */
 import { systemNames } from './rows.ts';
 import type { Sheet } from './sheet.ts';
 

@@ -4,7 +4,7 @@ import { allSteps, outdatedIn, steps } from './plan.ts';
 import { figureOf, publishedRows } from './rows.ts';
 import type { Saved } from './saved.ts';
 import { Sheet } from './sheet.ts';
-import { speedParts, summary } from './tables.ts';
+import { detailParts, speedParts, summary } from './tables.ts';
 
 function filled(file: string, page: string, parts: Readonly<Record<string, string>>): string {
   return Object.entries(parts).reduce((text, [name, part]) => {
@@ -19,6 +19,7 @@ function filled(file: string, page: string, parts: Readonly<Record<string, strin
 export function pagesOf(saved: Saved, read: (file: string) => string): Readonly<Record<string, string>> {
   const parts = {
     'docs/speed.md': speedParts(new Sheet(saved)),
+    'tools/bench/README.md': detailParts(new Sheet(saved)),
     'README.md': { table: summary(new Sheet(saved, 'en'), 'en') },
     'README.es.md': { table: summary(new Sheet(saved, 'es'), 'es') },
   };
@@ -39,12 +40,13 @@ const zerosIn = (saved: Saved, scenario: string): string[] =>
 export function faultsIn(saved: Saved): readonly { readonly scenario: string; readonly words: string }[] {
   const sheet = new Sheet(saved);
   speedParts(sheet);
+  detailParts(sheet);
   return allSteps.flatMap((step) => {
     const { scenario } = step;
     const found = saved.scenarios[scenario];
     const isRequired = steps.includes(step) && !step.isOptional;
     if (!found) return isRequired ? [{ scenario, words: 'it has not run' }] : [];
-    const lacking = sheet.lacking.filter((each) => each.scenario === scenario).map(({ row }) => row);
+    const lacking = [...new Set(sheet.lacking.filter((each) => each.scenario === scenario).map(({ row }) => row))];
     const all =
       found.failures.length > 0 || lacking.length === 0 || outdatedIn(saved).includes(scenario)
         ? found.failures

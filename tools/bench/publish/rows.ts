@@ -23,7 +23,7 @@ export interface PublishedRow extends Pick<Row, 'scenario' | 'words' | 'unit' | 
   readonly row: string;
   /** The systems that take part, with this log first. */
   readonly systems: readonly SystemName[];
-  /** Its English and Spanish labels in the summary, which opens docs/speed.md and stands in the READMEs. Ten rows have them. */
+  /** Its English and Spanish labels in the READMEs, which show only rows on jobs, workflows and failover. */
   readonly readme?: readonly [en: string, es: string];
 }
 
@@ -42,6 +42,14 @@ const delivery = rowsOf('versus-delivery', 'Delivery at the slower follower', 'm
 const gap = rowsOf('failover', 'Longest gap in writes', 'ms');
 const million = rowsOf('million', 'After a million messages');
 
+export const failoverRows: readonly PublishedRow[] = [
+  gap('failover', 'after kill -9 of the leader', {
+    ...withoutRedis,
+    readme: ['gap in writes after `kill -9` of the leader', 'pausa en las escrituras tras `kill -9` del líder'],
+  }),
+  gap('handover', 'when it returns', withoutRedis),
+];
+
 export const logRows: readonly PublishedRow[] = [
   single('single 1', '1 client'),
   single('single 16', '16 clients'),
@@ -57,11 +65,6 @@ export const logRows: readonly PublishedRow[] = [
   delivery('delivery 100 p50', 'delivery at 100 writes/s, p50'),
   delivery('delivery 1000 p50', 'delivery at 1,000 writes/s, p50'),
   delivery('delivery 1000 p99', 'delivery at 1,000 writes/s, p99'),
-  gap('failover', 'gap after kill -9 of the leader', {
-    ...withoutRedis,
-    readme: ['longest gap in writes when the leader is killed', 'hueco más largo en las escrituras al morir el líder'],
-  }),
-  gap('handover', 'gap when it returns', withoutRedis),
   million('memory', 'memory per node', { unit: 'MiB' }),
   million('disk', 'disk per message and node', { unit: 'B' }),
   million('read', 'reading the whole log'),
@@ -91,11 +94,11 @@ export const queueRows: readonly PublishedRow[] = [
     ...queues,
     readme: ['`addAll`, 1,000 jobs in each call', 'añadir con `addAll`, 1.000 por llamada'],
   }),
-  queue('queue bill 10', 'work jobs off, concurrency 10', {
+  queue('queue bill 10', 'drain, concurrency 10', {
     ...queues,
-    readme: ['`work` jobs off, 10 at a time', 'procesar trabajos con `work`, 10 a la vez'],
+    readme: ['drain a queue, 10 jobs at a time', 'vaciar una cola, 10 trabajos a la vez'],
   }),
-  queue('queue bill 100', 'work jobs off, concurrency 100', queues),
+  queue('queue bill 100', 'drain, concurrency 100', queues),
 ];
 
 const ordinary = rowsOf('ordinary', '25 jobs a second', 'ms');
@@ -114,16 +117,10 @@ const shop = rowsOf('application', 'An application');
 const libraries = { systems: ['ours', 'rabbitmq', 'nats', 'bullmq'] } as const;
 
 export const applicationRows: readonly PublishedRow[] = [
-  shop('application place 64', 'place orders, 64 callers', {
-    ...libraries,
-    readme: ['place orders, 64 callers', 'crear pedidos, 64 clientes'],
-  }),
+  shop('application place 64', 'place orders, 64 callers', libraries),
   shop('application place 1', 'place orders, 1 caller', libraries),
   shop('application bill 64', 'bill, concurrency 64', libraries),
-  shop('application bill 8', 'bill, concurrency 8', {
-    ...libraries,
-    readme: ['bill orders, 8 at a time', 'facturar pedidos, 8 a la vez'],
-  }),
+  shop('application bill 8', 'bill, concurrency 8', libraries),
   shop('application bill 1', 'bill, concurrency 1', libraries),
   shop('application wake', 'from an order to its handler, idle', {
     ...libraries,
@@ -151,6 +148,7 @@ export const publishedRows: readonly PublishedRow[] = [
   ...ordinaryRows,
   ...applicationRows,
   ...workflowRows,
+  ...failoverRows,
   ...logRows,
   ...streamRows,
 ];

@@ -12,7 +12,7 @@ const phrases = {
     ties: 'ties',
     narrowly: 'narrowly',
     absent: 'not measured',
-    synced: 'synced before the answer by',
+    synced: 'synced before the response by',
     syncedBy: { majority: 'a majority', none: 'no node', one: 'one node' },
     trial:
       '**These figures are from a quick trial run on a busy machine, with far smaller sizes than stated. Do not rely on them.**',

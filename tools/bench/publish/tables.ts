@@ -1,13 +1,18 @@
-/** Turns a saved result into the Markdown that stands between the markers of the pages. */
+/**
+ * Turns a saved result into the Markdown that stands between the markers of the pages.
+ *
+ * docs/speed.md has one figure for each operation that an application relies on, and tools/bench/README.md has all the others. No page
+ * has a column for an earlier release. Those figures are for whoever changes the code, and stay in docs/speed.json.
+ */
 import { regions } from '../../../scripts/wan/regions.ts';
-import { comparedRelease } from '../badDays/libraries.ts';
 import type { Machine } from '../machine.ts';
 import { sideNames } from '../ordinary/embedded.ts';
-import { onBadDays, withManyJobs } from './badDayTables.ts';
+import { briefScenarios, manyJobsInBrief, onBadDays, withManyJobs } from './badDayTables.ts';
 import { captioned } from './caption.ts';
 import {
   applicationRows,
   entrantsOf,
+  failoverRows,
   figureOf,
   logRows,
   type Outcome,
@@ -71,7 +76,7 @@ const summaryColumns: readonly SystemName[] = ['ours', 'rabbitmq', 'restate', 'n
 const measuredAmong = (columns: readonly SystemName[], { saved }: Sheet, rows: readonly PublishedRow[]) =>
   columns.filter((system) => rows.some((published) => entrantsOf(saved, published).includes(system)));
 
-/** The rows that open docs/speed.md, and stand in both READMEs. */
+/** The rows that stand in both READMEs. */
 export function summary(sheet: Sheet, language: Language): string {
   const { saved, phrases } = sheet;
   const shown = publishedRows.filter(({ readme, scenario }) => readme && saved.scenarios[scenario]);
@@ -86,7 +91,7 @@ export function summary(sheet: Sheet, language: Language): string {
   ].join('\n\n');
 }
 
-// ----------------------------------------------------------------------------------------------------- docs/speed.md
+// -------------------------------------------------------------------------------------------------------------- tables
 
 const machineWords = ({ cores, cpu, memoryGiB, fileSystem, node }: Machine): string =>
   `${cores} cores (${cpu}), ${memoryGiB} GiB, ${fileSystem} and Node ${node.slice(1)}`;
@@ -103,14 +108,26 @@ export function otherMachinesOf({ scenarios }: Saved): string[] {
 
 export const machineSentence = ({ machine }: Saved): string => `The machine has ${machineWords(machine)}.`;
 
-function setting({ saved }: Sheet): string {
+/** The part of a result that has these scenarios. Its machine is the one on which the first of them ran. */
+function selectScenarios({ machine, scenarios }: Saved, names: readonly string[]): Saved {
+  const chosen = names.flatMap((name) => (scenarios[name] ? [[name, scenarios[name]] as const] : []));
+  const main = chosen[0]?.[1].machine ?? machine;
+  const entries = chosen.map(([name, { machine: own = machine, ...findings }]) => [
+    name,
+    machineWords(own) === machineWords(main) ? findings : { ...findings, machine: own },
+  ]);
+  return { machine: main, scenarios: Object.fromEntries(entries) };
+}
+
+/** Names the machines and the failures of `saved`, which holds the scenarios of one page. */
+function setting(sheet: Sheet, saved: Saved): string {
   const oneLine = (text: string): string => text.split('\n')[0]!.replace(/\/\S+\/\S+/g, '…');
   const troubles = Object.entries(saved.scenarios).flatMap(([name, { failures, missed }]) => [
     ...failures.map((text) => `- \`${name}\` **failed**: ${oneLine(text)}`),
     ...missed.map((text) => `- \`${name}\` **failed** a check: ${oneLine(text)}`),
   ]);
   const machines = [machineSentence(saved), ...otherMachinesOf(saved)].join('\n');
-  return troubles.length === 0 ? machines : `${machines}\n\n${troubles.join('\n')}`;
+  return [isTrial(sheet.saved) && sheet.phrases.trial, machines, troubles.join('\n')].filter(Boolean).join('\n\n');
 }
 
 type ValueRow = readonly [words: string, id: string, unit?: string];
@@ -139,68 +156,51 @@ function pairOf(sheet: Sheet, scenario: string, id: string, unit: string, sides:
 
 const nameOf = (side: string): string => (systemNames as Record<string, string>)[side] ?? side;
 
-function queue(sheet: Sheet): string {
-  const rivals = entrantsOf(sheet.saved, queueRows[0]!).slice(1);
-  const releases = sheet.saved.scenarios.queue?.versions[comparedRelease] ? [comparedRelease] : [];
-  const sides = ['ours', ...rivals, ...releases];
-  const cpu = table(
-    ['CPU time per job, with the client', ...sides.map(nameOf), ...releases.map((name) => `rate ÷ ${name}`)],
-    queueRows.map(({ row, words }) => [
-      words,
-      ...sides.map((side) => sheet.figure('queue', `${row} cpu`, 'µs', side)),
-      ...releases.map((side) => sheet.figure('queue', `${row} ratio`, '', side)),
-    ]),
+function queueCpu(sheet: Sheet): string {
+  const sides = entrantsOf(sheet.saved, queueRows[0]!);
+  return table(
+    ['CPU time per job, with the client', ...sides.map(nameOf)],
+    queueRows.map(({ row, words }) => [words, ...sides.map((side) => sheet.figure('queue', `${row} cpu`, 'µs', side))]),
   );
-  return `${tableOf(sheet, queueRows)}\n\n${cpu}`;
 }
 
 const unpublished = 'This scenario has no published figures yet.';
 
-/** The rows for another Node than the benchmark's own have its major version in their ids. */
-function ordinary(sheet: Sheet): string {
-  const { scenarios, machine } = sheet.saved;
-  if (!scenarios.ordinary) return unpublished;
-  const others = Object.keys(scenarios.ordinary.figures).flatMap(
-    (id) => /^ordinary node (\d+) cpu$/.exec(id)?.[1] ?? [],
-  );
-  const nodes = [
-    { major: Number.parseInt((scenarios.ordinary.machine ?? machine).node.slice(1), 10), prefix: 'ordinary' },
-    ...others.map((major) => ({ major, prefix: `ordinary node ${major}` })),
-  ];
+/** `prefix` is how the ids of the rows begin. */
+function ordinaryTable(sheet: Sheet, title: string, prefix: string): string {
   const rivals = entrantsOf(sheet.saved, ordinaryRows[0]!).slice(1);
   return table(
-    ['', 'three nodes', '`openLog`', ...rivals.map(nameOf)],
-    nodes.flatMap(({ major, prefix }) =>
-      ordinaryRows.map(({ row, words }) => [
-        `Node ${major}: ${words}`,
-        ...['ours', 'openLog', ...rivals].map((side) =>
-          sheet.figure('ordinary', row.replace('ordinary', prefix), 'ms', side),
-        ),
-      ]),
-    ),
+    [title, 'three nodes', '`openLog`', ...rivals.map(nameOf)],
+    ordinaryRows.map(({ row, words }) => [
+      words,
+      ...['ours', 'openLog', ...rivals].map((side) =>
+        sheet.figure('ordinary', row.replace('ordinary', prefix), 'ms', side),
+      ),
+    ]),
   );
 }
 
-/** A job's own figures stand in the table of the ordinary rate, so only their ratios are given here. */
+const ordinary = (sheet: Sheet): string =>
+  sheet.saved.scenarios.ordinary ? ordinaryTable(sheet, '', 'ordinary') : unpublished;
+
+/** The rows for another Node than the benchmark's own have its major version in their ids. */
+function ordinaryOnOtherNodes(sheet: Sheet): string {
+  const tables = Object.keys(sheet.saved.scenarios.ordinary?.figures ?? {})
+    .flatMap((id) => /^ordinary node (\d+) cpu$/.exec(id)?.[1] ?? [])
+    .map((major) => ordinaryTable(sheet, `25 jobs a second on Node ${major}`, `ordinary node ${major}`));
+  return tables.join('\n\n') || 'No other version of Node was measured.';
+}
+
+/** What a job costs stands in the table of the ordinary rate. */
 function embedded(sheet: Sheet): string {
-  const [own, release] = sideNames;
-  const figure = (id: string, unit: string, side: string = own) =>
-    sheet.figure('embedded', `embedded ${id}`, unit, side);
-  const idle = (words: string, id: string): Cells[] => [
-    [`${words}: CPU time in a second`, figure(`${id} cpu`, 'ms'), figure(`${id} cpu ratio`, '', release)],
-    [`${words}: wake-ups in a second`, figure(`${id} wake-ups`, ''), ''],
-  ];
-  return table(
-    ['', '`openLog`', `÷ ${comparedRelease}`],
-    [
-      ['CPU time for a job', 'see above', figure('cpu ratio', '', release)],
-      ['time to its result', 'see above', figure('result ratio', '', release)],
-      ...idle('idle', 'idle'),
-      ...idle('idle, with a workflow and a schedule', 'idle workflow'),
-      ['the owner is killed: until calls go on', figure('takeover call', 'ms'), ''],
-      ['the owner is killed: until its job runs again', figure('takeover job', 'ms'), ''],
-    ],
-  );
+  const figure = (id: string, unit = ''): string => sheet.figure('embedded', `embedded ${id}`, unit, sideNames[0]);
+  const idle = (id: string): string => `${figure(`${id} cpu`, 'ms')} of CPU time, ${figure(`${id} wake-ups`)} wake-ups`;
+  return results([
+    ['an idle second', idle('idle')],
+    ['the same, with a workflow and a schedule', idle('idle workflow')],
+    ['the owner is killed: until calls go on', figure('takeover call', 'ms')],
+    ['the owner is killed: until its job runs again', figure('takeover job', 'ms')],
+  ]);
 }
 
 const memoryCapRows: readonly ValueRow[] = [
@@ -247,34 +247,28 @@ function streams(sheet: Sheet): string {
   return `${tableOf(sheet, streamRows)}\n\n${more}`;
 }
 
-const workflowsBesideRelease: readonly Required<ValueRow>[] = [
-  ['64 workflows at a time', 'rate', '/s'],
-  ['one workflow alone', 'alone', 'ms'],
-  ['tasks of 50 ms in another process, 64 workflows at a time', 'slow rate', '/s'],
-  ['the same: CPU time for a workflow', 'slow cpu', 'ms'],
-];
-
-/** The release and DBOS each have a table only if they took part. */
+/** DBOS has a table only if it took part. */
 function workflows(sheet: Sheet): string {
-  const { dbos, [comparedRelease]: release } = sheet.saved.scenarios.workflows?.versions ?? {};
-  const ratios = () =>
-    table(
-      ['', 'this log', comparedRelease, `this log ÷ ${comparedRelease}`],
-      workflowsBesideRelease.map(([words, id, unit]) => [
-        words,
-        ...pairOf(sheet, 'workflows', id, unit, ['ours', comparedRelease]),
-      ]),
-    );
-  const unreplicated = () =>
-    table(
-      ['without replication', 'this log, one node', 'DBOS, one Postgres'],
-      workflowRows.map(({ words, scenario, row, unit }) => [
-        words,
-        ...['ours-1-node', 'dbos'].map((system) => sheet.figure(scenario, row, unit, system)),
-      ]),
-    );
-  return [tableOf(sheet, workflowRows), ...(release ? [ratios()] : []), ...(dbos ? [unreplicated()] : [])].join('\n\n');
+  const replicated = tableOf(sheet, workflowRows);
+  if (!sheet.saved.scenarios.workflows?.versions.dbos) return replicated;
+  const unreplicated = table(
+    ['without replication', 'this log, one node', 'DBOS, one Postgres'],
+    workflowRows.map(({ words, scenario, row, unit }) => [
+      words,
+      ...['ours-1-node', 'dbos'].map((system) => sheet.figure(scenario, row, unit, system)),
+    ]),
+  );
+  return `${replicated}\n\n${unreplicated}`;
 }
+
+const slowTasks = (sheet: Sheet): string =>
+  results([
+    [
+      'tasks of 50 ms in another process, 64 workflows at a time',
+      sheet.figure('workflows', 'workflows slow rate', '/s'),
+    ],
+    ['the same: CPU time for a workflow', sheet.figure('workflows', 'workflows slow cpu', 'ms')],
+  ]);
 
 const wake = (sheet: Sheet): string =>
   table(
@@ -361,26 +355,47 @@ function tls(sheet: Sheet): string {
 const scenariosOf = (rows: readonly PublishedRow[]): string[] => rows.map(({ scenario }) => scenario);
 const conditionScenarios = ['aged', 'backlog', 'conflicts', 'limits'].map((name) => `application-${name}`);
 
+const ifPublished = (sheet: Sheet, scenario: string, rows: readonly ValueRow[]): string =>
+  sheet.saved.scenarios[scenario]
+    ? captioned(sheet, [scenario], results(valuesOf(sheet, scenario, rows)))
+    : unpublished;
+
+const speedScenarios = [
+  ...['queue', 'ordinary', ...briefScenarios, 'bad-days', 'embedded', 'memory-cap'],
+  ...['workflows', 'failover', 'application'],
+];
+
 /** The parts of docs/speed.md, by the name of their markers. */
 export function speedParts(sheet: Sheet): Readonly<Record<string, string>> {
   const { scenarios } = sheet.saved;
-  const from = (names: string | readonly string[], text: string): string => captioned(sheet, [names].flat(), text);
-  const ifPublished = (scenario: string, rows: readonly ValueRow[]): string =>
-    scenarios[scenario] ? from(scenario, results(valuesOf(sheet, scenario, rows))) : unpublished;
+  const from = (name: string, text: string): string => captioned(sheet, [name], text);
   return {
-    summary: summary(sheet, 'en'),
-    setting: setting(sheet),
-    queue: from('queue', queue(sheet)),
+    setting: setting(sheet, selectScenarios(sheet.saved, speedScenarios)),
+    queue: from('queue', tableOf(sheet, queueRows)),
     ordinary: from('ordinary', ordinary(sheet)),
+    'many-jobs': manyJobsInBrief(sheet),
     // Until the saved result has one of these two scenarios, the page keeps its own text there.
+    ...(scenarios['bad-days'] && { 'bad-days': from('bad-days', onBadDays(sheet, 'brief')) }),
     ...(scenarios.embedded && { embedded: from('embedded', embedded(sheet)) }),
-    ...(scenarios['bad-days'] && { 'bad-days': from('bad-days', onBadDays(sheet)) }),
-    'memory-cap': ifPublished('memory-cap', memoryCapRows),
-    application: from('application', tableOf(sheet, applicationRows)),
-    conditions: from(conditionScenarios, conditions(sheet)),
-    steady: ifPublished('application-steady', steadyRows),
-    'many-jobs': withManyJobs(sheet),
+    'memory-cap': ifPublished(sheet, 'memory-cap', memoryCapRows),
     workflows: from('workflows', workflows(sheet)),
+    failover: from('failover', tableOf(sheet, failoverRows)),
+    application: from('application', tableOf(sheet, applicationRows)),
+  };
+}
+
+/** The parts of tools/bench/README.md, by the name of their markers. */
+export function detailParts(sheet: Sheet): Readonly<Record<string, string>> {
+  const from = (names: string | readonly string[], text: string): string => captioned(sheet, [names].flat(), text);
+  return {
+    setting: setting(sheet, sheet.saved),
+    'queue-cpu': from('queue', queueCpu(sheet)),
+    ordinary: from('ordinary', ordinaryOnOtherNodes(sheet)),
+    ...(sheet.saved.scenarios['bad-days'] && { 'bad-days': from('bad-days', onBadDays(sheet, 'full')) }),
+    'many-jobs': withManyJobs(sheet),
+    conditions: from(conditionScenarios, conditions(sheet)),
+    steady: ifPublished(sheet, 'application-steady', steadyRows),
+    'slow-tasks': from('workflows', slowTasks(sheet)),
     wake: from('workflows-wake', wake(sheet)),
     timers: from('timers', timers(sheet)),
     comparison: from(scenariosOf(logRows), tableOf(sheet, logRows)),

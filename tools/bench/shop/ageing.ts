@@ -1,4 +1,7 @@
-/** Gives this log a past, because some costs only appear once it has closed segments and a large table of streams. */
+/**
+ * Gives this log a past, because some costs only appear once it has closed segments and a large table of streams. By default, an *aged*
+ * log has received 200 MB in 200,000 streams. An earlier release that takes part is aged too, but the rivals begin empty.
+ */
 import { connect, type Log } from '../../../client/node.ts';
 import { type Bench, pause, settleDisk, textBytes, times, words } from '../stage.ts';
 import type { Endpoint } from '../systems.ts';

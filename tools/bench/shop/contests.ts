@@ -1,7 +1,18 @@
 /**
- * The rows of the application. Every turn has orders of its own, and as many as the side has lately managed in a turn's
- * time. A billing turn is timed from its first job until the last invoice is durable. Then each order must have exactly one.
- * Each call and each handler first waits for a tick of its own.
+ * The rows of the application, which `queue` uses too. Every system runs through its official library.
+ *
+ * The application places orders, each in its own stream and deduplicated by its id. Billing writes an invoice for each order of a backlog.
+ * Every turn has orders of its own, and as many as the side has lately managed in a turn's time. A billing turn is timed from its first
+ * job until the last invoice is durable. Then each order must have exactly one.
+ *
+ * Each call and each handler first waits for a `setImmediate`, so no two share a tick, just as two web requests do not.
+ *
+ * Three more scenarios vary the conditions, with 64 callers or a concurrency of 64:
+ *
+ * - `application-backlog` appends 48 MiB after each backlog, which is then in no node's cache. Billing begins 5 s later.
+ * - `application-conflicts` makes every tenth append fail with `OFFSET_CONFLICT`, and counts all calls.
+ * - `application-limits` bills with `limit` and `tenantLimit` set but never reached. It then limits a group to 1,000 messages a second,
+ *   and fails if more ever start in a second (groups/rateLimit.ts).
  */
 import { median } from '../book.ts';
 import { type Cluster, type Contest, recordWithRatios } from '../comparison/compare.ts';

@@ -1,6 +1,9 @@
 /**
  * Measures how much of its rate a busy queue keeps beside 499 idle queues with workers. The turns alternate on one cluster: the idle
  * queues are created before each turn that has them, and deleted after it.
+ *
+ * 64 callers each add a job and wait until it has run. The idle queues' workers are in another process. The aim is that the busy queue
+ * keeps 0.9 of its rate.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';

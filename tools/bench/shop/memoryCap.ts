@@ -1,6 +1,9 @@
 /**
  * A queue runs at full speed on three nodes with default settings, each under a memory cap. The kernel kills a node that exceeds
  * its cap, as it would in a container.
+ *
+ * Each node has a cgroup of 512 MiB, which includes its page cache. 64 callers add jobs while one worker runs them, and they wait whenever
+ * 5,000 jobs are waiting. So the rate is that of jobs that are both added and run.
  */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,17 @@
-/** The scenario `queue`: what adding and working off jobs cost when nothing goes wrong. */
+/**
+ * The scenario `queue`: what it costs to add jobs and to drain a queue when nothing goes wrong.
+ *
+ * This log runs `log.queue()` with its defaults, on an aged log (ageing.ts). One worker in the benchmark's process drains a backlog, and
+ * returns a small result for each job. The queue already holds the 100,000 finished jobs that it keeps, so each outcome removes an older
+ * job, and that cleanup is timed too. contests.ts says how a turn is timed.
+ *
+ * - BullMQ has the same concurrency and finished jobs, and `removeOnComplete` keeps as many. It adds many jobs with `addBulk`.
+ * - pg-boss has the same finished jobs, and its default pool of 10 connections. It adds many jobs with `insert`, and works in one batch
+ *   of 10, or two of 50 (peers/pgBoss.ts). `notify` is off, because Postgres commits notifying transactions one at a time. It removes jobs
+ *   only by age, so its surplus is deleted and its table vacuumed between the turns, which is not timed.
+ * - RabbitMQ is set up as in rabbitShop.ts, and keeps no finished jobs. Its worker publishes each result to a second queue, and is limited
+ *   only by a prefetch of 100, or 200 at a concurrency of 100.
+ */
 import { comparedRelease, connectOf } from '../badDays/libraries.ts';
 import { type Comparison, type Contest, judging, noWorse, type Side } from '../comparison/compare.ts';
 import { comparedReleaseNodes, ours } from '../ours.ts';

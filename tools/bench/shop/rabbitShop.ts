@@ -2,6 +2,8 @@
  * The application on RabbitMQ: quorum queues with three members, persistent messages and publisher confirms. A worker publishes the
  * invoice, and acknowledges the order once the invoice is confirmed. Like this log's worker, it handles the next orders meanwhile, so
  * only its prefetch limits it. RabbitMQ does not deduplicate, and the invoice is not atomic with the acknowledgement.
+ *
+ * The clients connect to the leader with `TCP_NODELAY`, and the nodes have a `quorum_commands_soft_limit` of 512 (peers/rabbitmq.ts).
  */
 import type { ConfirmChannel } from 'amqplib';
 import { connectTo } from '../peers/rabbitmq.ts';

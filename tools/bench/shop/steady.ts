@@ -1,8 +1,9 @@
 /**
  * The application as a queue really runs: 64 callers place orders, one worker bills them, and both orders and invoices expire, all at
- * once. The streams are kept ones with a time to live, and the log has no retention limit.
+ * once. The streams are kept ones with a time to live of 30 s, and the log has no retention limit.
  *
- * A caller waits while the backlog is at its limit. So the rate is that of whole orders, and the backlog cannot account for the memory.
+ * A caller waits while the backlog is at its limit of 5,000 orders. So the rate is that of whole orders, and the backlog cannot account for
+ * the memory.
  */
 import { connect, type Log } from '../../../client/node.ts';
 import { rowMaker } from '../book.ts';

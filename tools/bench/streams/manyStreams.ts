@@ -4,6 +4,8 @@
  *
  * All nodes restart together, and nothing prepares them for it. The first restart follows a kill -9 soon after the growth, so the nodes
  * have only what they stored in the background. The next ones follow a clean stop. The last one follows a trim, as with retention.
+ *
+ * A node's longest pause is measured during listings, the creation of a group, a checkpoint and a trim.
  */
 import { until } from '../../../test/support/realCluster.ts';
 import { median, type Row } from '../book.ts';

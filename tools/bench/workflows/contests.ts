@@ -1,6 +1,12 @@
 /**
  * Compares a workflow of three tasks with an earlier release, with Restate and with DBOS on Postgres. It also measures what
  * instances cost a worker while they wait for a timer.
+ *
+ * One process starts workflows on an aged log, runs their tasks, and checks every result. Each task adds one to a number, and its outcome
+ * is stored durably. The warm-up has 4,000 workflows. The time of one workflow alone is a mean, from its start to its result.
+ *
+ * Restate has three nodes, three partitions and `default-replication = 2`, and each task is a `ctx.run`. It is called both through its
+ * official client and through `node:http`, and the faster one counts. DBOS runs a workflow in the process that starts it, without a queue.
  */
 import { until } from '../../../test/support/realCluster.ts';
 import { comparedRelease } from '../badDays/libraries.ts';

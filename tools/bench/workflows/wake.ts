@@ -1,5 +1,6 @@
 /**
- * Compares waking an instance that has a long history with waking one that has a short one.
+ * Compares waking an instance that has a long history with waking one that has a short one. A client sends an event to the instance, and then
+ * a new worker starts its task.
  *
  * Every measurement has a new client with a machine of its own, so nothing about the instance is in its memory. The time includes
  * connecting. All clients are in this process, whose code is already optimized.

@@ -1,4 +1,7 @@
-/** All jobs of a queue fail for good, at a distant worker. Each further round trip for a death shows in the time. */
+/**
+ * A worker behind a round trip of 50 ms runs jobs that succeed, and then jobs that fail for good. Each further round trip for a death shows
+ * in the time.
+ */
 import type { ScaledDay } from './day.ts';
 import { type Cost, expectCount, fill, type Turn } from './turn.ts';
 

@@ -1,4 +1,10 @@
-/** The days whose cost depends on the number of jobs. Each is a scenario of its own, with new clusters. */
+/**
+ * The days whose cost depends on the number of jobs. Each is a scenario of its own, with new clusters.
+ *
+ * They add and run jobs in other ways than `queue` does, so their ratios to BullMQ differ. The worker is a separate process with a
+ * concurrency of 100, and a new queue is timed from its first job until none is unfinished. Each system keeps finished jobs as it does by
+ * default, so BullMQ removes none. CPU time is that of the client and all nodes. `jobs-deaths`, `jobs-retry` and `jobs-cancel` have an aged log.
+ */
 import type { Comparison, Side } from '../../comparison/compare.ts';
 import { comparedReleaseNodes, ours, startOurs } from '../../ours.ts';
 import { loneRedis } from '../../peers/redis.ts';

@@ -1,4 +1,7 @@
-/** The calls about one job or one page, as the backlog grows. */
+/**
+ * The calls about one job or one page, as the backlog grows. Each call is made 100 times, and a page has 100 jobs. BullMQ uses `getJobState`,
+ * `getJobCounts`, `getJobs` and `remove`.
+ */
 import { median } from '../../book.ts';
 import { pause, times, words } from '../../stage.ts';
 import { type JobQueue, pageLength } from '../library.ts';

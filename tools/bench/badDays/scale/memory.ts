@@ -1,4 +1,7 @@
-/** The memory that a server needs for a waiting job. */
+/**
+ * The memory that a server needs for a waiting job. One node's growth in heap and buffers, with its caches, is divided by the waiting jobs.
+ * For Redis, it is the growth of `used_memory`.
+ */
 import { pause, times } from '../../stage.ts';
 import type { JobQueue } from '../library.ts';
 import type { ScaledDay } from './day.ts';

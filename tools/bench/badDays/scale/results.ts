@@ -1,4 +1,6 @@
-/** A producer waits for the result of every job that it has added. */
+/**
+ * A producer waits for the result of every job that it has added, or of none. BullMQ uses `waitUntilFinished`, with all events kept.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pause } from '../../stage.ts';
 import type { ScaledDay } from './day.ts';
