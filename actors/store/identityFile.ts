@@ -6,6 +6,7 @@
  *
  * - A save is durable only when both slots hold it. One is written and fsynced, then the other. Corruption of one slot thus never
  *   rolls a promise back. A crash in the middle leaves one slot intact, because the newest readable slot is written last.
+ * - An amendment writes only one slot, and changes only what may be forgotten. If it is torn, the other slot still has the promise.
  * - `read` rewrites the slot that it found. After kill -9 that slot may exist only in the page cache. The same is true after a
  *   failed fsync, and then no later fsync would flush it.
  * - The identity from `read` must be saved once before the node talks to anyone, with the boot number incremented and the promise
@@ -38,7 +39,9 @@ export type SaveOutcome = { readonly kind: 'saved' } | { readonly kind: 'failed'
 export class IdentityFile {
   readonly #disk: Disk;
   #file: DiskFile | null = null;
-  #state: 'new' | 'readable' | 'failed' = 'new';
+  #state: 'new' | 'readable' = 'new';
+  /** After a failed write, every save fails in the same way. */
+  #failure: SaveOutcome | null = null;
   #sequence = 0;
   /** The slot to write first. It is never the newest readable one, which must survive a crash. */
   #first: 0 | 1 = 0;
@@ -120,9 +123,30 @@ export class IdentityFile {
 
   save(identity: Identity, done: (outcome: SaveOutcome) => void): void {
     invariant(this.#state === 'readable', 'identity file state', `cannot save the identity while ${this.#state}`);
+    if (this.#failure) return done(this.#failure);
     this.#wanted = identity;
     this.#waiting.push(done);
     if (!this.#saving) this.#next();
+  }
+
+  get isSaving(): boolean {
+    return this.#saving;
+  }
+
+  /** Writes one slot. The identity may differ from the saved one only in its extent. It is dropped if the disk is full. */
+  amend(identity: Identity, failed: (error: DiskError) => void): void {
+    invariant(this.#file !== null && !this.#saving, 'identity file state', 'cannot amend an unsaved identity');
+    if (this.#failure) return;
+    this.#saving = true;
+    const slot = encodeSlot({ sequence: ++this.#sequence, identity });
+    this.#file.write(this.#first * slotBytes, [slot], (outcome) => {
+      if (!outcome.ok && outcome.error.kind !== 'full') {
+        this.#finish({ kind: 'failed', error: outcome.error }, []);
+        return failed(outcome.error);
+      }
+      if (outcome.ok) this.#first = this.#first === 0 ? 1 : 0;
+      this.#finish({ kind: 'saved' }, []);
+    });
   }
 
   close(): void {
@@ -136,18 +160,20 @@ export class IdentityFile {
     this.#wanted = null;
     this.#waiting = [];
     this.#saving = true;
-    const finish = (outcome: SaveOutcome): void => {
-      this.#saving = false;
-      if (outcome.kind === 'failed') this.#state = 'failed';
-      else this.#next(); // Before the callbacks, so that any save they request runs after those already waiting.
-      for (const done of waiting) done(outcome);
-      if (outcome.kind === 'failed') for (const done of this.#waiting.splice(0)) done(outcome);
-    };
+    const finish = (outcome: SaveOutcome): void => this.#finish(outcome, waiting);
     const slot = encodeSlot({ sequence: ++this.#sequence, identity });
     const second = this.#first === 0 ? 1 : 0;
     this.#write(this.#first, slot, finish, () => {
       this.#write(second, slot, finish, () => finish({ kind: 'saved' }));
     });
+  }
+
+  #finish(outcome: SaveOutcome, waiting: readonly ((outcome: SaveOutcome) => void)[]): void {
+    this.#saving = false;
+    if (outcome.kind === 'failed') this.#failure = outcome;
+    else this.#next(); // Before the callbacks, so that any save they request runs after those already waiting.
+    for (const done of waiting) done(outcome);
+    if (outcome.kind === 'failed') for (const done of this.#waiting.splice(0)) done(outcome);
   }
 
   #write(place: 0 | 1, slot: Buffer, finish: (outcome: SaveOutcome) => void, then: () => void): void {

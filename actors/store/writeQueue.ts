@@ -82,7 +82,16 @@ export class WriteQueue implements ExtentKeeper {
   get extent(): Extent | undefined {
     return this.identity.extent;
   }
-  /** This is part of a write to the segments, so no other save is in flight. */
+  /** Whether this extent lies beyond the saved one, in the same segment. The segments save that of a new segment themselves. */
+  extendsSaved({ segment, offset }: Extent): boolean {
+    const saved = this.identity.extent;
+    return saved?.segment === segment && saved.offset < offset;
+  }
+  /** Saves the extent in the background, in one slot. No save may be in flight. */
+  amendExtent(extent: Extent, failed: (error: DiskError) => void): void {
+    this.identity = { ...this.identity, extent };
+    this.identityFile.amend(this.identity, failed);
+  }
   saveExtent(extent: Extent, done: (error: DiskError | null) => void): void {
     this.identity = { ...this.identity, extent };
     this.identityFile.save(this.identity, (outcome) => done(outcome.kind === 'failed' ? outcome.error : null));

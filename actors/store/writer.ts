@@ -26,6 +26,7 @@ import type { TableSize } from '../protocol/streams/space.ts';
 import type { ReadReply, TableReport, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import { ExtentSaver } from './extentSaver.ts';
 import type { ImageKeeper } from './image/imageKeeper.ts';
 import { RoomGauge } from './roomGauge.ts';
 import type { ReadOutcome, WriteOutcome } from './segments/segments.ts';
@@ -55,6 +56,7 @@ export class Writer {
   readonly #group: Wake;
   readonly #quiet: Wake;
   readonly #retry: Wake;
+  readonly #extent: ExtentSaver;
   /** Null if the log is kept in memory. */
   readonly #gauge: RoomGauge | null;
   #state: 'idle' | 'busy' | 'refusing' | 'finished' = 'idle';
@@ -78,6 +80,7 @@ export class Writer {
     this.#group = new Wake(input.clock, () => this.#tellSelf({ type: 'group.due' }));
     this.#quiet = new Wake(input.clock, () => this.#tellSelf({ type: 'quiet.due' }));
     this.#retry = new Wake(input.clock, () => this.#tellSelf({ type: 'retry.due' }));
+    this.#extent = new ExtentSaver(input.queue, input.clock, ({ message }) => this.#fail(message));
     const { segments } = input.queue;
     this.#gauge = input.images && new RoomGauge(segments, input.table);
     segments.onRoomChanged = () => this.#tellSelf({ type: 'room.changed' });
@@ -168,6 +171,7 @@ export class Writer {
         queue.done(event.count);
         queue.markedCommit = Math.max(queue.markedCommit, event.commit);
         this.#isRefused = false;
+        this.#extent.noteWrite(event.ms);
         this.#tellNeed();
         this.#noteRoom();
         tell(this.#scope, 'pipeline', { type: 'log.persisted', ticket: event.ticket, ms: event.ms });
@@ -310,6 +314,7 @@ export class Writer {
   /** After a clean stop no write can be torn, so the next start must find all that was written (R-D3). */
   #saveEnd(): void {
     this.#state = 'busy';
+    this.#extent.stop();
     this.#input.queue.segments.saveEnd((outcome) =>
       outcome.kind === 'failed' ? this.#fail(outcome.error.message) : this.#tellSelf({ type: 'end.saved' }),
     );

@@ -287,9 +287,8 @@ export const faults = {
     const id = randomVictim(place);
     const disk = cluster.disk(id);
     cluster.kill(id);
-    const [first, second] = cluster.slots(id);
     const isQuiet = disk.has('identity') && disk.durable('identity', 0, disk.content('identity').length) !== null;
-    const isWhole = isQuiet && first && second && first.sequence === second.sequence;
+    const isWhole = isQuiet && cluster.slotsAgree(id);
     if (isWhole) disk.flip('identity', random.int(2) * 4096 + random.int(200), random.int(8));
     place.start(id);
     return isWhole ? `a bit in a slot of the identity of ${id} flips` : null;

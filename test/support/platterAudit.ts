@@ -11,9 +11,10 @@
  * overlooks it violates an invariant.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Epoch, Index } from '../../actors/protocol/epoch.ts';
 import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { decodeSlot, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
+import { decodeSlot, type Slot, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
 import {
   decodeFrameHeader,
   decodeSegmentHeader,
@@ -160,25 +161,24 @@ export class PlatterAudit {
 
   /** The lower promise of the two identity slots on the platter, or 0 if either slot is unreadable. */
   get promised(): Epoch {
-    const [first, second] = this.slots;
-    return Math.min(first?.promised ?? 0, second?.promised ?? 0);
+    return Math.min(...this.slots.map((slot) => slot?.identity.promised ?? 0));
   }
 
   /** The disk's incarnation, or undefined if it has no identity yet. */
   get disk(): Incarnation | undefined {
-    for (const place of [0, 1]) {
-      const bytes = this.#identity.onPlatter('identity', place * slotBytes, slotBytes);
-      const slot = bytes ? decodeSlot(bytes) : 'blank';
-      if (typeof slot === 'object') return slot.identity.incarnation;
-    }
-    return undefined;
+    return this.slots.find((slot) => slot !== null)?.identity.incarnation;
+  }
+  /** Whether both slots are readable and differ at most in the extent, which may be saved in one slot only. */
+  get slotsAgree(): boolean {
+    const [first, second] = this.slots.map((slot) => slot && { ...slot.identity, extent: null });
+    return first !== null && isDeepStrictEqual(first, second);
   }
   /** The contents of each identity slot, or null for a slot that cannot be read. */
-  get slots(): readonly ({ readonly promised: Epoch; readonly sequence: number } | null)[] {
+  get slots(): readonly (Slot | null)[] {
     return [0, 1].map((place) => {
       const bytes = this.#identity.onPlatter('identity', place * slotBytes, slotBytes);
       const slot = bytes ? decodeSlot(bytes) : 'blank';
-      return typeof slot === 'string' ? null : { promised: slot.identity.promised, sequence: slot.sequence };
+      return typeof slot === 'string' ? null : slot;
     });
   }
 }

@@ -552,6 +552,9 @@ export class SimulatedCluster {
   slots(id: NodeId): PlatterAudit['slots'] {
     return this.#machine(id).audit.slots;
   }
+  slotsAgree(id: NodeId): boolean {
+    return this.#machine(id).audit.slotsAgree;
+  }
   processOf(id: NodeId): SimulatedProcess {
     return this.#machine(id).process;
   }

@@ -18,7 +18,8 @@
  * - Segments may start small and grow (segmentSizes.ts). A write that is too large for the next one waits for a larger one.
  * - A segment that holds an erasure is closed before it is full, and shortened, so that it can be deleted in time (R-D5).
  * - The log's extent is saved after the first write to a segment and before that is reported, before a segment is shortened,
- *   and at a clean stop. So it names the newest segment with acknowledged entries, and never claims more than the disk holds.
+ *   at a clean stop, and in the background (extentSaver.ts). So it names the newest segment with acknowledged entries, and never
+ *   claims more than the disk holds.
  * - Segments are never reused. A frame replaces everything after `previous`, but never a committed entry (R7).
  * - A read returns only complete, live, verified and contiguous batches, starting with the one that holds `after + 1`.
  * - The log may start at any index. Files are deleted oldest first, after a marker has recorded the new start on disk (R35). A

@@ -148,6 +148,40 @@ Identities('a failing disk fails every waiting save, and no later one succeeds',
   assert.equal(kinds, ['failed', 'failed']);
 });
 
+Identities('a torn amendment leaves the promise, and the amendment before it', () => {
+  const found = new Set<number | undefined>();
+  for (let seed = 0; seed < 200; seed++) {
+    const world = aDiskWorld(seed);
+    const { file } = read(world);
+    const identity = { ...virgin, ...ofSeven, promised: 20 };
+    save(world, file, identity);
+    for (const offset of [100, 2000]) {
+      world.clock.advance(100);
+      file.amend({ ...identity, extent: { segment: 1, offset, fileBytes: 4096 } }, assert.unreachable as () => void);
+    }
+    world.platter.crash('power');
+    const { outcome } = read(world);
+    assert.is(promiseOf(outcome), 20, `seed ${seed}`);
+    if (outcome.kind === 'found') found.add(outcome.identity.extent?.offset);
+  }
+  assert.equal([...found].sort(), [100, 2000]);
+});
+
+Identities('a save waits for an amendment, and fails if that has failed', () => {
+  for (const failingFsync of [false, true]) {
+    const world = aPromise();
+    const { file } = read(world);
+    save(world, file, virgin);
+    world.platter.faults.failingFsync = failingFsync;
+    const errors: unknown[] = [];
+    file.amend(virgin, (error) => errors.push(error));
+    world.platter.faults.failingFsync = false;
+    assert.is(save(world, file, { ...virgin, promised: 30 }).kind, failingFsync ? 'failed' : 'saved');
+    assert.is(errors.length, failingFsync ? 1 : 0);
+    if (!failingFsync) assert.equal([slotPromise(world, 0), slotPromise(world, 1)], [30, 30]);
+  }
+});
+
 Identities('a promise is saved on a full disk', () => {
   const world = aPromise();
   world.platter.faults.freeBytes = 0;

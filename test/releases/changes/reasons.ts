@@ -82,6 +82,10 @@ export const reasons: readonly Reason[] = [
       'Only damaged data is refused. The tests of backups still extend files that are whole or cut, and logs still open after kill -9.',
   },
   {
+    lines: ['lost its end after a crash'],
+    reason: 'Only damaged data is refused. The simulator checks that no crash or power cut looks like damage.',
+  },
+  {
     lines: ['ran in the order of their ids'],
     reason: "Only a wrong order changes. The release's tests of timers and of delayed jobs still run.",
   },
