@@ -205,9 +205,12 @@ const code = ['actors', 'transport', 'storage', 'diagnosis', 'http', 'server', '
   sources,
 );
 const howItWorks = textOf('docs/how-it-works.md');
-/** A rule's row: `| R10a | what | where |`. */
+/** A short rule is a row: `| R10a | what | where |`. */
+const ruleAsRow = /^\| (R(?:-D)?\d+[a-z]?) \| (.*) \| (.*) \|$/gm;
+/** A longer one is a section: `### R52. Title`, the rule, and a last line `Code: where`. */
+const ruleAsSection = /^### (R(?:-D)?\d+[a-z]?)\. .+\n((?:(?!#|Code: ).*\n)+)(?:Code: (.*))?/gm;
 const ruleRows = protocolPages
-  .flatMap((page) => [...textOf(page).matchAll(/^\| (R(?:-D)?\d+[a-z]?) \| (.*) \| (.*) \|$/gm)])
+  .flatMap((page) => [...textOf(page).matchAll(ruleAsRow), ...textOf(page).matchAll(ruleAsSection)])
   .map(([, rule = '', words = '', where = '']) => ({ rule, words, where }));
 
 Pages('explain every rule and every section that the code cites', () => {
