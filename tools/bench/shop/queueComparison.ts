@@ -3,7 +3,7 @@
  *
  * This log runs `log.queue()` with its defaults, on an aged log (ageing.ts). One worker in the benchmark's process drains a backlog, and
  * returns a small result for each job. The queue already holds the 100,000 finished jobs that it keeps, so each outcome removes an older
- * job, and that cleanup is timed too. contests.ts says how a turn is timed.
+ * job, and that cleanup is timed too. contests.ts says how a turn is timed. The single caller first makes 5,000 calls as a warm-up.
  *
  * - BullMQ has the same concurrency and finished jobs, and `removeOnComplete` keeps as many. It adds many jobs with `addBulk`.
  * - pg-boss has the same finished jobs, and its default pool of 10 connections. It adds many jobs with `insert`, and works in one batch

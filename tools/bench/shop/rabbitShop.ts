@@ -4,6 +4,7 @@
  * only its prefetch limits it. RabbitMQ does not deduplicate, and the invoice is not atomic with the acknowledgement.
  *
  * The clients connect to the leader with `TCP_NODELAY`, and the nodes have a `quorum_commands_soft_limit` of 512 (peers/rabbitmq.ts).
+ * The prefetch is 100, or twice the concurrency if that is more.
  */
 import type { ConfirmChannel } from 'amqplib';
 import { connectTo } from '../peers/rabbitmq.ts';

@@ -2,9 +2,9 @@
  * An operator retries or cancels all jobs of a queue. Alone, that shows what the call costs. Beside another queue that is at work, it
  * shows how a system shares its time: this log pauses between the steps of the call, whereas Redis makes the other queue wait.
  *
- * The jobs are added with `addAll`, and retried or cancelled in one call. BullMQ uses `addBulk`, `retryJobs` and `drain`, which keeps no
- * outcome. The other queue keeps running ten jobs. Its rate is compared with the 2 s before the call, so a ratio far above 1 means that it
- * was slow then.
+ * The jobs are added with `addAll`. One call then cancels them, or retries them after they have died. BullMQ uses `addBulk`, `retryJobs` and
+ * `drain`, which keeps no outcome. The other queue keeps running ten jobs. Its rate is compared with the 2 s before the call, so a ratio far
+ * above 1 means that it was slow then.
  */
 import { pause } from '../../stage.ts';
 import type { Figures, ScaledDay } from './day.ts';
