@@ -45,10 +45,10 @@ async function runExamples(node: TestNode, page: string, count: number): Promise
 }
 
 (needs('curl') ? Page : Page.skip)(
-  'shows what its curl commands print, and so does docs/jobs.md',
+  'shows what its curl commands print, and so does docs/jobs-over-http.md',
   atNodes(async ([node]) => {
     await runExamples(node, 'streams.md', 4);
-    await runExamples(node, 'jobs.md', 3);
+    await runExamples(node, 'jobs-over-http.md', 3);
     const log = connect(node.url);
     assert.equal(
       await log
