@@ -161,7 +161,6 @@ export const formationInput = (context: NodeContext) => ({
   about: context.about,
   priority: context.priority,
   memoryLost: recoveredOf(context).memoryLost,
-  hasPeers: context.voters.some((id) => id !== context.nodeId),
   clock: context.ports.clock,
   random: context.ports.random,
   log: context.ports.log,

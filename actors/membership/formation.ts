@@ -37,6 +37,7 @@ import {
   newestFormat,
   type Roster,
 } from '../protocol/membership/configuration.ts';
+import { isLostEverywhere } from '../protocol/membership/lostLog.ts';
 import { originalClusterId } from '../protocol/membership/rescue.ts';
 import type { ConnectionKey, FormationEvent } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
@@ -52,8 +53,6 @@ export interface FormationInput {
   readonly about: About;
   readonly priority: number;
   readonly memoryLost: boolean;
-  /** Whether PEERS lists another node. */
-  readonly hasPeers: boolean;
   readonly clock: Pick<Clock, 'now'>;
   readonly random: RandomSource;
   readonly log: LogLines;
@@ -187,28 +186,6 @@ export const refusedLately = ({ refused, clock }: FormationContext): readonly Re
     .filter(({ cause, at }) => cause === 'rescuedThere' || clock.now() - at < refusalMs)
     .map(({ id, cause }) => ({ id, cause }))
     .sort((a, b) => a.id - b.id);
-
-/** Whether every voter kept its log in memory and lost it. Then there is no log left to catch up with. */
-const isLostEverywhere = ({
-  identity: { nodeId },
-  configuration: { voters },
-  damaged,
-  memoryLost,
-  handshakes,
-}: FormationContext): boolean =>
-  damaged &&
-  memoryLost &&
-  voters.every(({ id, disk }) => {
-    const hello = handshakes.get(id)?.hello;
-    return id === nodeId || (hello?.memoryLost === true && hello.incarnation === disk);
-  });
-
-/**
- * Whether no other node is known, so that no HELLO can be expected. A lost log has forgotten the voters that were added later, but
- * PEERS or a promise to another node may still tell of them.
- */
-const isAlone = ({ hasPeers, identity: { promisedTo, incarnation } }: FormationContext): boolean =>
-  !hasPeers && (promisedTo ?? incarnation) === incarnation;
 
 const secondReason = 'another process was already running as this node';
 const problemMessages: Readonly<Record<IdentityProblem, string>> = {
@@ -353,7 +330,10 @@ export const formation = setup({
         context.log.write('error', code.toLowerCase(), problemMessages[code], { code });
     },
     clearDamageIfLostEverywhere: ({ context, self, system }) => {
-      if (!isLostEverywhere(context)) return;
+      const { damaged, memoryLost, identity, handshakes } = context;
+      if (!damaged || !memoryLost) return;
+      const hellos = [...handshakes.values()].map(({ hello }) => hello);
+      if (!isLostEverywhere(identity, hellos)) return;
       context.log.write(
         'warn',
         'memory_lost_everywhere',
@@ -419,12 +399,7 @@ export const formation = setup({
       },
     },
     bound: {
-      entry: [
-        'announceBound',
-        enqueueActions(({ context, enqueue }) => {
-          if (isAlone(context)) enqueue('clearDamageIfLostEverywhere');
-        }),
-      ],
+      entry: ['announceBound', 'clearDamageIfLostEverywhere'],
       on: {
         'hello.received': {
           actions: [

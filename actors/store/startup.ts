@@ -9,6 +9,7 @@
  * - The stream table comes from its image if the log confirms that (image/tableRecovery.ts).
  * - The `damaged` flag is on disk before anything is quarantined. The same save forgets the log's extent, which a quarantine lowers.
  * - A bound node without a log has lost it, which counts as damage and not as a fresh start. This includes a `--memory` restart.
+ * - A node that returns to its disk after it has kept its cluster's log in memory is damaged too (R113).
  */
 
 import { crc32 } from 'node:zlib';
@@ -209,13 +210,21 @@ function recoverLog(
     commitTo(outcome.commit);
     const lost = outcome.fresh && identity.clusterId !== null;
     logVerdict(log, outcome, lost, input.memory);
-    const { rescue, ...kept } = identity;
+    const { rescue, voters, isDiskOutdated = false, ...kept } = identity;
+    const isOutdated = isDiskOutdated && !input.memory;
+    if (isOutdated && !lost)
+      log.write(
+        'error',
+        'log_damaged',
+        `the log is damaged: it lacks what this node has since kept in memory. ${remedy}`,
+      );
     const saved: Identity = {
       ...kept,
+      ...(input.memory && { voters, isDiskOutdated }),
       boot: identity.boot + bootStep(input),
       promised: Math.max(identity.promised, outcome.last.epoch),
       promisedTo: outcome.last.epoch > identity.promised ? null : identity.promisedTo,
-      damaged: identity.damaged || outcome.verdict.kind === 'damaged' || lost,
+      damaged: identity.damaged || outcome.verdict.kind === 'damaged' || lost || isOutdated,
       extent: input.memory || outcome.verdict.kind === 'damaged' ? undefined : segments.extent,
     };
     const { streams } = table;
@@ -227,7 +236,7 @@ function recoverLog(
       violations,
       memoryLost: lost && input.memory,
     };
-    const queue = new WriteQueue(segments, file, saved, outcome.commit);
+    const queue = new WriteQueue(segments, file, saved, outcome.commit, input.memory);
     if (!input.memory) segments.extentKeeper = queue;
     const finish = (): void =>
       run(table.settle(saved.boot), (image) => done({ kind: 'recovered', queue, recovered, image }));

@@ -6,6 +6,8 @@
  *   dropped. That is equivalent to the PREPARE arriving one fsync later, so the PROMISE can simply report the end of the log.
  * - The identity records a newer format before the first entry that agrees on it or needs it. An older release, which would
  *   truncate the log at that entry, then refuses to start on this data directory (R41).
+ * - If the log is kept in memory, the identity records its voters before the entry that names them (R113). A node that is still
+ *   copying a lost log passes through outdated voters, so it keeps the ones that it knew until it has healed.
  */
 
 import type { DiskError } from '../ports.ts';
@@ -13,7 +15,8 @@ import type { Epoch, Index } from '../protocol/epoch.ts';
 import type { Extent, Identity } from '../protocol/formats/identityRecord.ts';
 import { frameBytes } from '../protocol/formats/record.ts';
 import { invariant } from '../protocol/logicalLog.ts';
-import type { Founding, Incarnation } from '../protocol/membership/configuration.ts';
+import type { Founding, Incarnation, Roster } from '../protocol/membership/configuration.ts';
+import { disksOf, sameDisks } from '../protocol/membership/lostLog.ts';
 import type { IdentityFile } from './identityFile.ts';
 import type { ExtentKeeper, LogItem, SegmentedLog } from './segments/segments.ts';
 
@@ -21,6 +24,7 @@ type QueuedWrite =
   | { readonly kind: 'batch'; readonly ticket: number; readonly item: LogItem }
   | { readonly kind: 'promise'; readonly epoch: Epoch; readonly to: Incarnation | null; readonly orderedAt: number }
   | { readonly kind: 'roster'; readonly founding: Founding }
+  | { readonly kind: 'voters'; readonly voters: Roster }
   | { readonly kind: 'damage' }
   | { readonly kind: 'format'; readonly format: number }
   | { readonly kind: 'heal' };
@@ -40,8 +44,19 @@ export class WriteQueue implements ExtentKeeper {
   readonly #queue: QueuedWrite[] = [];
   #promised: Epoch;
   #format: number;
+  readonly #isInMemory: boolean;
+  /** The voters in the newest configuration that has been queued, and in the newest one that has reached the front. */
+  #queuedVoters: Roster | undefined;
+  #voters: Roster | undefined;
 
-  constructor(segments: SegmentedLog, identityFile: IdentityFile, identity: Identity, commit: Index) {
+  constructor(
+    segments: SegmentedLog,
+    identityFile: IdentityFile,
+    identity: Identity,
+    commit: Index,
+    isInMemory: boolean,
+  ) {
+    this.#isInMemory = isInMemory;
     this.segments = segments;
     this.identityFile = identityFile;
     this.identity = identity;
@@ -64,6 +79,12 @@ export class WriteQueue implements ExtentKeeper {
     if (format > this.#format) {
       this.#format = format;
       this.#queue.push({ kind: 'format', format });
+    }
+    const configuration = this.#isInMemory && item.batch.configuration;
+    const voters = configuration && disksOf(configuration);
+    if (voters && !sameDisks(voters, this.#queuedVoters)) {
+      this.#queuedVoters = voters;
+      this.#queue.push({ kind: 'voters', voters });
     }
     this.#queue.push({ kind: 'batch', ticket, item });
   }
@@ -117,8 +138,46 @@ export class WriteQueue implements ExtentKeeper {
     return order;
   }
 
+  /** Applies the update at the front of the queue to the identity. Returns whether that must now be saved. */
+  applyFirstSave(): boolean {
+    const order = this.firstSave();
+    const { identity } = this;
+    switch (order.kind) {
+      case 'promise': {
+        if (order.epoch <= identity.promised) return false;
+        const { epoch, to } = this.#newestPromise();
+        this.identity = { ...identity, promised: epoch, promisedTo: to };
+        return true;
+      }
+      case 'roster': {
+        const { clusterId, roster, foundersFormat } = order.founding;
+        this.identity = { ...identity, clusterId, roster, foundersFormat };
+        return true;
+      }
+      case 'format':
+        return this.agreeOn(order.format);
+      case 'voters':
+        this.#voters = order.voters;
+        if (!identity.damaged) this.identity = { ...identity, voters: order.voters };
+        return !identity.damaged;
+      case 'damage':
+        this.identity = { ...identity, damaged: true };
+        return true;
+      case 'heal': {
+        const isDiskOutdated = this.#isInMemory && this.segments.last.index > 0;
+        this.identity = {
+          ...identity,
+          damaged: false,
+          voters: this.#voters,
+          ...(this.#isInMemory && { isDiskOutdated }),
+        };
+        return true;
+      }
+    }
+  }
+
   /** The highest of the promises at the front of the queue. Saving it covers the others too. */
-  newestPromise(): { readonly epoch: Epoch; readonly to: Incarnation | null } {
+  #newestPromise(): { readonly epoch: Epoch; readonly to: Incarnation | null } {
     let newest: { readonly epoch: Epoch; readonly to: Incarnation | null } = { epoch: 0, to: null };
     for (const order of this.#queue) {
       if (order.kind !== 'promise') break;

@@ -367,20 +367,7 @@ export class Writer {
   #save(): void {
     this.#state = 'busy';
     const { queue } = this.#input;
-    const order = queue.firstSave();
-    const { identity } = queue;
-    if (order.kind === 'promise') {
-      if (order.epoch <= identity.promised) return this.#tellSelf({ type: 'order.saved' });
-      const { epoch, to } = queue.newestPromise();
-      queue.identity = { ...identity, promised: epoch, promisedTo: to };
-    } else if (order.kind === 'roster') {
-      const { clusterId, roster, foundersFormat } = order.founding;
-      queue.identity = { ...identity, clusterId, roster, foundersFormat };
-    } else if (order.kind === 'format') {
-      queue.agreeOn(order.format);
-    } else {
-      queue.identity = { ...identity, damaged: order.kind === 'damage' };
-    }
+    if (!queue.applyFirstSave()) return this.#tellSelf({ type: 'order.saved' });
     queue.identityFile.save(queue.identity, (outcome) =>
       outcome.kind === 'saved' ? this.#tellSelf({ type: 'order.saved' }) : this.#fail(outcome.error.message),
     );
@@ -402,6 +389,7 @@ export class Writer {
         failpoints.reach('roster.persisted');
         return tell(this.#scope, 'formation', { type: 'roster.persisted' });
       case 'format':
+      case 'voters':
         return;
       case 'damage':
         return; // The node has no connection on which it could vote. The flag is for its next startup.

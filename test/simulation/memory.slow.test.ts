@@ -158,4 +158,42 @@ Memory('keeps writes made after a restart of all nodes when one node restarts ag
   }
 });
 
+Memory('does not let a node vote with the log that its disk had before it ran in memory (R-D3)', () => {
+  const scenario = Scenario.up();
+  const { cluster } = scenario;
+  const restart = (): void => {
+    cluster.kill(1);
+    cluster.start(1);
+    serves(scenario, 1);
+  };
+  cluster.inMemory.add(1);
+  restart();
+  scenario.waitFor(() => errorOf(scenario, 1) === null, 20_000, 'it does not heal');
+  cluster.network.isolate(2);
+  assert.is(scenario.written(3).kind, 'done');
+  cluster.network.heal();
+  cluster.network.isolate(3);
+  cluster.inMemory.clear();
+  restart();
+  scenario.run(5000);
+  assert.is(cluster.leader, null, 'only node 3 has the write');
+  cluster.network.heal();
+  scenario.waitFor(() => errorOf(scenario, 1) === null, 20_000, 'it does not heal');
+  assert.is(cluster.messages(1).length, 1);
+});
+
+Memory('gives a single node the log of its disk back after it has run in memory', () => {
+  const scenario = Scenario.up({ voters: [1] });
+  const { cluster } = scenario;
+  assert.is(scenario.written(1).kind, 'done');
+  cluster.inMemory.add(1);
+  for (const messages of [0, 1]) {
+    cluster.kill(1);
+    cluster.start(1);
+    assert.is(cluster.settleLeader(1), 1);
+    assert.is(cluster.node(1).facade.status().lastId, messages);
+    cluster.inMemory.clear();
+  }
+});
+
 Memory.run();

@@ -152,6 +152,8 @@ export class SimulatedCluster {
   readonly bucket: SimulatedBucket;
   /** The machines that start without ARCHIVE_URL, although the cluster has the `archive` option. */
   readonly withoutArchive = new Set<NodeId>();
+  /** The machines that keep their log in memory from their next start on, although the cluster lacks the `memory` option. */
+  readonly inMemory = new Set<NodeId>();
   readonly voters: readonly NodeId[];
   /** All nodes that have their own machine: the initial voters and those that joined later. */
   readonly nodes: NodeId[];
@@ -348,7 +350,8 @@ export class SimulatedCluster {
 
   #boot(id: NodeId): void {
     const machine = this.#machine(id);
-    const { priorities, segmentBytes, tailBytes, keyMemory, streamSizes, archive, memory, watch } = this.#options;
+    const { priorities, segmentBytes, tailBytes, keyMemory, streamSizes, archive, watch } = this.#options;
+    const memory = this.#options.memory || this.inMemory.has(id);
     const process = new SimulatedProcess(this.clock, { rate: this.#options.clockRates?.get(id) ?? 1 });
     const random = this.random.fork(`node ${id} at ${this.clock.now()}`);
     this.#auditStart(id, machine);
@@ -372,7 +375,7 @@ export class SimulatedCluster {
         ...streamSizes,
       },
       archiveSizes: { ...smallArchiveSizes, ...archive?.sizes },
-      memory: memory ?? false,
+      memory,
       autoVote: this.#options.autoVote ?? false,
       past: this.#options.past?.(id) ?? null,
       // A node that joined later is not listed in its own PEERS.

@@ -5,7 +5,7 @@
  *
  * The version is the log format. A release that does not know it leaves the data directory alone (R41).
  *
- * - A slot is 4 KiB. The largest identity (seven voters) takes a fifth of that, so the file never has to grow.
+ * - A slot is 4 KiB. The largest identity (seven voters, all being replaced) takes a third of that, so the file never has to grow.
  * - `crc` covers everything after it up to the end of the JSON, so a partly written slot is invalid.
  * - A 'blank' slot is all zeros and was never written. An 'unsupported' slot is valid but comes from a newer release.
  */
@@ -40,6 +40,10 @@ export interface Identity {
   readonly damaged: boolean;
   /** Shows whether the newest segment was removed or cut (R-D3). An older release drops this field when it starts in the folder. */
   readonly extent?: Extent | undefined;
+  /** The voters in a log that is kept in memory (R113). An older release drops this field and the next. */
+  readonly voters?: Roster | undefined;
+  /** The node has copied a leader's log into memory, so any segments on its disk lack entries that it has acknowledged (R113). */
+  readonly isDiskOutdated?: boolean | undefined;
   /** The log format. Absent as long as every release can read the log. */
   readonly format?: number;
   /** The ids that a rescue skipped. Kept here until the log itself records the gap (R42). */
@@ -85,6 +89,8 @@ export function encodeSlot({ sequence, identity }: Slot): Buffer {
       boot,
       damaged,
       extent: identity.extent,
+      voters: identity.voters && [...identity.voters],
+      isDiskOutdated: identity.isDiskOutdated,
       rescue,
     }),
   );
@@ -148,12 +154,20 @@ function identityOf(value: unknown): Identity | null {
   if (!isNodeId(nodeId) || !isName(incarnation) || typeof damaged !== 'boolean') return null;
   if (!isCount(promised) || !isCount(boot) || (promisedTo !== null && !isName(promisedTo))) return null;
   if (!Array.isArray(membership) || membership.length > maxMembers || !membership.every(isNodeId)) return null;
-  const members = rosterOf(roster);
+  const members = rosterOf(roster, maxVoters);
   if (members === 'malformed') return null;
   if (foundersFormat !== undefined && !isCount(foundersFormat)) return null;
   const required = { clusterId, nodeId, incarnation, roster: members, membership, promised, promisedTo, boot, damaged };
   const extent = extentOf(fields.extent);
-  const read = { ...required, ...(foundersFormat !== undefined && { foundersFormat }), ...(extent && { extent }) };
+  const voters = rosterOf(fields.voters ?? null, 2 * maxVoters);
+  if (voters === 'malformed') return null;
+  const read = {
+    ...required,
+    ...(foundersFormat !== undefined && { foundersFormat }),
+    ...(extent && { extent }),
+    ...(voters && { voters }),
+    ...(fields.isDiskOutdated === true && { isDiskOutdated: true }),
+  };
   if (rescue === undefined) return read;
   const { firstId, nextId, wallTime } = Object(rescue);
   return isCount(firstId) && isCount(nextId) && isCount(wallTime)
@@ -166,9 +180,9 @@ function extentOf(value: unknown): Extent | null {
   return isCount(segment) && isCount(offset) && isCount(fileBytes) ? { segment, offset, fileBytes } : null;
 }
 
-function rosterOf(value: unknown): Roster | null | 'malformed' {
+function rosterOf(value: unknown, maxSize: number): Roster | null | 'malformed' {
   if (value === null) return null;
-  if (!Array.isArray(value) || value.length > maxVoters) return 'malformed';
+  if (!Array.isArray(value) || value.length > maxSize) return 'malformed';
   const roster = new Map<NodeId, Incarnation>();
   for (const pair of value) {
     if (!Array.isArray(pair) || !isNodeId(pair[0]) || !isName(pair[1])) return 'malformed';

@@ -94,7 +94,6 @@ function aFormation(identity: Identity, more: Partial<FormationInput> = {}): For
     about: { release: '1', address: '' },
     priority: 0,
     memoryLost: false,
-    hasPeers: true,
     clock: { now: () => 0 },
     random,
     log: aLog(),
@@ -267,14 +266,26 @@ Forming('an in-memory log restarts from scratch only if all nodes have lost it (
 });
 
 Forming('a sole founder that lost its in-memory log starts from scratch, unless it knows of other nodes', () => {
-  const sole = { ...bound(1), roster: new Map([[1, 'disk 1']]), promisedTo: 'disk 1', damaged: true };
+  const sole = { ...bound(1), roster: new Map([[1, 'disk 1']]), membership: [1], promisedTo: 'disk 1', damaged: true };
   const clears = (identity: Identity, more: Partial<FormationInput> = {}): number =>
-    aFormation(identity, { memoryLost: true, hasPeers: false, ...more }).ear.named('writer', 'damage.clear').length;
+    aFormation(identity, { memoryLost: true, ...more }).ear.named('writer', 'damage.clear').length;
   assert.is(clears(sole), 1);
-  assert.is(clears(sole, { hasPeers: true }), 0);
+  assert.is(clears({ ...sole, membership: members }), 0);
+  assert.is(clears({ ...sole, voters: roster }), 0);
+  assert.is(clears({ ...sole, membership: members, voters: sole.roster }), 1);
   assert.is(clears({ ...sole, promisedTo: 'disk 2' }), 0);
   assert.is(clears({ ...sole, roster }), 0);
   assert.is(clears(sole, { memoryLost: false }), 0);
+});
+
+Forming('a founder whose voters an older release has not stored waits for all nodes that it knows of (R113)', () => {
+  const upgraded = { ...bound(1), roster: new Map([[1, 'disk 1']]), damaged: true };
+  const world = aFormation(upgraded, { memoryLost: true });
+  const clearsAfter = (peer: number, memoryLost: boolean): number => {
+    world.hello(peer, { clusterId: 'ours', memoryLost });
+    return world.ear.named('writer', 'damage.clear').length;
+  };
+  assert.equal([clearsAfter(4, false), clearsAfter(2, true), clearsAfter(3, true), clearsAfter(4, true)], [0, 0, 0, 1]);
 });
 
 Forming('a node that lost its in-memory log says so until it may vote and knows a leader', () => {

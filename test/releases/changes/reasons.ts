@@ -82,6 +82,11 @@ export const reasons: readonly Reason[] = [
       'Only damaged data is refused. The tests of backups still extend files that are whole or cut, and logs still open after kill -9.',
   },
   {
+    lines: ['a founder that restarted after the cluster had grown', 'the outdated log on its disk'],
+    reason:
+      'Only a loss of acknowledged writes is gone. The simulator checks that such a cluster still begins empty once all have restarted, and that a single node gets the log on its disk back.',
+  },
+  {
     lines: ['lost its end after a crash'],
     reason: 'Only damaged data is refused. The simulator checks that no crash or power cut looks like damage.',
   },
