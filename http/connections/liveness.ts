@@ -30,7 +30,7 @@ interface Receiver {
  * The bytes received of the current message, or undefined between messages. ws has no public API for this. If its fields are
  * missing, no message counts as stalled, and only the checks for silent and non-reading clients remain.
  */
-function bytesUnderWay(webSocket: WebSocket): number | undefined {
+export function bytesUnderWay(webSocket: WebSocket): number | undefined {
   const { _state, _fragmented, _bufferedBytes, _messageLength } =
     (webSocket as { _receiver?: Receiver })._receiver ?? {};
   if (typeof _state !== 'number' || typeof _fragmented !== 'number') return undefined;

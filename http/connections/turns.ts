@@ -43,6 +43,11 @@ export class Turns {
     for (const work of all) void this.run(work);
   };
 
+  /** Counts time against this turn in advance. Call it from `work` if a promise's continuation will do the real work. */
+  spend(ms: number): void {
+    if (this.#endsAt !== null) this.#endsAt -= ms;
+  }
+
   /** Yields to other work by postponing the next turn for one iteration of the event loop, up to `roundsMax` in a row. */
   postponeNextTurn(): void {
     this.#givesWay = true;

@@ -41,6 +41,7 @@ export const appendStream = koaRoute(api.appendStream, async ({ edge, ctx, query
   // The frames are counted apart from the call, because the node keeps submitted writes after their stream has ended.
   const holding = new Holding(edge.callMemory, api.appendStream, query);
   const stream = new AppendStream(edge, webSocket, holding, { format, timeoutMs, session, from, resent, lamportTime });
+  ctx.req.socket.on('data', () => stream.noteRead());
   let goneFor: HttpError | undefined;
   const unwatch = watch(webSocket, ctx.req.socket, edge.limits, {
     onGone: (detail) => {

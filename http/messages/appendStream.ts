@@ -9,6 +9,7 @@
  *   That is a lot for a thousand streams, so a frame that does not fit into the node's memory for waiting calls ends its stream.
  * - A stream submits and acknowledges at most once per turn of the event loop, and submits a bounded amount. There is no timer or
  *   promise per frame. Messages that arrive in one turn are joined into writes, or into runs if the stream has a session.
+ * - Large frames take turns with large request bodies to be read and parsed. Whatever follows such a frame waits behind it.
  */
 import { type Appended, isError, type RequestError, type RunOutcomes } from '../../actors/facade.ts';
 import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
@@ -16,8 +17,10 @@ import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { type ErrorCode, HttpError, refusalOf } from '../answer/errors.ts';
 import { maxMessageBytes } from '../api/messageShapes.ts';
+import { bytesUnderWay } from '../connections/liveness.ts';
 import type { ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { largeBodyBytes } from '../request/body.ts';
 import { checkForReplacedLog } from '../request/lamportTime.ts';
 import { utf8Of } from '../request/text.ts';
 import type { Holding } from '../routing/callMemory.ts';
@@ -25,7 +28,7 @@ import { parseBatch } from './requests.ts';
 
 export type AppendStreamNeeds = Pick<
   Edge,
-  'node' | 'log' | 'limits' | 'metrics' | 'eventLoop' | 'incidentHistory' | 'turns'
+  'node' | 'log' | 'limits' | 'metrics' | 'eventLoop' | 'incidentHistory' | 'turns' | 'bodyRoom'
 >;
 
 export interface StreamSettings {
@@ -90,6 +93,8 @@ export class AppendStream {
   #ending: Ending | undefined;
   #ended = false;
   #turnIsDue = false;
+  /** How many steps are waiting for a turn of the large bodies. */
+  #deferred = 0;
   #lookAgain: NodeJS.Timeout | undefined;
   #stopping: NodeJS.Timeout | undefined;
 
@@ -100,9 +105,12 @@ export class AppendStream {
     this.#settings = settings;
     this.#next = settings.from;
     this.#lamportTime = settings.lamportTime;
-    webSocket.on('message', (data) => this.#take(data as Buffer));
-    webSocket.on('error', (error) => this.refuse(this.#refusalOfBroken(error)));
-    webSocket.onLast = () => this.#endAt({ n: this.#next, refusal: undefined });
+    webSocket.on('message', (data: Buffer) => {
+      if (data.length > largeBodyBytes || this.#deferred > 0) this.#inTurn(() => this.#take(data));
+      else this.#take(data);
+    });
+    webSocket.on('error', (error) => this.#inOrder(() => this.refuse(this.#refusalOfBroken(error))));
+    webSocket.onLast = () => this.#inOrder(() => this.#endAt({ n: this.#next, refusal: undefined }));
     this.closed = new Promise((resolve) => {
       webSocket.on('close', () => {
         this.#end();
@@ -135,6 +143,26 @@ export class AppendStream {
   }
 
   // ------------------------------------------------------------------------------------------------- frames in
+
+  /** Called after each read from the connection. In the middle of a large frame, it gives way once the turn is used up. */
+  noteRead(): void {
+    if (this.#deferred === 0 && (bytesUnderWay(this.#webSocket) ?? 0) > largeBodyBytes) this.#inTurn(() => {});
+  }
+
+  #inOrder(step: () => void): void {
+    if (this.#deferred > 0) this.#inTurn(step);
+    else step();
+  }
+  #inTurn(step: () => void): void {
+    const later = this.#edge.bodyRoom.turns.run(() => this.#ended || step());
+    if (!later) return;
+    this.#deferred++;
+    this.#webSocket.pause();
+    later.then(() => {
+      this.#deferred--;
+      this.#turnSoon();
+    }, this.#endForBug);
+  }
 
   #take(data: Buffer): void {
     if (this.#ending) return;
@@ -198,6 +226,7 @@ export class AppendStream {
       this.#frames >= maxStreamFrames ||
       this.#bytes >= maxStreamBytes ||
       this.#lookAgain !== undefined ||
+      this.#deferred > 0 ||
       this.#webSocket.bufferedAmount > maxStreamAnswerBytes
     );
   }

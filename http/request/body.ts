@@ -10,12 +10,15 @@
  *   body therefore ends within about an hour.
  * - All incomplete bodies share the memory budget of one `BodyBudget`. A body that does not fit is refused, and so are bodies that
  *   are still incomplete when the server stops.
+ * - Large bodies take turns to be read, unpacked and parsed. A hundred of them would otherwise fill one iteration of the event loop
+ *   for seconds, and the leader would be taken for dead.
  */
 
 import type { IncomingMessage } from 'node:http';
 import { gunzipSync } from 'node:zlib';
 import { HttpError } from '../answer/errors.ts';
 import type { Answer } from '../answer/exchange.ts';
+import { Turns } from '../connections/turns.ts';
 
 export interface BodyBounds {
   readonly maxBytes: number;
@@ -24,9 +27,15 @@ export interface BodyBounds {
   readonly room: BodyBudget;
 }
 
-/** The memory budget for incomplete bodies. Complete bodies are passed to the node, which has its own limits. */
+/** A body or frame of more than this takes turns. */
+export const largeBodyBytes = 128 * 1024;
+/** Roughly how fast a route parses JSON of many small values. */
+const parsedBytesPerMs = 50 * 1024;
+
+/** The memory and time for bodies that no route has got yet. Later they are passed to the node, which has its own limits. */
 export class BodyBudget {
   readonly maxBytes: number;
+  readonly turns = new Turns();
   heldBytes = 0;
   /** One callback for each incomplete body, which refuses that body. */
   readonly refusals = new Set<(refusal: HttpError) => void>();
@@ -58,12 +67,27 @@ export function readBody(
   bounds: BodyBounds,
 ): Promise<Buffer | HttpError | undefined> {
   const encoding = req.headers['content-encoding']?.toLowerCase() ?? 'identity';
-  if (encoding === 'identity') return readBytes(req, res, bounds);
-  if (encoding !== 'gzip')
+  if (encoding !== 'identity' && encoding !== 'gzip')
     return Promise.resolve(
       new HttpError('MEDIA_TYPE_UNSUPPORTED', `Content-Encoding ${encoding} is not accepted; use gzip`),
     );
-  return readBytes(req, res, bounds).then((body) => (Buffer.isBuffer(body) ? unpacked(body, bounds.maxBytes) : body));
+  const isPacked = encoding === 'gzip';
+  const reading = readBytes(req, res, bounds);
+  if (!isPacked && Number(req.headers['content-length']) <= largeBodyBytes) return reading;
+  return reading.then((body) => (Buffer.isBuffer(body) ? inTurn(body, isPacked, bounds) : body));
+}
+
+/** Hands the body over once there is time to parse it. */
+async function inTurn(body: Buffer, isPacked: boolean, { maxBytes, room }: BodyBounds): Promise<Buffer | HttpError> {
+  if (!isPacked && body.length <= largeBodyBytes) return body;
+  let outcome: Buffer | HttpError = body;
+  room.heldBytes += body.length;
+  await room.turns.run(() => {
+    room.heldBytes -= body.length;
+    if (isPacked) outcome = unpacked(body, maxBytes);
+    if (Buffer.isBuffer(outcome)) room.turns.spend(outcome.length / parsedBytesPerMs);
+  });
+  return outcome;
 }
 
 /** This is synchronous, because zlib would otherwise occupy the threads that write the log. The limit bounds its time. */
@@ -128,6 +152,7 @@ function readBytes(
       if (isTooSlow()) return finish(tooSlow());
       if (length > body.length) body = grown(body, Math.min(maxBytes, Math.max(length, 2 * at, growthBytesMin)));
       chunk.copy(body, at);
+      if (length > largeBodyBytes && length !== Number(declared)) giveWay(req, room.turns);
     };
     /** Waits for the part of the body that did not arrive with the headers. */
     const waitOn = (): void => {
@@ -150,6 +175,11 @@ function readBytes(
   });
 }
 
+/** If this turn is used up, stops reading until a later one. */
+function giveWay(req: IncomingMessage, turns: Turns): void {
+  if (turns.run(() => req.resume())) req.pause();
+}
+
 const growthBytesMin = 16 * 1024;
 function grown(body: Buffer, capacity: number): Buffer {
   const bigger = Buffer.allocUnsafeSlow(capacity);
@@ -165,9 +195,15 @@ export function discardRest(req: IncomingMessage): void {
   if (req.complete || req.destroyed || req.listenerCount('data') > 0) return;
   let left = lingerBytesMax;
   const giveUp = setTimeout(() => req.destroy(), lingerMsMax).unref(); // The socket may close without an event on `req`.
+  let pausesAt = left - largeBodyBytes;
   req.on('data', (chunk: Buffer) => {
     left -= chunk.length;
-    if (left < 0) req.destroy();
+    if (left < 0) return void req.destroy();
+    if (left > pausesAt) return;
+    // Node would read megabytes from each connection in one iteration of the event loop.
+    pausesAt = left - largeBodyBytes;
+    req.pause();
+    setImmediate(() => req.resume());
   });
   // After `Connection: close`, Node's server would close the socket at once. We close only our side until the body has ended.
   const { socket } = req;

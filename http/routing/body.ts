@@ -1,13 +1,13 @@
 /** Reads the body of a call, and counts it in the call's holding. */
-import { HttpError, orThrow } from '../answer/errors.ts';
+import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
-import { readBody } from '../request/body.ts';
+import { largeBodyBytes, readBody } from '../request/body.ts';
 import type { Holding } from './callMemory.ts';
 
 /** Returns a promise only if the body has yet to arrive. That resolves to undefined if the client has disconnected. */
 export function bodyOf(
-  { limits, bodyRoom }: Edge,
+  { node, limits, bodyRoom }: Edge,
   ctx: Exchange,
   holding: Holding,
   maxBytes: number,
@@ -15,7 +15,11 @@ export function bodyOf(
   if (!ctx.whole)
     return readBody(ctx.req, ctx.res, { maxBytes, stallMs: limits.stallMs, room: bodyRoom }).then((outcome) => {
       const body = orThrow(outcome);
-      if (body) holding.addBody(body);
+      if (!body) return undefined;
+      // An overloaded node refuses large writes, and parsing one first would only add to its load.
+      const busy = holding.isWrite && body.length > largeBodyBytes ? node.writeRefusal(body.length) : null;
+      if (busy?.code === 'OVERLOADED') throw refusalOf(busy);
+      holding.addBody(body);
       return body;
     });
   if (ctx.whole.length > maxBytes)

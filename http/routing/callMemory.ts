@@ -10,7 +10,7 @@
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import { type Call, waitsForNews } from '../api/call.ts';
+import { type Call, waitsForNews, writesToLog } from '../api/call.ts';
 
 const shares = { readOfNews: 0.8, read: 0.9, write: 1 } as const;
 
@@ -45,12 +45,14 @@ function shareOf(call: Call, isForNews: boolean): number {
 /** What one call holds. Each `add…` throws an `HttpError` if there is no room. */
 export class Holding {
   readonly isForNews: boolean;
+  readonly isWrite: boolean;
   readonly #memory: CallMemory;
   readonly #maxBytes: number;
   #bytes = 0;
 
   constructor(memory: CallMemory, call: Call, query: Query) {
     this.isForNews = waitsForNews(call, query);
+    this.isWrite = writesToLog(call);
     this.#memory = memory;
     this.#maxBytes = shareOf(call, this.isForNews) * memory.maxBytes;
   }

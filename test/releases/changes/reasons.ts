@@ -87,6 +87,11 @@ export const reasons: readonly Reason[] = [
       'Only a loss of acknowledged writes is gone. The simulator checks that such a cluster still begins empty once all have restarted, and that a single node gets the log on its disk back.',
   },
   {
+    lines: ['large uploads at once'],
+    reason:
+      'The node refused large writes under the same load before, only later. The tests of limits still send the largest bodies and frames.',
+  },
+  {
     lines: ['lost its end after a crash'],
     reason: 'Only damaged data is refused. The simulator checks that no crash or power cut looks like damage.',
   },
