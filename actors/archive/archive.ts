@@ -3,6 +3,7 @@
  *
  *   every node   history.ts    decides whether a read goes to the disk or to the bucket
  *   the leader   uploader.ts   writes deltas and chunks
+ *                inspector.ts  looks whether the chunks are still there, and allows trims
  *                cleaner.ts    deletes deltas and expired chunks
  *
  * No write waits for this actor. The only thing that does is a trim (R64).
@@ -21,6 +22,7 @@ import { ChunkReader } from './chunkReader.ts';
 import { Cleaner } from './cleaner.ts';
 import { Cache, queued } from './downloads.ts';
 import { History } from './history.ts';
+import { Inspector } from './inspector.ts';
 import { LocalLog } from './localLog.ts';
 import { StreamReader } from './streamReader.ts';
 import { ArchiveError, attempt, type Task, Tasks } from './tasks.ts';
@@ -38,8 +40,9 @@ interface Term {
   readonly epoch: Epoch;
   readonly tasks: Tasks;
   readonly since: number;
-  /** Null until the log names this cluster's timeline. */
+  /** Both are null until the log names this cluster's timeline. */
   uploader: Uploader | null;
+  inspector: Inspector | null;
   isFormatTooOld: boolean;
 }
 
@@ -96,6 +99,7 @@ export class Archive {
         return this.#lead(event.established ? event.epoch : 0);
       case 'chunk.wanted':
         if (this.#term?.uploader) this.#term.uploader.wanted = event.target;
+        if (this.#term?.inspector) this.#term.inspector.wanted = event.target;
         return;
       case 'node.stopping':
         this.#last = this.#term?.uploader ?? null;
@@ -118,14 +122,12 @@ export class Archive {
   /** How far the archive is behind the given commit index. Only the leader knows. */
   progress(commit: Index): ArchiveProgress {
     if (!this.#term) return { lagSeconds: null, error: null };
-    const { uploader, since, isFormatTooOld } = this.#term;
+    const { uploader, inspector, since, isFormatTooOld } = this.#term;
     const isComplete = (uploader?.uploaded?.index ?? 0) >= commit;
     const lagSeconds = isComplete ? 0 : (this.#parts.local.clock.now() - (uploader?.completeAt ?? since)) / 1000;
     const message = `an archive needs log format ${formatOfArchives}, which the cluster has not agreed on yet`;
-    const error = uploader?.error && {
-      kind: uploader.error.kind,
-      message: uploader.error.message.slice(0, maxErrorLength),
-    };
+    const failure = inspector?.loss ?? uploader?.error;
+    const error = failure && { kind: failure.kind, message: failure.message.slice(0, maxErrorLength) };
     return { lagSeconds, error: isFormatTooOld ? { kind: 'format', message } : (error ?? null) };
   }
 
@@ -152,7 +154,8 @@ export class Archive {
     this.#term = null;
     if (epoch === 0) return;
     const since = this.#parts.local.clock.now();
-    this.#term = { epoch, tasks: new Tasks(this.#schedule), since, uploader: null, isFormatTooOld: false };
+    const tasks = new Tasks(this.#schedule);
+    this.#term = { epoch, tasks, since, uploader: null, inspector: null, isFormatTooOld: false };
     this.#term.tasks.run(this.#archive(this.#term));
   }
 
@@ -162,6 +165,8 @@ export class Archive {
       timeline: timeline.name,
     });
     term.uploader = new Uploader(this.#parts, timeline);
+    term.inspector = new Inspector(this.#parts, term.uploader);
+    term.tasks.run(term.inspector.run());
     term.tasks.run(new Cleaner(this.#parts, term.uploader).run());
     yield* term.uploader.run();
   }

@@ -32,7 +32,7 @@ export interface ArchiveParts {
 const firstRetryMs = 250;
 const maxRetryMs = 30_000;
 /** How often new batches are gathered. Most of them are then still in memory, and a full chunk never waits for long. */
-const pollMs = 100;
+export const pollMs = 100;
 /** A busy leader accepts megabytes in one turn of its event loop. The uploader falls behind unless its steps are as large. */
 const blocksPerRead = 8;
 
@@ -83,8 +83,6 @@ export class Uploader {
     for (let isFirst = true; ; isFirst = false) {
       this.chunksEnd = end;
       this.uploaded = end;
-      const { index, nextId } = end;
-      this.parts.local.report({ type: 'archive.advanced', to: { timeline: this.timeline.name, index, nextId } });
       end = yield* this.#nextChunk(end, isFirst);
     }
   }

@@ -19,12 +19,18 @@ import type { ArchiveReport } from '../../runtime/archiveEvents.ts';
 import { tell } from '../../runtime/system.ts';
 import type { Core } from '../core.ts';
 
+/** The archive's word that it has the chunks holds for this long, or for as long as a trim keeps relying on it. */
+const trustedMs = 10_000;
+const repeatMs = 500;
+
 export class Archiving {
   readonly #core: Core;
   #archivedTo: ArchivedTo | null = null;
+  #trustedUntil = 0;
   #expired: Extract<ArchiveReport, { type: 'archive.expired' }> | null = null;
   /** The target that the archive actor was last told about, so that it is not told for every batch. */
   #wanted: string | null = null;
+  #wantedAt = 0;
 
   constructor(core: Core) {
     this.#core = core;
@@ -32,7 +38,11 @@ export class Archiving {
 
   note(report: ArchiveReport): void {
     if (report.type === 'archive.expired') this.#expired = report;
-    else [this.#archivedTo, this.#wanted] = [report.to, null];
+    else {
+      this.#archivedTo = report.to;
+      this.#trustedUntil = this.#core.clock.now() + trustedMs;
+      this.#wanted = null;
+    }
   }
 
   /** Returns the archive's next state, if it must change. The newest configuration must be committed. */
@@ -50,15 +60,22 @@ export class Archiving {
     return isCurrent && expired.start.index > archive.start.index ? withStart(archive, expired.start) : null;
   }
 
-  /** Whether the log may start at this target. If not, the archive actor is asked for a chunk. */
+  /** Whether the log may start at this target. If not, the archive actor is asked to upload or find its chunks. */
   allows(target: TrimTarget): boolean {
-    const { configuration, scope } = this.#core;
+    const { configuration, scope, clock } = this.#core;
     if (!configuration.archive) return true;
-    const to = this.#archivedTo;
-    if (to?.timeline === newestTimeline(configuration.archive).name && covers(to, target)) return true;
+    const now = clock.now();
+    const to = now < this.#trustedUntil ? this.#archivedTo : null;
+    if (to?.timeline === newestTimeline(configuration.archive).name && covers(to, target)) {
+      this.#trustedUntil = now + trustedMs;
+      return true;
+    }
     const wanted = JSON.stringify(target);
-    if (wanted !== this.#wanted) tell(scope, 'archive', { type: 'chunk.wanted', target });
+    // An archive actor that has not found its timeline yet drops the request.
+    if (wanted === this.#wanted && now < this.#wantedAt + repeatMs) return false;
+    tell(scope, 'archive', { type: 'chunk.wanted', target });
     this.#wanted = wanted;
+    this.#wantedAt = now;
     return false;
   }
 }

@@ -92,6 +92,11 @@ export const reasons: readonly Reason[] = [
       'The node refused large writes under the same load before, only later. The tests of limits still send the largest bodies and frames.',
   },
   {
+    lines: ['If the archive was emptied'],
+    reason:
+      'Only a trim that would lose data is refused. The simulator checks that trims go on during an outage of the store, and with damage to older chunks.',
+  },
+  {
     lines: ['lost its end after a crash'],
     reason: 'Only damaged data is refused. The simulator checks that no crash or power cut looks like damage.',
   },

@@ -73,6 +73,55 @@ Archive('a leader reports a conflict while the last chunk is missing, and goes o
   assert.equal(story.verdict(), []);
 });
 
+const losses: Record<string, (chunks: readonly string[]) => readonly string[]> = {
+  all: (chunks) => chunks,
+  oldest: (chunks) => chunks.slice(0, 1),
+  middle: (chunks) => chunks.slice(2, 3),
+  newest: (chunks) => chunks.slice(-1),
+};
+Archive('a trim is refused while the bucket has lost chunks of what it would remove (R64)', () => {
+  for (const [which, choose] of Object.entries(losses)) {
+    const story = new ArchiveStory(alone).begin();
+    const { bucket } = story.cluster;
+    story.fill(1, 150);
+    story.run(1000);
+    const lost = choose(bucket.names('/chunks/')).map((name) => [name, bucket.objects.get(name) as Buffer] as const);
+    for (const [name] of lost) bucket.objects.delete(name);
+    assert.is(story.ordered(1, { first_id: 1500 }).kind, 'refused', which);
+    assert.is(story.error(1)?.kind, 'conflict', which);
+    for (const [name, bytes] of lost) bucket.objects.set(name, bytes);
+    story.until('the error ends', () => story.error(1) === null);
+    story.trim(1);
+    assert.equal(story.verdict(), [], which);
+  }
+});
+
+Archive(
+  'a leader that never trims notices that its bucket was emptied, and asks nothing while it is idle (R64)',
+  () => {
+    const story = new ArchiveStory(alone).begin();
+    const { bucket } = story.cluster;
+    story.fill(1, 5);
+    story.run(10_000);
+    const calls = { ...bucket.calls };
+    story.run(30_000);
+    assert.equal(bucket.calls, calls);
+    bucket.objects.clear();
+    story.fill(1, 1);
+    story.until('it is noticed', () => story.error(1)?.kind === 'conflict', 10_000);
+  },
+);
+
+Archive('an outage of the store does not hold up a trim of what has been archived (R64)', () => {
+  const story = new ArchiveStory(alone).begin();
+  story.fill(1, 150);
+  story.run(1000);
+  story.cluster.bucket.faults.isDown = true;
+  story.order(1, { first_id: 100 });
+  story.cluster.bucket.heal();
+  assert.equal(story.verdict(), []);
+});
+
 Archive('a node reads on although all the chunks that it had listed have expired (R68)', () => {
   const story = new ArchiveStory().begin();
   story.fill(3, 5);
@@ -92,9 +141,13 @@ Archive('a node reads on although all the chunks that it had listed have expired
 Archive('deltas are deleted although the retention cannot read an old chunk (R65)', () => {
   const story = new ArchiveStory(alone).begin();
   const { bucket } = story.cluster;
-  story.fill(1, 50);
+  story.fill(1, 150);
   story.trim(1);
-  const old = bucket.names('/chunks/').map((name) => [name, bucket.objects.get(name) as Buffer] as const);
+  // The last chunk holds the local start, so a trim relies on it.
+  const old = bucket
+    .names('/chunks/')
+    .slice(0, -1)
+    .map((name) => [name, bucket.objects.get(name) as Buffer] as const);
   for (const [name] of old) bucket.objects.set(name, Buffer.alloc(20));
   story.order(1, { archive: { seconds: 86_400 } });
   story.fill(1, 1);

@@ -1,0 +1,97 @@
+/**
+ * Looks whether the bucket still has what the leader has uploaded, and only then lets a trim remove it from the disks (R64). An
+ * operator or a lifecycle rule may have deleted chunks, and the uploader would never notice.
+ *
+ * - Before a trim, it reads the head of each chunk that the trim relies on. While the log grows, it also looks now and then.
+ * - A loss stops all trims until the chunks are back. Uploads go on.
+ * - An outage proves no loss, and must not fill the disks. The uploader reports it.
+ */
+import { nameOfChunk } from '../protocol/archive/names.ts';
+import type { Boundary } from '../protocol/archive/object.ts';
+import { covers, type TrimTarget } from '../protocol/archive/state.ts';
+import type { Index } from '../protocol/epoch.ts';
+import { lastWhere } from './catalog.ts';
+import { ArchiveError, attempt, type Task } from './tasks.ts';
+import { type ArchiveParts, pollMs, type Uploader } from './uploader.ts';
+
+/** The time between two looks without a trim, and between two looks after a loss, counted in the intervals of deltas. */
+const deltasPerLook = 30;
+const deltasPerRetry = 5;
+
+export class Inspector {
+  readonly #parts: ArchiveParts;
+  readonly #uploader: Pick<Uploader, 'chunksEnd' | 'uploaded' | 'timeline'>;
+  /** A trim that is waiting for a look. */
+  wanted: TrimTarget | null = null;
+  loss: ArchiveError | null = null;
+  /** When it last looked, and how far the uploads had come by then. */
+  #looked = { at: Number.NEGATIVE_INFINITY, uploaded: 0 };
+
+  constructor(parts: ArchiveParts, uploader: Pick<Uploader, 'chunksEnd' | 'uploaded' | 'timeline'>) {
+    this.#parts = parts;
+    this.#uploader = uploader;
+  }
+
+  /** Never returns. */
+  *run(): Task {
+    const { local, sizes } = this.#parts;
+    for (;;) {
+      const { chunksEnd, uploaded } = this.#uploader;
+      if (chunksEnd && uploaded) {
+        const target = this.wanted && covers(chunksEnd, this.wanted) ? this.wanted : null;
+        const deltas = (local.clock.now() - this.#looked.at) / sizes.deltaEveryMs;
+        const hasGrown = uploaded.index > this.#looked.uploaded;
+        if (this.loss ? deltas >= deltasPerRetry : target || (hasGrown && deltas >= deltasPerLook)) {
+          yield* this.#look(chunksEnd, target);
+          this.#looked = { at: local.clock.now(), uploaded: uploaded.index };
+        }
+      }
+      yield* local.sleep(Math.min(pollMs, sizes.deltaEveryMs));
+    }
+  }
+
+  *#look(end: Boundary, target: TrimTarget | null): Task {
+    const { local, catalog } = this.#parts;
+    const { name: timeline } = this.#uploader.timeline;
+    const found = yield* attempt(this.#findEnd(end, target));
+    if (!(found instanceof ArchiveError)) this.#noteLoss(null);
+    else if (found.kind !== 'unavailable') {
+      catalog.forget(timeline);
+      // A later leader may have trimmed the log and expired these chunks (R68).
+      yield* local.confirm();
+      this.#noteLoss(new ArchiveError('conflict', found.message));
+    }
+    if (this.loss || !target) return;
+    const { index, nextId } = found instanceof ArchiveError ? end : found;
+    if (this.wanted && covers({ index, nextId }, this.wanted)) this.wanted = null;
+    local.report({ type: 'archive.advanced', to: { timeline, index, nextId } });
+  }
+
+  /** Follows the chunks from the local start to the target, and returns the end of the last of those. Checks the newest one too. */
+  *#findEnd(end: Boundary, target: TrimTarget | null): Task<Boundary> {
+    const { local, catalog, bucket } = this.#parts;
+    const { name, start } = this.#uploader.timeline;
+    const first = Math.max(start.index, (yield* local.facts()).configuration.start.index);
+    if (first > end.index) return end;
+    const chunks = yield* catalog.refresh(name);
+    function* endOfChunkWith(index: Index): Task<Boundary> {
+      const chunk = chunks[lastWhere(chunks, ({ firstIndex }) => firstIndex <= index)];
+      const head = chunk && (yield* bucket.headOfChunk(chunk));
+      if (head && head.end.index >= index) return head.end;
+      const which = chunk ? `after ${nameOfChunk(chunk)}` : `at the start of the timeline ${name}`;
+      throw new ArchiveError('missing', `the chunks ${which} are missing`);
+    }
+    let reached = yield* endOfChunkWith(first);
+    while (target && !covers(reached, target)) reached = yield* endOfChunkWith(reached.index + 1);
+    if (reached.index < end.index) yield* endOfChunkWith(end.index);
+    return reached;
+  }
+
+  #noteLoss(loss: ArchiveError | null): void {
+    const { log } = this.#parts.local;
+    if (loss && !this.loss)
+      log.write('error', 'archive_conflict', `the archive has lost data, so the log is not trimmed: ${loss.message}`);
+    if (!loss && this.loss) log.write('info', 'archive_resumed', 'the archive has its chunks again');
+    this.loss = loss;
+  }
+}
