@@ -6,13 +6,14 @@ import { LogicalLog } from '../protocol/logicalLog.ts';
 import { Configurations } from '../protocol/membership/configurations.ts';
 import { entryOfRescue, leapFrom, rescued } from '../protocol/membership/rescue.ts';
 import type { Recovered as RecoveredNode } from '../runtime/events.ts';
-import type { SaveOutcome } from './identityFile.ts';
+import type { IdentityFile, SaveOutcome } from './identityFile.ts';
 import type { Recovered, RecoverOutcome, RequestError, SegmentedLog } from './segments/segments.ts';
 import type { WriteQueue } from './writeQueue.ts';
 
 /** Completes a pending rescue and calls back with the resulting log. Calls back immediately if no rescue is pending. */
 export function endRescue(
   segments: SegmentedLog,
+  file: IdentityFile,
   identity: Identity,
   recovered: Recovered,
   log: LogLines,
@@ -23,7 +24,8 @@ export function endRescue(
   if (!rescue || newest.gap.nextId === rescue.nextId) return done(recovered);
   const fail = ({ error }: RequestError): void => done({ kind: 'failed', error });
   const write = (): void => {
-    const entry = entryOfRescue(identity, rescue, newest, recovered);
+    // The log may have lost its end since the rescue began. The gap must begin where the log ends now.
+    const entry = entryOfRescue(identity, { ...rescue, firstId: recovered.nextId }, newest, recovered);
     segments.write([{ previous: recovered.last, batch: entry }], entry.endIndex, (outcome) => {
       if (outcome.kind !== 'written') return fail(outcome);
       const { runs, tail, configurations } = recovered.log;
@@ -52,7 +54,11 @@ export function endRescue(
     'log_damaged',
     `the log is damaged: ${verdict.why}. Everything after the damage is lost and has been set aside`,
   );
-  segments.quarantine((outcome) => (outcome.kind === 'written' ? write() : fail(outcome)));
+  // The quarantine lowers the extent. After a crash, the old one would make the rescued log look damaged again.
+  file.save({ ...identity, extent: undefined }, (saved) => {
+    if (saved.kind === 'failed') return fail(saved);
+    segments.quarantine((outcome) => (outcome.kind === 'written' ? write() : fail(outcome)));
+  });
 }
 
 export interface RescueOptions {

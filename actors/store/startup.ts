@@ -141,8 +141,7 @@ function recoverLog(
     firstSegmentBytes,
     cacheBytes: tailBytes,
     recentStreamBytes: input.streamSizes?.recentBytes ?? 0,
-    // A rescue takes the log as it is, and may quarantine a part of it before the identity is saved.
-    ...(!input.memory && { stamp, extent: identity.rescue ? undefined : identity.extent }),
+    ...(!input.memory && { stamp, extent: identity.extent }),
   });
   let keys = new KeyTable(input.keyMemory, seed);
   const violations: Violation[] = [];
@@ -198,7 +197,7 @@ function recoverLog(
     },
     (read) => {
       if (read.kind === 'failed') return fail(`the log cannot be read: ${read.error.message}`);
-      endRescue(segments, identity, read, log, (outcome) => {
+      endRescue(segments, file, identity, read, log, (outcome) => {
         if (outcome.kind === 'failed') return fail(words('the rescue', outcome.error));
         open(outcome);
       });

@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds, someOf } from '../support/seeds.ts';
@@ -81,6 +82,24 @@ function textsById({ told }: Scenario, from = 0): ReadonlyMap<number, string> {
   });
   return new Map(texts);
 }
+
+Rescue('says so if the folder has lost its end before the first start, for example in an incomplete copy', () => {
+  for (let cutAtMs = 0; cutAtMs <= 40; cutAtMs += 8) {
+    const scenario = Scenario.up({ segmentBytes: 8192, seed: cutAtMs });
+    const { cluster } = scenario;
+    for (let i = 0; i < 15; i++) scenario.answerOf(scenario.writeText(3, [`${i} ${'x'.repeat(600)}`]));
+    for (const id of cluster.voters) cluster.kill(id);
+    assert.ok(cluster.rescue(3));
+    const disk = cluster.disk(3);
+    for (const name of disk.names) if (name.startsWith('segment') && name !== segmentName(1)) disk.wipe(name);
+    cluster.start(3);
+    scenario.run(cutAtMs);
+    cluster.crash(3);
+    cluster.start(3);
+    scenario.waitFor(() => cluster.leader === 3, 5000, `the rescue does not finish after ${cutAtMs} ms`);
+    assert.match(scenario.lines('log_damaged')[0]?.message ?? '', `${segmentName(2)} is missing`);
+  }
+});
 
 Rescue('never assigns an id to two messages, whatever the survivor had missed', () => {
   let missed = 0;

@@ -97,6 +97,10 @@ export const reasons: readonly Reason[] = [
       'Only a trim that would lose data is refused. The simulator checks that trims go on during an outage of the store, and with damage to older chunks.',
   },
   {
+    lines: ['between `rescue` and its first start'],
+    reason: 'Only a damaged folder is treated differently. The tests of rescues still start whole ones.',
+  },
+  {
     lines: ['lost its end after a crash'],
     reason: 'Only damaged data is refused. The simulator checks that no crash or power cut looks like damage.',
   },
