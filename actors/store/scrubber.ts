@@ -5,6 +5,7 @@
  *   last startup used only the summary. Damage is thus found some time after startup, even if no reader runs into it.
  * - It normally works at most a tenth of the time and reads at most about 20 MB per second. But a segment's stream index stays in
  *   memory until the scrubber has been there, so it hurries when those pile up.
+ * - While the log is being written, it also looks every few seconds for files that have been deleted or changed (patrol.ts).
  * - Finding damage does not stop the node, although a read of that part would. The scrubber logs the damage and deletes the
  *   summary, so the next startup reads the segment and handles it (R-D3).
  */
@@ -15,6 +16,7 @@ import type { SegmentedLog } from './segments/segments.ts';
 import type { Pace } from './segments/survey.ts';
 
 const firstLookMs = 1000;
+const patrolEveryMs = 5000;
 const restMs = 5;
 const restShare = 9;
 
@@ -27,6 +29,7 @@ export class Scrubber implements Pace {
   /** What to run when the current pause ends. */
   #next = (): void => this.#scrubNext();
   #since = 0;
+  #patrolAt = 0;
   isStopped = false;
 
   constructor(segments: SegmentedLog, keys: KeyTable, clock: Clock, log: LogLines) {
@@ -61,19 +64,28 @@ export class Scrubber implements Pace {
 
   #scrubNext(): void {
     if (this.isStopped) return;
-    const next = this.#segments.surveys.next();
+    const { surveys } = this.#segments;
+    if (this.#clock.now() >= this.#patrolAt && !surveys.damageFound) return this.#patrol();
+    const next = surveys.next();
     if (!next) return this.#after(msUntilPulse(this.#clock.now()), () => this.#scrubNext());
-    this.#segments.surveys.run(next, this.#keys, this, (why) => {
-      if (why !== null)
-        this.#log.write(
-          'error',
-          'log_damaged',
-          `the log is damaged: ${why}. Restart this node, and it will fetch that part from its peers. A node without peers needs a backup or "rescue"`,
-          {
-            segment: next.segment,
-          },
-        );
+    surveys.run(next, this.#keys, this, (why) => {
+      if (why !== null) this.#report(next.segment, why);
       this.rest(() => this.#scrubNext());
     });
+  }
+
+  #patrol(): void {
+    this.#patrolAt = this.#clock.now() + patrolEveryMs;
+    this.#segments.patrol.round((found) => {
+      if (!found || this.isStopped) return this.#scrubNext();
+      this.#report(found.segment, found.why);
+      this.#segments.surveys.distrust(found.segment, () => this.#scrubNext());
+    });
+  }
+
+  #report(segment: number, why: string): void {
+    const remedy =
+      'Restart this node, and it will fetch that part from its peers. A node without peers needs a backup or "rescue"';
+    this.#log.write('error', 'log_damaged', `the log is damaged: ${why}. ${remedy}`, { segment });
   }
 }

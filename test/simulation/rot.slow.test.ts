@@ -4,7 +4,7 @@ import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { findFrames, frameHeaderBytes } from '../../actors/protocol/formats/record.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
-import { isSummary } from '../support/crashDisk.ts';
+import { type CrashDisk, isSummary } from '../support/crashDisk.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, calm, errorOf, serves, three } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
@@ -135,6 +135,26 @@ Rot('in a segment that startup skipped is found by the scrubber, and healed by t
   assert.is(told(), 2);
   scenario.waitFor(() => errorOf(scenario, 3) === null, 20_000, 'not healed');
   assertAgrees(scenario, 'healed');
+});
+
+const tamperings: Record<string, (disk: CrashDisk, newest: string) => void> = {
+  'the oldest segment is deleted': (disk) => disk.wipe(oldest),
+  'a later segment is deleted': (disk) => disk.wipe(segmentName(2)),
+  'a segment is cut': (disk) => disk.put(segmentName(2), disk.content(segmentName(2)).subarray(0, 1000)),
+  'the newest segment is overwritten': (disk, newest) => disk.overwrite(newest, 0, Buffer.alloc(8192)),
+};
+Rot('and lost files are reported while the node goes on writing (R-D3)', () => {
+  for (const [what, tamper] of Object.entries(tamperings)) {
+    const scenario = rotten(3);
+    const { cluster } = scenario;
+    scenario.run(20_000);
+    const disk = cluster.disk(1);
+    const hasFrames = (name: string): boolean => /^segment-\d{10}$/.test(name) && disk.content(name).some(Boolean);
+    tamper(disk, disk.names.findLast(hasFrames) as string);
+    assert.is(scenario.written(1).kind, 'done');
+    scenario.waitFor(() => cluster.node(1).facade.status().damageFound, 15_000, `${what}, and nobody notices`);
+    assert.is(scenario.lines('log_damaged').length, 1, what);
+  }
 });
 
 Rot('never looks like the end of the log: a read that hits it stops the node (R-D3)', () => {

@@ -37,6 +37,7 @@ import { StreamStore } from '../streams/streamStore.ts';
 import { encodeGroup, type FrameItem, itemBytes, type LogItem } from './group.ts';
 import { Locations } from './locations.ts';
 import { NextSegment } from './nextSegment.ts';
+import { Patrol } from './patrol.ts';
 import { type ReadOutcome, SegmentReader } from './reader.ts';
 import { Recovery, type ScanOutcome, type Verdict, type WriterState } from './recovery.ts';
 import { type RecoveryReader, Replay } from './replay.ts';
@@ -113,6 +114,7 @@ export class SegmentedLog {
   readonly #summaries: Summaries | null;
   readonly streams: StreamStore;
   readonly surveys: Surveys;
+  readonly patrol: Patrol;
   #recovery: Recovery | null = null;
   extentKeeper: ExtentKeeper | null = null;
   #damage: (Verdict & { readonly kind: 'damaged' }) | null = null;
@@ -133,6 +135,7 @@ export class SegmentedLog {
   #bytesBefore = 0;
   #chain = 0;
   #write = 0;
+  #lastWrite: Place | null = null;
   readonly #next: NextSegment;
   #preparedFor = 0;
   /** The segment that is to be closed early, or 0. */
@@ -159,6 +162,12 @@ export class SegmentedLog {
       endOf: (segment) => this.#ends[segment - 1] ?? 0,
       isFull: (segment) => segment < this.#segment,
       isTrimmed,
+    });
+    this.patrol = new Patrol(disk, {
+      // A log in memory has no summaries, and no files that anybody could change.
+      lastWrite: () => this.#summaries && this.#lastWrite,
+      first: () => this.#firstKept,
+      endOf: (segment) => this.#ends[segment - 1] ?? 0,
     });
   }
 
@@ -446,6 +455,7 @@ export class SegmentedLog {
         return;
       }
       this.#write = write;
+      this.#lastWrite = group.places[0] as Place;
       this.#chain = group.chain;
       this.#fileEnd += group.bytes;
       this.#ends[this.#segment - 1] = this.#fileEnd;

@@ -101,6 +101,10 @@ export const reasons: readonly Reason[] = [
     reason: 'Only a damaged folder is treated differently. The tests of rescues still start whole ones.',
   },
   {
+    lines: ['reports `DAMAGED` within seconds'],
+    reason: 'Only damage is reported sooner. The simulator checks that trims and closed segments raise no alarm.',
+  },
+  {
     lines: ['lost its end after a crash'],
     reason: 'Only damaged data is refused. The simulator checks that no crash or power cut looks like damage.',
   },
