@@ -102,7 +102,7 @@ export const reasons: readonly Reason[] = [
   },
   {
     lines: ['reports `DAMAGED` within seconds'],
-    reason: 'Only damage is reported sooner. The simulator checks that trims and closed segments raise no alarm.',
+    reason: 'Only damage is reported sooner. The simulator checks that files which retention deletes raise no alarm.',
   },
   {
     lines: ['lost its end after a crash'],

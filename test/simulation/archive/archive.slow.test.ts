@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Change } from '../../../actors/protocol/membership/changes.ts';
+import { segmentName } from '../../../actors/store/segments/segmentFiles.ts';
 import * as stories from './stories.ts';
 import { ArchiveStory } from './story.ts';
 
@@ -111,6 +112,18 @@ Archive(
     story.until('it is noticed', () => story.error(1)?.kind === 'conflict', 10_000);
   },
 );
+
+Archive('no node misses a file or a chunk that retention has deleted (R-D3, R64)', () => {
+  const story = new ArchiveStory({ writeMs: [1, 10] }).begin();
+  story.order(3, { keep: { bytes: 0, seconds: 3 } });
+  story.order(3, { archive: { seconds: 5 } });
+  while (story.now < 40_000) {
+    story.fill(3, 5);
+    story.run(200);
+  }
+  assert.ok(story.audit.counts.expiredChunks > 2 && !story.cluster.disk(1).has(segmentName(3)));
+  assert.equal([story.lines('log_damaged'), story.lines('archive_conflict')], [[], []]);
+});
 
 Archive('an outage of the store does not hold up a trim of what has been archived (R64)', () => {
   const story = new ArchiveStory(alone).begin();
