@@ -115,8 +115,8 @@ Archive(
 
 Archive('no node misses a file or a chunk that retention has deleted (R-D3, R64)', () => {
   const story = new ArchiveStory({ writeMs: [1, 10] }).begin();
-  story.order(3, { keep: { bytes: 0, seconds: 3 } });
-  story.order(3, { archive: { seconds: 5 } });
+  story.order(3, { keep: { bytes: 0, seconds: 10 } });
+  story.order(3, { archive: { seconds: 10 } });
   while (story.now < 40_000) {
     story.fill(3, 5);
     story.run(200);
