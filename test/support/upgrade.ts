@@ -78,6 +78,7 @@ export const newestFormatOf: Readonly<Record<string, number>> = {
   '0.9.0': 6,
   '0.10.0': 7,
   '0.11.0': 8,
+  '0.12.0': 9,
 };
 export const hasStreams = (release: string): boolean => (newestFormatOf[release] as number) >= 5;
 
