@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import type { LogLines } from '../actors/ports.ts';
 import { isHistoryOf } from '../diagnosis/incidents/historyFormat.ts';
 import type { HistoryFile } from '../diagnosis/incidents/incidentHistory.ts';
+import { giveToFolderOwner } from '../storage/folderOwner.ts';
 import { messageOf } from './messageOf.ts';
 
 /** The name of the incident history in the data directory. */
@@ -18,15 +19,20 @@ export const historyFileName = 'diary';
 
 export class HistoryInFolder implements HistoryFile {
   hasLost = false;
-  readonly #path: string;
+  readonly #folder: { readonly path: string };
   readonly #nodeId: number;
   readonly #log: LogLines;
   #last: Promise<void> = Promise.resolve();
 
-  constructor(folder: string, nodeId: number, log: LogLines) {
-    this.#path = join(folder, historyFileName);
+  /** The folder's path changes if it is moved. */
+  constructor(folder: { readonly path: string }, nodeId: number, log: LogLines) {
+    this.#folder = folder;
     this.#nodeId = nodeId;
     this.#log = log;
+  }
+
+  get #path(): string {
+    return join(this.#folder.path, historyFileName);
   }
 
   read(): string | null {
@@ -44,12 +50,16 @@ export class HistoryInFolder implements HistoryFile {
   }
 
   append(text: string): void {
-    this.#then(() => appendFile(this.#path, text));
+    this.#then(async () => {
+      await appendFile(this.#path, text);
+      giveToFolderOwner(this.#path);
+    });
   }
   replace(text: string): void {
     const next = `${this.#path}.new`;
     this.#then(async () => {
       await writeFile(next, text);
+      giveToFolderOwner(next);
       await rename(next, this.#path);
       this.hasLost = false;
     });

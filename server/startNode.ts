@@ -16,7 +16,6 @@ import { inspectActors } from '../actors/observer/inspection.ts';
 import type { Clock, LeaseHolders } from '../actors/ports.ts';
 import { streamSizes } from '../actors/protocol/streams/limits.ts';
 import type { AgreedClock } from '../actors/runtime/agreedClock.ts';
-import { identityName } from '../actors/store/identityFile.ts';
 import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { historyResponder } from '../diagnosis/incidents/recalled.ts';
 import { createHttpServer } from '../http/server.ts';
@@ -24,9 +23,8 @@ import { openStore } from '../storage/archive/open.ts';
 import { explainDiskError } from '../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../storage/fileDisk.ts';
 import { fileSystemAt } from '../storage/fileSystem.ts';
-import { lockFolder } from '../storage/folderLock.ts';
+import { holdFolder } from '../storage/lock/heldFolder.ts';
 import { logInMemory } from '../storage/memoryDisk.ts';
-import { RemovalGuard } from '../storage/removalGuard.ts';
 import type { RefusedHandshake } from '../transport/refusals.ts';
 import { WebSocketLinks } from '../transport/webSocketLinks.ts';
 import { NodeChaos } from './chaos.ts';
@@ -59,6 +57,8 @@ export interface StartedNode extends Serving {
   readonly port: number;
   /** Why the node has failed, or undefined if it has not. */
   failure(): string | undefined;
+  /** Call this before ending the node's thread, if `stop` has not finished. */
+  abandon(): void;
 }
 
 export interface NodeListeners {
@@ -77,6 +77,8 @@ export interface StartOptions {
   readonly leaseHolders?: LeaseHolders;
   /** How long the node waits for its clients when it stops. */
   readonly draining?: { readonly leaveMs: number; readonly stopGraceMs: number } | undefined;
+  /** Called once this process has the folder's lock. */
+  readonly onLocked?: () => void;
 }
 
 /**
@@ -87,7 +89,7 @@ export async function startNode(
   config: Config,
   logger: Logger,
   on: NodeListeners,
-  { clock = realClock, hasPeerPort = true, leaseHolders, draining }: StartOptions = {},
+  { clock = realClock, hasPeerPort = true, leaseHolders, draining, onLocked }: StartOptions = {},
 ): Promise<StartedNode> {
   const closers: (() => unknown)[] = [];
   /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
@@ -140,16 +142,26 @@ export async function startNode(
       `. DATA_MARKER requires this file: is the disk for ${dataDir} mounted? On a new disk, create the file yourself`,
     );
   }
-  const lock = await step(
+  const failed = (reason: string): void => {
+    folder.abandon();
+    (on.failed ?? throwUncaught)(reason);
+  };
+  const folder = await step(
     'data_folder_refused',
     () =>
       onDisk(() => {
         makeFolder(dataDir);
-        return lockFolder(dataDir);
+        return holdFolder(dataDir, {
+          log: logger,
+          onLocked,
+          // A program may delete the folder of a node that it has not stopped. That one fails only if it writes again.
+          onLost: ({ kind, message }) => (kind !== 'deleted' || !hasPeerPort) && failed(message),
+          survivesDeletion: config.memory,
+        });
       }),
     '',
   );
-  closers.push(() => lock.release());
+  closers.push(() => folder.release());
   const fileSystem = fileSystemAt(dataDir);
   if (fileSystem.forgets !== null && !config.memory) {
     logger.write('warn', 'disk_may_forget', `a power cut may lose the data in ${dataDir}: ${fileSystem.forgets}`);
@@ -175,7 +187,7 @@ export async function startNode(
 
   // The node will refuse another node's folder, which must then be as it was.
   const isForeign = (ownerOf(dataDir) ?? config.nodeId) !== config.nodeId;
-  const historyFile = config.memory || isForeign ? null : new HistoryInFolder(dataDir, config.nodeId, logger);
+  const historyFile = config.memory || isForeign ? null : new HistoryInFolder(folder, config.nodeId, logger);
   closers.push(() => historyFile?.close());
   let agreedClock: AgreedClock | undefined;
   const incidentHistory = new IncidentHistory({
@@ -190,6 +202,7 @@ export async function startNode(
   const chaos =
     cuttable && new NodeChaos({ nodeId: config.nodeId, links: cuttable, logger: logger.module('chaos'), flushLog });
   const disk = fileDisk(dataDir, fileSystem, {
+    fence: folder.fence,
     onShortage: (error) =>
       logger.write(
         'warn',
@@ -197,8 +210,6 @@ export async function startNode(
         `the log must wait, although its disk is fine: ${explainDiskError(error)}`,
       ),
   });
-  const removal = new RemovalGuard(dataDir, identityName, hasPeerPort ? undefined : on.failed);
-  closers.push(() => removal.close());
   const node = createNode({
     nodeId: config.nodeId,
     voters: config.voters,
@@ -212,14 +223,14 @@ export async function startNode(
     streamSizes: { ...streamSizes, hashSeed: randomInt(2 ** 32) },
     memory: config.memory,
     autoVote: config.autoVote,
-    ...(on.failed && { failed: on.failed }),
+    ...(on.failed && { failed }),
     past: historyResponder(incidentHistory),
     ports: {
       clock,
       wallClock: realWallClock,
       random: realRandom,
       failpoints: noFailpoints,
-      disk: config.memory ? logInMemory(disk) : removal.guard(disk),
+      disk: config.memory ? logInMemory(disk) : disk,
       links: hasPeerPort ? (cuttable ?? links) : noLinks,
       archive,
       leaseHolders,
@@ -279,7 +290,11 @@ export async function startNode(
     const { status, error } = node.root.getSnapshot();
     return status === 'error' ? messageOf(error) : undefined;
   };
-  return { facade: node.facade, port, stop, failure };
+  return { facade: node.facade, port, stop, failure, abandon: () => folder.abandon() };
+}
+
+function throwUncaught(reason: string): never {
+  throw new Error(reason);
 }
 
 /** Describes a refused incoming handshake. The caller is told the reason too, and logs its own side. */

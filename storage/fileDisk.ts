@@ -9,6 +9,7 @@
  *   a whole segment.
  * - Running out of space or quota is 'full'. Any unexpected error is 'failed', which is fatal (R-D2). That error names the file
  *   and tells the operator what to do (diskErrors.ts).
+ * - Every change passes the folder's fence, so a process that has lost the folder fails and harms nothing (fence.ts).
  * - `close` waits for the operations in flight on that file.
  * - The names that `list` returns are durable. A kill -9 may have come between a rename and the fsync of the folder. The next
  *   process would see that name and write to the file, but a write syncs only the file, so a power cut could lose all of it.
@@ -24,18 +25,17 @@ import {
   mkdirSync,
   read,
   readdir,
-  rename,
   statfs,
-  truncate,
   unlink,
   writev,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Disk, DiskCallback, DiskError, DiskFile, DiskOutcome } from '../actors/ports.ts';
 import { explainDiskError, kindOf } from './diskErrors.ts';
+import { type Done, type Fence, noFence, unfinishedName } from './fence.ts';
 import { cannotSync, type FileSystem, fileSystemAt, spaceOf, syncNames } from './fileSystem.ts';
 import { open } from './retryingOpen.ts';
-import { isSpare, SpareFiles } from './spareFiles.ts';
+import { SpareFiles } from './spareFiles.ts';
 
 const pieceBytes = 1024 * 1024;
 const zeros = Buffer.alloc(pieceBytes);
@@ -62,15 +62,17 @@ class OpenFile implements DiskFile {
   readonly bytes: number;
   readonly #fd: number;
   readonly #hasSyncFlag: boolean;
+  readonly #fence: Fence;
   readonly #closed: () => void;
   #underWay = 0;
   #closing = false;
 
-  constructor(name: string, bytes: number, fd: number, hasSyncFlag: boolean, closed: () => void) {
+  constructor(name: string, bytes: number, fd: number, hasSyncFlag: boolean, fence: Fence, closed: () => void) {
     this.name = name;
     this.bytes = bytes;
     this.#fd = fd;
     this.#hasSyncFlag = hasSyncFlag;
+    this.#fence = fence;
     this.#closed = closed;
   }
 
@@ -89,10 +91,10 @@ class OpenFile implements DiskFile {
   }
 
   write(offset: number, parts: readonly Uint8Array[], done: DiskCallback): void {
-    const finish = this.#begin(done);
     // An empty write syncs whatever an earlier process left in the page cache.
-    if (parts.length === 0) this.#sync(finish);
-    else this.#writeAll(offset, parts, finish);
+    const act = (written: Done): void =>
+      parts.length === 0 ? fdatasync(this.#fd, written) : this.#writeAll(offset, parts, written);
+    this.#fence.write(this.#fd, act, report(this.#begin(done), this.name));
   }
 
   close(): void {
@@ -104,19 +106,15 @@ class OpenFile implements DiskFile {
     closeFile(this.#fd, () => {});
   }
 
-  #writeAll(offset: number, parts: readonly Uint8Array[], done: DiskCallback): void {
+  #writeAll(offset: number, parts: readonly Uint8Array[], done: Done): void {
     const now = parts.length > partsMax ? parts.slice(0, partsMax) : parts;
     writev(this.#fd, now, offset, (error, written) => {
-      if (error) return done(failure(error, this.name));
+      if (error) return done(error);
       const left = partsAfter(parts, written);
       if (left.length > 0) this.#writeAll(offset + written, left, done);
-      else if (this.#hasSyncFlag) done(success);
-      else this.#sync(done);
+      else if (this.#hasSyncFlag) done(null);
+      else fdatasync(this.#fd, done);
     });
-  }
-
-  #sync(done: DiskCallback): void {
-    fdatasync(this.#fd, report(done, this.name));
   }
 
   /** Counts an operation in flight, so that `close` can wait for it. */
@@ -139,8 +137,6 @@ function partsAfter(parts: readonly Uint8Array[], written: number): readonly Uin
   }
   return [];
 }
-
-const hidden = (name: string): string => `.new-${name}`;
 
 /**
  * Creates the folder if it does not exist. Always makes its name durable, because an earlier process may have been killed between
@@ -170,47 +166,57 @@ function makeAll(folder: string): string | undefined {
   }
 }
 
-/**
- * A Disk on an existing folder that no other process may write to (folderLock.ts). It ignores files that start with a dot. With
- * `isSparse`, a new file reads as zeros but has no blocks yet, which suits only a caller that fills it at once. `spareMs` is how
- * long a deleted file waits to be recycled. `onShortage` hears that an operation is waiting for a file descriptor.
- */
+export interface FileDiskOptions {
+  /** The fence of the folder's holder (lock/heldFolder.ts). Without one, no other process may use the folder. */
+  readonly fence?: Fence;
+  /** A new file then reads as zeros but has no blocks yet, which suits only a caller that fills it at once. */
+  readonly isSparse?: boolean;
+  /** How long a deleted file waits to be recycled. */
+  readonly spareMs?: number;
+  /** Called when an operation is waiting for a file descriptor. */
+  readonly onShortage?: (error: NodeJS.ErrnoException) => void;
+}
+
+/** A Disk on an existing folder. It ignores files that start with a dot. */
 export function fileDisk(
   folder: string,
   fileSystem: FileSystem = fileSystemAt(folder),
-  { isSparse = false, spareMs = 600_000, onShortage = (_: NodeJS.ErrnoException): void => {} } = {},
+  { fence = noFence(folder), isSparse = false, spareMs = 600_000, onShortage = () => {} }: FileDiskOptions = {},
 ): Disk {
   const { hasSyncFlag, folderFlags } = fileSystem;
   const fileFlags = hasSyncFlag ? constants.O_RDWR | constants.O_DSYNC : constants.O_RDWR;
-  const path = (name: string): string => join(folder, name);
-  const spares = new SpareFiles(folder, spareMs);
+  const path = (name: string): string => join(fence.path, name);
+  const spares = new SpareFiles(fence, spareMs);
   /** The files whose descriptor is still open, including closed files with operations in flight. */
   const inUse = new Set<DiskFile>();
-  let isUntouched = true;
 
-  /** A crash may have left unfinished files, and some of those names are never created again. */
-  const removeUnfinished = ([name, ...others]: readonly string[], done: () => void): void =>
-    name === undefined ? done() : unlink(path(name), () => removeUnfinished(others, done));
+  /** For a call that has a path. If the folder is lost, that is the real cause of its error. */
+  const failureAt = (error: NodeJS.ErrnoException): Failure =>
+    failure(fence.check() ?? fence.restate(error), undefined, folder);
 
   const syncFolder = (done: DiskCallback): void => {
-    open(folder, folderFlags, onShortage, (error, fd) => {
-      if (error) return done(cannotSync(error) ? success : failure(error));
+    open(fence.path, folderFlags, onShortage, (error, fd) => {
+      if (error) return done(cannotSync(error) ? success : failureAt(error));
       fsync(fd, (fault) => closeFile(fd, () => report(done)(fault && cannotSync(fault) ? null : fault)));
     });
   };
+  const thenSyncFolder =
+    (done: DiskCallback): Done =>
+    (error) =>
+      error ? done(failure(error)) : syncFolder(done);
+
   const openFile = (name: string, done: DiskCallback<DiskFile>): void => {
     open(path(name), fileFlags, onShortage, (error, fd) => {
-      if (error) return done(failure(error, undefined, folder));
-      fstat(fd, (fault, stats) => {
-        if (fault) return closeFile(fd, () => done(failure(fault)));
-        const file = new OpenFile(name, stats.size, fd, hasSyncFlag, () => inUse.delete(file));
+      if (error) return done(failureAt(error));
+      fstat(fd, (unknown, stats) => {
+        // If the folder is still ours now, this is not a file of its next holder.
+        const fault = unknown ?? fence.check(fd);
+        if (fault) return closeFile(fd, () => done(failure(fault, name)));
+        const file = new OpenFile(name, stats.size, fd, hasSyncFlag, fence, () => inUse.delete(file));
         inUse.add(file);
         done({ ok: true, value: file });
       });
     });
-  };
-  const renameFile = (from: string, to: string, done: DiskCallback): void => {
-    rename(path(from), path(to), (error) => (error ? done(failure(error)) : syncFolder(done)));
   };
 
   /** Fills the file with zeros from `at` up to `bytes`, syncing after each piece. */
@@ -231,15 +237,13 @@ export function fileDisk(
       ftruncate(fd, bytes, (fault) => (fault ? done(failure(fault)) : fsync(fd, report(done))));
     });
   };
-  /** A spare keeps its name until it holds only zeros, so that the next process finds and frees it after a crash. */
-  const fillAndName = (spare: string | null, name: string, bytes: number, done: DiskCallback<DiskFile>): void => {
-    const from = spare ?? hidden(name);
-    open(path(from), spare ? 'r+' : 'w', onShortage, (error, fd) => {
-      if (error) return done(failure(error));
+  const fillAndName = (isRecycled: boolean, from: string, name: string, bytes: number, done: DiskCallback): void => {
+    open(path(from), isRecycled ? 'r+' : 'wx', onShortage, (error, fd) => {
+      if (error) return done(failureAt(error));
       (isSparse ? stretch : fill)(fd, 0, bytes, (filled) => {
         closeFile(fd, () => {
           if (!filled.ok) return unlink(path(from), () => done(filled)); // Frees the space.
-          renameFile(from, name, (renamed) => (renamed.ok ? openFile(name, done) : done(renamed)));
+          fence.rename(from, name, thenSyncFolder(done));
         });
       });
     });
@@ -247,36 +251,37 @@ export function fileDisk(
 
   return {
     list(done) {
-      readdir(folder, (error, names) => {
-        if (error) return done(failure(error));
+      readdir(fence.path, (error, names) => {
+        const fault = error ?? fence.check();
+        if (fault) return done(failureAt(fault));
         spares.find(names);
         const value = names.filter((name) => !name.startsWith('.')).sort();
-        const unfinished = isUntouched ? names.filter((name) => name.startsWith(hidden('')) && !isSpare(name)) : [];
-        isUntouched = false;
         // The sync makes the listed names durable.
-        removeUnfinished(unfinished, () => syncFolder((synced) => done(synced.ok ? { ok: true, value } : synced)));
+        syncFolder((synced) => done(synced.ok ? { ok: true, value } : synced));
       });
     },
     create(name, bytes, done) {
-      isUntouched = false;
       access(path(name), (missing) => {
-        if (!missing) return done({ ok: false, error: { kind: 'exists', message: `${path(name)} exists` } });
-        // A crash may have left an unfinished file.
-        unlink(path(hidden(name)), () => spares.take(bytes, (spare) => fillAndName(spare, name, bytes, done)));
+        const fault = fence.check();
+        if (fault) return done(failure(fault));
+        if (!missing) return done({ ok: false, error: { kind: 'exists', message: `${join(folder, name)} exists` } });
+        const unfinished = unfinishedName(name);
+        spares.take(bytes, unfinished, (isRecycled) =>
+          fillAndName(isRecycled, unfinished, name, bytes, (named) => (named.ok ? openFile(name, done) : done(named))),
+        );
       });
     },
     open: openFile,
-    rename: renameFile,
+    rename: (from, to, done) => fence.rename(from, to, thenSyncFolder(done)),
     remove(name, done) {
-      const removed = (error: NodeJS.ErrnoException | null): void => (error ? done(failure(error)) : syncFolder(done));
       // Do not recycle a file that is still open, or its reader would see the next segment's data.
-      if ([...inUse].some((file) => file.name === name)) return unlink(path(name), removed);
-      spares.put(path(name), (isPut) => (isPut ? syncFolder(done) : unlink(path(name), removed)));
+      if ([...inUse].some((file) => file.name === name)) return fence.unlink(name, thenSyncFolder(done));
+      spares.put(name, (isPut) => (isPut ? syncFolder(done) : fence.unlink(name, thenSyncFolder(done))));
     },
-    shorten: (name, bytes, done) => truncate(path(name), bytes, report(done, name)),
+    shorten: (name, bytes, done) => fence.truncate(name, bytes, report(done, name)),
     space(done) {
-      statfs(folder, (error, stats) => {
-        if (error) return done(failure(error));
+      statfs(fence.path, (error, stats) => {
+        if (error) return done(failureAt(error));
         const { freeBytes, totalBytes } = spaceOf(stats);
         done({ ok: true, value: { freeBytes: Math.min(totalBytes, freeBytes + spares.bytes), totalBytes } });
       });

@@ -8,8 +8,9 @@
  * - Spares are named like unfinished files, so `list` hides them and every release ignores them.
  * - Recycling is best effort. If it fails, the file is deleted or created normally.
  */
-import { close, fstat, fsync, ftruncate, open, rename, type Stats, stat, statfs, truncate, unlink } from 'node:fs';
-import { basename, join } from 'node:path';
+import { close, fstat, fsync, open, type Stats, stat, statfs } from 'node:fs';
+import { join } from 'node:path';
+import { type Fence, unfinishedName, unfinishedPrefix } from './fence.ts';
 
 const sparesMax = 4;
 /** Smaller files are not worth recycling. */
@@ -21,48 +22,45 @@ const restMs = 100;
 /** The backlog is freed in about this many pieces, `restMs` apart, which takes ten minutes. */
 const piecesMax = 6_000;
 
-const prefix = '.new-spare-';
-export const isSpare = (name: string): boolean => name.startsWith(prefix);
+export const isSpare = (name: string): boolean => name.startsWith(`${unfinishedPrefix}spare-`);
 
 export class SpareFiles {
-  readonly #folder: string;
+  readonly #fence: Fence;
   readonly #keepMs: number;
   /** Oldest first. */
-  readonly #paths: string[] = [];
+  readonly #names: string[] = [];
   readonly #sizes = new Map<string, number>();
   readonly #expired = new Set<string>();
-  #number = 0;
-  #hasLooked = false;
+  #mayFind = true;
   #isGivingBack = false;
 
-  constructor(folder: string, keepMs: number) {
-    this.#folder = folder;
+  constructor(fence: Fence, keepMs: number) {
+    this.#fence = fence;
     this.#keepMs = keepMs;
   }
 
   /** The space that the spares take. It counts as free, because the next large files will use it. */
   get bytes(): number {
-    return this.#paths.reduce((sum, path) => sum + (this.#sizes.get(path) ?? 0), 0);
+    return this.#names.reduce((sum, name) => sum + (this.#sizes.get(name) ?? 0), 0);
   }
 
   /** Picks up the spares that an earlier process left. Runs only once: any later spare is already known or is being freed. */
   find(names: readonly string[]): void {
-    if (this.#hasLooked || this.#number > 0) return;
-    this.#hasLooked = true;
-    const spares = names.filter(isSpare);
-    this.#number = spares.reduce((highest, name) => Math.max(highest, Number(name.slice(prefix.length)) || 0), 0);
-    for (const name of spares) this.#keep(join(this.#folder, name));
+    if (!this.#mayFind) return;
+    this.#mayFind = false;
+    for (const name of names.filter(isSpare)) this.#keep(name);
     this.#freeSurplus();
   }
 
-  /** Tries to keep the file at `path` as a spare. Reports whether it was moved away. */
-  put(path: string, done: (isPut: boolean) => void): void {
-    stat(path, (missing, file) => {
+  /** Tries to keep this file as a spare. Reports whether it was moved away. */
+  put(name: string, done: (isPut: boolean) => void): void {
+    stat(this.#path(name), (missing, file) => {
       if (missing || file.size < leastBytes) return done(false);
       this.#hasRoom((hasRoom) => {
         if (!hasRoom) return done(false);
-        const spare = join(this.#folder, `${prefix}${++this.#number}`);
-        rename(path, spare, (error) => {
+        this.#mayFind = false;
+        const spare = unfinishedName('spare');
+        this.#fence.rename(name, spare, (error) => {
           if (!error) this.#keep(spare);
           done(!error);
           this.#freeSurplus();
@@ -71,59 +69,73 @@ export class SpareFiles {
     });
   }
 
-  /** Tries to resize a spare to `bytes`, and yields its name or null. The content is arbitrary. */
-  take(bytes: number, done: (name: string | null) => void): void {
-    const spare = bytes < leastBytes ? undefined : this.#paths.pop();
-    if (spare === undefined) return done(null);
+  /** Tries to resize a spare to `bytes` and to give it this name. Reports whether it did. The content is arbitrary. */
+  take(bytes: number, name: string, done: (isTaken: boolean) => void): void {
+    const spare = bytes < leastBytes ? undefined : this.#names.pop();
+    if (spare === undefined) return done(false);
     this.#expired.delete(spare);
     this.#sizes.delete(spare);
-    truncate(spare, bytes, (error) => (error ? unlink(spare, () => done(null)) : done(basename(spare))));
+    const giveUp = (): void => this.#fence.unlink(spare, () => done(false));
+    this.#resize(spare, bytes, (isResized) =>
+      isResized ? this.#fence.rename(spare, name, (error) => (error ? giveUp() : done(true))) : giveUp(),
+    );
   }
 
-  #keep(path: string): void {
-    this.#paths.push(path);
-    stat(path, (missing, file) => {
-      if (!missing && this.#paths.includes(path)) this.#sizes.set(path, file.size);
+  #path(name: string): string {
+    return join(this.#fence.path, name);
+  }
+
+  /** A file with a second name also belongs to a snapshot that was made of hard links, so its contents must stay. */
+  #resize(name: string, bytes: number, done: (isResized: boolean) => void): void {
+    stat(this.#path(name), (missing, file) =>
+      missing || file.nlink > 1 ? done(false) : this.#fence.truncate(name, bytes, (error) => done(!error)),
+    );
+  }
+
+  #keep(name: string): void {
+    this.#names.push(name);
+    stat(this.#path(name), (missing, file) => {
+      if (!missing && this.#names.includes(name)) this.#sizes.set(name, file.size);
     });
     setTimeout(() => {
-      if (this.#paths.includes(path)) this.#expired.add(path);
+      if (this.#names.includes(name)) this.#expired.add(name);
       this.#freeSurplus();
     }, this.#keepMs).unref();
   }
 
   /** Reports whether the disk has enough free space to keep spares. */
   #hasRoom(done: (hasRoom: boolean) => void): void {
-    statfs(this.#folder, (unknown, disk) => done(!unknown && disk.bavail >= disk.blocks * leastFree));
+    statfs(this.#fence.path, (unknown, disk) => done(!unknown && disk.bavail >= disk.blocks * leastFree));
   }
 
   /** Frees the surplus and the expired spares, one at a time. If the process exits first, the next one continues. */
   #freeSurplus(): void {
-    if (this.#isGivingBack || (this.#paths.length <= sparesMax && this.#expired.size === 0)) return;
+    if (this.#isGivingBack || (this.#names.length <= sparesMax && this.#expired.size === 0)) return;
     this.#isGivingBack = true;
-    const path = this.#paths.shift() as string;
-    this.#expired.delete(path);
-    this.#sizes.delete(path);
+    const name = this.#names.shift() as string;
+    this.#expired.delete(name);
+    this.#sizes.delete(name);
     const remove = (): void =>
-      unlink(path, () => {
+      this.#fence.unlink(name, () => {
         this.#isGivingBack = false;
         this.#freeSurplus();
       });
-    this.#hasRoom((hasRoom) => (hasRoom ? this.#shorten(path, remove) : remove()));
+    this.#hasRoom((hasRoom) => (hasRoom ? this.#shorten(name, remove) : remove()));
   }
 
   /** Truncates the file piece by piece until almost nothing is left. */
-  #shorten(path: string, done: () => void): void {
-    open(path, 'r+', (error, fd) => {
+  #shorten(name: string, done: () => void): void {
+    open(this.#path(name), 'r+', (error, fd) => {
       if (error) return done();
       const end = (): void => close(fd, done);
       fstat(fd, (unknown, { size = 0 } = {} as Stats) => {
         if (unknown) return end();
-        const piece = Math.max(leastPiece, Math.ceil((size * this.#paths.length) / piecesMax));
+        const piece = Math.max(leastPiece, Math.ceil((size * this.#names.length) / piecesMax));
         const next = (bytes: number): void => {
           if (bytes <= 0) return end();
           // Sync each piece before the next, or the file system would free them all at once.
-          ftruncate(fd, bytes, (fault) =>
-            fault ? end() : fsync(fd, () => setTimeout(next, restMs, bytes - piece).unref()),
+          this.#resize(name, bytes, (isResized) =>
+            isResized ? fsync(fd, () => setTimeout(next, restMs, bytes - piece).unref()) : end(),
           );
         };
         next(size - piece);

@@ -4,8 +4,8 @@
  */
 import { type Task, wait } from '../archive/tasks.ts';
 import type { Disk, DiskCallback, DiskFile, DiskOutcome } from '../ports.ts';
+import { identityName, stagedIdentityName } from '../protocol/formats/fileNames.ts';
 import { encodeSlot, type Identity, slotBytes } from '../protocol/formats/identityRecord.ts';
-import { identityName, stagedIdentityName } from '../store/identityFile.ts';
 import { segmentName, segmentsAmong, zeroParts } from '../store/segments/segmentFiles.ts';
 import { RestoreRefused } from './points.ts';
 

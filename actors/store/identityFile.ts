@@ -18,13 +18,10 @@
  *   lost, and a crash between the two steps is harmless.
  */
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../ports.ts';
+import { identityName, stagedIdentityName } from '../protocol/formats/fileNames.ts';
 import { decodeSlot, encodeSlot, type Identity, type Slot, slotBytes } from '../protocol/formats/identityRecord.ts';
 import { invariant } from '../protocol/logicalLog.ts';
 import { segmentsAmong } from './segments/segmentFiles.ts';
-
-export const identityName = 'identity';
-/** The file's name until a restore from the archive has completed the folder (R69). */
-export const stagedIdentityName = 'unfinished-restore';
 
 export type IdentityOutcome =
   /** Nothing was ever saved here, so a new incarnation begins. */

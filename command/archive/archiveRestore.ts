@@ -14,7 +14,7 @@ import { textIn } from '../../server/textFile.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemAt } from '../../storage/fileSystem.ts';
-import { type FolderLock, lockFolder } from '../../storage/folderLock.ts';
+import { type HeldFolder, holdFolder } from '../../storage/lock/heldFolder.ts';
 import { called } from '../shared/called.ts';
 import type { Command } from '../shared/command.ts';
 import { ExitError } from '../shared/exitError.ts';
@@ -55,18 +55,18 @@ ${urlHelp}
     if (!location || nodeId === undefined || given.faults.length > 0)
       return reportFaults(name, given.faults, io.stderr);
     return withArchive(location, `${folder} is not restored`, io, async ({ source, timeline, progress, run }) => {
-      const lock = await takeFolder(folder, marker);
+      const held = await takeFolder(folder, marker);
       const restored = await run(
         restore(source, {
           ...{ timeline, before, nodeId, segmentBytes },
-          disk: fileDisk(folder, fileSystemAt(folder), { isSparse: true }),
+          disk: fileDisk(folder, fileSystemAt(folder), { fence: held.fence, isSparse: true }),
           tolerated: ['lost+found', ...(marker === undefined ? [] : [marker])],
           random: realRandom,
           wallTime: Math.floor(Date.now() / 1000),
           onProgress: (bytes, share) => progress.tell(() => wordsOfProgress('Restoring', bytes, share)),
           onChecking: (segment, last) => progress.tell(() => `Checking the folder: file ${segment} of ${last}`),
         }),
-      ).finally(() => lock.release());
+      ).finally(() => held.release());
       return [
         `Restored ${sizeOf(restored.bytes)} of the timeline ${timeline} into ${folder}.`,
         `There, ${wordsOfPoint(restored.last)}. The next message gets the id ${restored.nextId}.`,
@@ -98,13 +98,13 @@ function nodeIdOf(given: Arguments, reader: Reader): NodeId | undefined {
 }
 
 /** Like a node, this writes nothing without the `DATA_MARKER` file, because the data disk may not be mounted. */
-async function takeFolder(folder: string, marker: string | undefined): Promise<FolderLock> {
+async function takeFolder(folder: string, marker: string | undefined): Promise<HeldFolder> {
   let hint = `. DATA_MARKER requires this file: is the disk for ${folder} mounted?`;
   try {
     if (marker !== undefined) accessSync(resolve(folder, marker));
     hint = '';
     makeFolder(folder);
-    return await lockFolder(folder);
+    return await holdFolder(folder);
   } catch (error) {
     throw new ExitError('failed', explainDiskError(error as NodeJS.ErrnoException, folder) + hint);
   }

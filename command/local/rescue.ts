@@ -68,7 +68,7 @@ CLUSTER_SECRET and PEERS as the node.
       else writeVisibly(io.stderr, `${error.message}\n`);
       return error instanceof ExitError ? error.code : exitCodes.failed;
     } finally {
-      node?.close();
+      await node?.close();
     }
   },
 };

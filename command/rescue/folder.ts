@@ -2,16 +2,18 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk } from '../../actors/ports.ts';
+import { identityName } from '../../actors/protocol/formats/fileNames.ts';
 import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
-import { IdentityFile, identityName } from '../../actors/store/identityFile.ts';
+import { IdentityFile } from '../../actors/store/identityFile.ts';
 import { beginRescue } from '../../actors/store/rescue.ts';
 import { recoverNode } from '../../actors/store/startup.ts';
 import { noFailpoints, realRandom } from '../../server/realPorts.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';
-import { lockFolder } from '../../storage/folderLock.ts';
+import { fileSystemAt } from '../../storage/fileSystem.ts';
+import { holdFolder } from '../../storage/lock/heldFolder.ts';
 
 export interface StoppedNode {
   readonly identity: Identity;
@@ -23,7 +25,7 @@ export interface StoppedNode {
   /** The default id for the first message after the rescue. */
   readonly nextId: number;
   rescue(nextId: number): Promise<void>;
-  close(): void;
+  close(): Promise<void>;
 }
 
 /** Returns the id of the message before `nextId`, skipping the gap that an earlier rescue left. */
@@ -46,11 +48,11 @@ const memberOf = (disk: Disk): Promise<Identity> =>
 /** Rejects with a message for the user if this is not the data directory of a stopped node. */
 export async function openFolder(folder: string, segmentBytes: number): Promise<StoppedNode> {
   if (!existsSync(join(folder, identityName))) throw new Error('this is not a data folder: it has no identity file');
-  const lock = await lockFolder(folder).catch((error: Error) => {
+  const held = await holdFolder(folder).catch((error: Error) => {
     throw new Error(explainDiskError(error, folder), { cause: error });
   });
   try {
-    const disk = fileDisk(folder);
+    const disk = fileDisk(folder, fileSystemAt(folder), { fence: held.fence });
     const { nodeId, membership: voters } = await memberOf(disk);
     return await new Promise((resolve, reject) => {
       const rest = { random: realRandom, failpoints: noFailpoints, log: { write: () => {} }, memory: false };
@@ -73,12 +75,12 @@ export async function openFolder(folder: string, segmentBytes: number): Promise<
                 saved.kind === 'saved' ? done() : fail(new Error(saved.error.message)),
               );
             }),
-          close: () => lock.release(),
+          close: () => held.release(),
         });
       });
     });
   } catch (error) {
-    lock.release();
+    await held.release();
     throw error;
   }
 }

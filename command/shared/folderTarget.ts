@@ -6,14 +6,14 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { identityName } from '../../actors/store/identityFile.ts';
+import { identityName } from '../../actors/protocol/formats/fileNames.ts';
 import { LogError } from '../../client/node.ts';
 import { type Access, isReady, readAccess } from '../../server/embedded/access.ts';
 import { type Owner, ownerOf } from '../../server/embedded/owner.ts';
 import { folderAt, SharedNode } from '../../server/embedded/sharedNode.ts';
 import { writeVisibly } from '../../server/program/visible.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
-import { FolderLocked } from '../../storage/folderLock.ts';
+import { FolderLocked } from '../../storage/lock/lock.ts';
 import type { Io } from './command.ts';
 import { ExitError } from './exitError.ts';
 import { followingFetch } from './followingFetch.ts';
@@ -65,7 +65,11 @@ async function reach(wanted: Wanted): Promise<Reached> {
     } catch (error) {
       if (!(error instanceof LogError)) throw error;
       if (error.code !== 'FOLDER_IN_USE') throw new ExitError('failed', error.message);
-      if (performance.now() > giveUpAt) throw new ExitError('noLeader', silentHolder(dir));
+      if (performance.now() <= giveUpAt) continue;
+      // If the lock looks free, the holder uses another mount, and the error says so.
+      throw (await ownerOf(dir))
+        ? new ExitError('noLeader', silentHolder(dir))
+        : new ExitError('failed', error.message);
     }
   }
 }

@@ -8,6 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { explainDiskError } from '../../storage/diskErrors.ts';
+import { unfinishedPrefix } from '../../storage/fence.ts';
 import { makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemAt } from '../../storage/fileSystem.ts';
 import { emptyLogWarning } from '../dataFolders.ts';
@@ -25,14 +26,13 @@ export type Preparation =
   | { readonly kind: 'refused'; readonly reason: string };
 
 /** The names of a node's files (actors/store/segments/segmentFiles.ts, identityFile.ts, storage/). */
-const ownName =
-  /^(?:identity|reserve|index-\d+|diary(?:\.new|\.aside)?|(?:quarantined-\d+-)?segment-\d+|\.new-.*|\.?lock.*)$/;
+const ownName = /^(?:identity|reserve|index-\d+|diary(?:\.new|\.aside)?|(?:quarantined-\d+-)?segment-\d+|\.?lock.*)$/;
 
 /** The entries of a directory that no node created, or undefined if the directory does not exist. */
 function foreignFilesIn(folder: string): readonly string[] | undefined {
   if (!existsSync(folder)) return undefined;
   return readdirSync(folder, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory() || !ownName.test(entry.name))
+    .filter((entry) => !entry.name.startsWith(unfinishedPrefix) && (entry.isDirectory() || !ownName.test(entry.name)))
     .map((entry) => entry.name);
 }
 

@@ -5,6 +5,7 @@
  */
 import { closeSync, constants, fchmodSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { giveToFolderOwner } from '../../storage/folderOwner.ts';
 
 /** Whom the node lets in: the threads of its process, or all processes that say `shared`. These wait for the end of a command. */
 export type Sharing = 'threads' | 'processes' | 'command';
@@ -44,6 +45,7 @@ export function writeAccess(dir: string, access: Access | Starting): void {
   const fd = openSync(accessFileIn(dir), constants.O_WRONLY | constants.O_CREAT, ownerOnly);
   try {
     restrict(fd);
+    giveToFolderOwner(accessFileIn(dir));
     writeSync(fd, `${JSON.stringify(access).padEnd(fileBytes - 1)}\n`, 0);
   } finally {
     closeSync(fd);

@@ -5,20 +5,19 @@
  *    ^   `----the owner greets it-> guest --the owner is gone--.
  *    `---------------------------------------------------------'
  *
- * All guests seek at once when the owner is gone. The folder's lock decides which of them runs the next node, and nothing else is needed
- * to keep two nodes from one folder.
+ * All guests seek at once when the owner is gone. The folder's lock decides which of them runs the next node (R106).
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { identityName } from '../../actors/store/identityFile.ts';
+import { identityName } from '../../actors/protocol/formats/fileNames.ts';
 import { realClock } from '../realPorts.ts';
 import { type Access, pidOf } from './access.ts';
 import { Holdings, type LeaseReport } from './holdings.ts';
 import { LeaseKeeper, type OpeningWatcher } from './leaseKeeper.ts';
 import type { Place } from './nodeConfig.ts';
 import { admissionBy, folderGone, folderIdOf, type Obstacle, ownerOf, silentOwner, unreachableOwner } from './owner.ts';
-import { obstacleOf, startOwnNode } from './ownNode.ts';
+import { type OwnNode, obstacleOf, startOwnNode } from './ownNode.ts';
 import { Presence } from './presence.ts';
 import { livesOn, wasStopping, withdrawStop } from './stopNotes.ts';
 import { visit } from './visit.ts';
@@ -55,7 +54,7 @@ export class Opening {
   #ownWatcher: OpeningWatcher | undefined;
   #reporting: 'idle' | 'resting' | 'due' = 'idle';
   #seeking: Promise<Access | Obstacle>;
-  #stopNode: (() => Promise<void>) | undefined;
+  #ownNode: OwnNode | undefined;
   #isStopping = false;
 
   constructor(place: Place, listener: OpeningListener) {
@@ -96,7 +95,11 @@ export class Opening {
   async stop(): Promise<void> {
     this.#isStopping = true;
     await this.#seeking;
-    await this.#stopNode?.();
+    await this.#ownNode?.stop();
+  }
+  /** Call this before the thread is ended, if `stop` has not finished. */
+  abandon(): void {
+    this.#ownNode?.abandon();
   }
 
   /** `last` is the node that is gone. A program that shares the folder then waits for the next one, however long that takes. */
@@ -183,7 +186,7 @@ export class Opening {
       throw error;
     });
     this.#keeper = keeper;
-    this.#stopNode = node.stop;
+    this.#ownNode = node;
     return node.access;
   }
 }

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
-import { FolderLocked, thisProcess } from '../../storage/folderLock.ts';
+import { FolderLocked, thisProcess } from '../../storage/lock/lock.ts';
 import { messageOf } from '../messageOf.ts';
 import { type StartedNode, startNode } from '../startNode.ts';
 import { untilLeading, untilWritable } from '../writable.ts';
@@ -17,6 +17,7 @@ import { warnIfDiskIsSmall, warningsOf } from './warnings.ts';
 export interface OwnNode {
   readonly access: Access;
   stop(): Promise<void>;
+  abandon(): void;
 }
 
 const clusterHint = 'Start its node with `distributed-log node`, and use connect() instead of openLog().';
@@ -36,16 +37,16 @@ export async function startOwnNode(
 ): Promise<OwnNode> {
   const { dir, port, sharing } = place;
   const token = port === undefined ? randomBytes(24).toString('base64url') : undefined;
+  const starting = { host: thisProcess, sharing, ...ids };
   const options = {
     hasPeerPort: false,
     leaseHolders: keeper,
     draining: sharing === 'processes' ? briefDraining : undefined,
+    onLocked: () => writeAccess(dir, starting),
   };
   const config = configOf(place, token);
   const node = await startNode(config, warningsOf(place.dir), { failed }, options);
   try {
-    const starting = { host: thisProcess, sharing, ...ids };
-    writeAccess(dir, starting);
     warnIfDiskIsSmall(dir, config.segmentBytes);
     await prepare(node, place);
     await endLeasesOfOldHost(dir, thisProcess, node.facade.streams);
@@ -54,7 +55,7 @@ export async function startOwnNode(
     for (const opening of stopping) if (!holders.has(opening)) withdrawStop(dir, opening);
     const access = { ...starting, url: `http://127.0.0.1:${node.port}`, token, logId: node.facade.logId() };
     writeAccess(dir, access);
-    return { access, stop: node.stop };
+    return { access, stop: node.stop, abandon: node.abandon };
   } catch (error) {
     await node.stop();
     throw error;

@@ -1,6 +1,7 @@
 /** Finds out which process has a folder, and decides what a thread that wants to open it must do. */
 import { statSync } from 'node:fs';
-import { askHolder, type LockHolder, thisProcess } from '../../storage/folderLock.ts';
+import { askHolder } from '../../storage/lock/folderLock.ts';
+import { type LockHolder, thisProcess } from '../../storage/lock/lock.ts';
 import { type Access, isReady, pidOf, readAccess, type Sharing, type Starting, servesPort } from './access.ts';
 import type { Place } from './nodeConfig.ts';
 

@@ -19,7 +19,7 @@ import { type Access, accessFileIn, servesPort } from './access.ts';
 import { LeaseReports } from './leaseReports.ts';
 import type { Place } from './nodeConfig.ts';
 import type { News } from './opening.ts';
-import { folderGone } from './owner.ts';
+import { folderGone, folderIdOf } from './owner.ts';
 import { noteStop, noteStopSignals } from './stopNotes.ts';
 import type { NodeCalls } from './threadMain.ts';
 
@@ -96,9 +96,12 @@ export class SharedNode {
     return this.access.url;
   }
 
-  /** A node whose folder has been deleted must make way for a new one. */
+  /** A node whose folder has been deleted or replaced must make way for a new one. */
   checkFolder(): void {
-    if (this.#access && !existsSync(accessFileIn(this.#place.dir))) this.#fail(new Error(folderGone));
+    if (!this.#access) return;
+    const { dir } = this.#place;
+    const isReplaced = this.#access.folder !== undefined && this.#access.folder !== folderIdOf(dir);
+    if (isReplaced || !existsSync(accessFileIn(dir))) this.#fail(new Error(folderGone));
   }
 
   async enter(member: Member): Promise<void> {

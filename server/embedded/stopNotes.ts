@@ -4,7 +4,8 @@
  */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { thisProcess } from '../../storage/folderLock.ts';
+import { giveToFolderOwner } from '../../storage/folderOwner.ts';
+import { thisProcess } from '../../storage/lock/lock.ts';
 import { onStopSignal } from './stopSignals.ts';
 
 const prefix = '.stopping-';
@@ -20,7 +21,10 @@ function ignoringErrors(act: () => void): void {
 }
 
 export const noteStop = (dir: string, opening: string): void =>
-  ignoringErrors(() => writeFileSync(fileOf(dir, opening), thisProcess));
+  ignoringErrors(() => {
+    writeFileSync(fileOf(dir, opening), thisProcess);
+    giveToFolderOwner(fileOf(dir, opening));
+  });
 export const withdrawStop = (dir: string, opening: string): void => ignoringErrors(() => rmSync(fileOf(dir, opening)));
 export const wasStopping = (dir: string, opening: string): boolean => existsSync(fileOf(dir, opening));
 

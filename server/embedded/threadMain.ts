@@ -55,7 +55,7 @@ const calls = {
     }
   },
   async stop(): Promise<void> {
-    await Promise.race([opening?.stop(), sleep(stopDeadlineMs)]);
+    await Promise.race([opening?.stop(), sleep(stopDeadlineMs).then(() => opening?.abandon())]);
   },
 };
 export type NodeCalls = typeof calls;

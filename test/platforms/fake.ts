@@ -4,8 +4,14 @@
  *                      macOS                                   Windows
  *   exclusive open     O_EXLOCK, or EAGAIN                     UV_FS_O_EXLOCK, or EBUSY
  *   socket paths       cut after 103 bytes, never abstract     only named pipes, which end with their process
+ *   a full queue       ECONNREFUSED after 128 connections      as on Linux
+ *   replacing a file   as on Linux                             EPERM while any process has it open
+ *   `..` in a path     as on Linux                             removed from the text
  *   syncing a folder   as on Linux                             EPERM unless it was opened for writing
  *   process.kill       as on Linux                             ends the process at once, and knows only four signals
+ *
+ * The queue follows `unp_connect` in XNU's bsd/kern/uipc_usrreq.c, which refuses a connection whenever `sonewconn` fails. libuv renames with
+ * MoveFileExW, whose refusal reaches Node as EPERM (https://github.com/libuv/libuv/pull/1981).
  *
  * Neither has /proc or flock(1), and O_DSYNC makes no write durable there, so it is refused. Paths and permissions stay those of Linux.
  */
@@ -13,6 +19,7 @@ import childProcess from 'node:child_process';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
+import { normalize } from 'node:path';
 import { promisify } from 'node:util';
 import threads from 'node:worker_threads';
 // Some of Node's own modules read the platform when they are loaded.
@@ -24,10 +31,11 @@ const platform = new URL(import.meta.url).search.slice(1);
 const isWindows = platform === 'win32';
 const exclusiveFlag = isWindows ? 0x10000000 : 0x20;
 const { O_DSYNC, O_RDWR } = fs.constants;
-const { closeSync, fstatSync, statSync } = fs;
+const { closeSync, fstatSync, readdirSync, statSync } = fs;
 const { spawnSync } = childProcess;
 
-const failure = (code: string, what: unknown): Error => Object.assign(new Error(`${code}: ${what}`), { code });
+const failure = (code: string, what: unknown, syscall?: string): Error =>
+  Object.assign(new Error(`${code}: ${what}`), { code, syscall });
 
 // biome-ignore lint/suspicious/noExplicitAny: these functions have many overloads
 type Call = (...args: any[]) => any;
@@ -94,6 +102,33 @@ replace(fs, 'fsync', (real, fd, done) =>
     return promisify(real as Call)(fd);
   }),
 );
+
+function isOpenAnywhere(path: string): boolean {
+  const orNothing = <T>(look: () => T): T | undefined => {
+    try {
+      return look();
+    } catch {
+      return undefined; // The process or the descriptor has just gone.
+    }
+  };
+  const file = orNothing(() => statSync(path));
+  // The time tells the file from one of another file system, and is the same through an overlay mount.
+  const isFile = (other?: fs.Stats): boolean => other?.ino === file?.ino && other?.birthtimeMs === file?.birthtimeMs;
+  const hasIt = (pid: string): boolean | undefined =>
+    orNothing(() => readdirSync(`/proc/${pid}/fd`))?.some((fd) =>
+      isFile(orNothing(() => statSync(`/proc/${pid}/fd/${fd}`))),
+    );
+  return file !== undefined && readdirSync('/proc').some((pid) => /^\d+$/.test(pid) && hasIt(pid));
+}
+function renameOnWindows(real: Call, from: string, to: string): unknown {
+  if (isOpenAnywhere(normalize(to))) throw failure('EPERM', `rename to ${to}`, 'rename');
+  return real(normalize(from), normalize(to));
+}
+if (isWindows) {
+  replace(fs, 'renameSync', renameOnWindows);
+  replace(fs.promises, 'rename', async (real, from, to) => renameOnWindows(real, from, to));
+}
+
 for (const name of ['readFileSync', 'readdirSync', 'readlinkSync', 'statSync'])
   replace(fs, name, (real, path, ...rest) => real(`${path}`.startsWith('/proc/') ? '/no-proc' : path, ...rest));
 replace(childProcess, 'spawnSync', (real, command, ...rest) =>
@@ -116,8 +151,14 @@ function withSocket(first: unknown): unknown {
   const { path } = Object(first);
   return typeof path === 'string' ? { ...(first as object), path: socketAt(path) } : first;
 }
-replace(net.Server.prototype, 'listen', (real, first, ...rest) => real(withSocket(first), ...rest));
-replace(net.Socket.prototype, 'connect', (real, first, ...rest) => real(withSocket(first), ...rest));
+replace(net.Server.prototype, 'listen', (real, first, ...rest) =>
+  real(withSocket(Object(first).path && !isWindows ? { ...first, backlog: 128 } : first), ...rest),
+);
+replace(net.Socket.prototype, 'connect', (real, first, ...rest) =>
+  real(withSocket(first), ...rest).prependListener('error', (error: NodeJS.ErrnoException) => {
+    if (!isWindows && error.code === 'EAGAIN') error.code = 'ECONNREFUSED';
+  }),
+);
 
 // ----------------------------------------------------------------------------------------------------- The process
 

@@ -45,10 +45,13 @@ test(
   'processes share a folder with a long path, take it over and restart, and in the soak a node archives it',
   {
     'server/embedded/stopSignals.ts': 1,
-    'storage/fileLock.ts': 1,
+    'storage/lock/fileLock.ts': 2,
     'storage/fileSystem.ts': 2,
-    'storage/folderLock.ts': 3,
-    'storage/socketPaths.ts': 1,
+    'storage/lock/folderLock.ts': 2,
+    'storage/lock/folderPlace.ts': 1,
+    'storage/lock/lockView.ts': 1,
+    'storage/lock/socketLock.ts': 1,
+    'storage/lock/socketPaths.ts': 1,
   },
   async (platform, cwd) => {
     const dir = join(cwd, 'data').padEnd(100, '-');
@@ -105,7 +108,7 @@ test(
       import { neverWaitFor } from '${built('../../server/program/standardOutput.js')}';
       import { FolderBackend } from '${built('../../storage/archive/folder.js')}';
       import { roomForClients } from '${built('../../server/openFiles.js')}';
-      import { lockFile } from '${built('../../storage/fileLock.js')}';
+      import { lockFile } from '${built('../../storage/lock/fileLock.js')}';
       await new FolderBackend('.', 60_000).create('timeline/object', [Buffer.from('stored')]);
       const terminal = Object.assign(new Writable({ write: (text) => console.log('libuv: ' + text) }), { isTTY: true, fd: 1 });
       neverWaitFor(terminal);

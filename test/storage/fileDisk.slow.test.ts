@@ -5,7 +5,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { DiskCallback, DiskFile } from '../../actors/ports.ts';
+import type { DiskFile } from '../../actors/ports.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import { type RecoverOutcome, SegmentedLog } from '../../actors/store/segments/segments.ts';
 import { recoverNode, type StartOutcome } from '../../actors/store/startup.ts';
@@ -16,6 +16,7 @@ import { fileSystemOf, spaceOf } from '../../storage/fileSystem.ts';
 import { reasonAgainstTracing } from '../../tools/torture/root/tracing.ts';
 import { until } from '../support/httpWorld.ts';
 import { allowed } from '../support/needs.ts';
+import { ask } from './asking.ts';
 
 const Real = suite('log in a real folder');
 const Traced = allowed(reasonAgainstTracing()) ? Real : Real.skip;
@@ -92,24 +93,6 @@ Real('kill -9 at any point loses nothing that was reported as durable', async ()
     rmSync(folder, { recursive: true });
   }
 });
-
-Real('a half-created segment from a killed process is created again, and any other such file is deleted', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'log-'));
-  try {
-    writeFileSync(join(folder, '.new-segment-0000000001'), 'half');
-    writeFileSync(join(folder, '.new-index-00000000000000000007'), 'half');
-    const { outcome } = await recover(folder);
-    assert.ok(outcome.kind === 'recovered' && outcome.fresh);
-    assert.equal(readdirSync(folder), ['segment-0000000001']);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
-});
-
-const ask = <T>(call: (done: DiskCallback<T>) => void): Promise<T> =>
-  new Promise((resolve, reject) =>
-    call((outcome) => (outcome.ok ? resolve(outcome.value) : reject(new Error(outcome.error.message)))),
-  );
 
 Real('a deleted segment is zeroed and recycled, even across processes, but never while it is being read', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));

@@ -3,17 +3,19 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FolderLocked, lockByFile, lockBySocket } from '../../storage/folderLock.ts';
+import { lockByFile } from '../../storage/lock/folderLock.ts';
+import { FolderLocked } from '../../storage/lock/lock.ts';
+import { lockBySocket } from '../../storage/lock/socketLock.ts';
 import { reasonAgainstTracing } from '../../tools/torture/root/tracing.ts';
 import { allowed } from '../support/needs.ts';
 
-const lockModule = new URL('../../storage/folderLock.js', pathToFileURL(import.meta.filename)).href;
+const moduleOf = (name: string): string => new URL(`../../storage/lock/${name}.js`, import.meta.url).href;
+const lockModule = moduleOf('folderLock');
 /** A program that locks the folder, prints the result, and keeps running. */
 const program = (way: Way): string => `
-  const { ${way.name}: lock } = await import(${JSON.stringify(lockModule)});
+  const { ${way.name}: lock } = await import(${JSON.stringify(way === lockBySocket ? moduleOf('socketLock') : lockModule)});
   try { await lock(process.argv[1]); process.stdout.write('held\\n'); setInterval(() => {}, 1000); }
   catch (error) { process.stdout.write(error.name + '\\n'); }
 `;

@@ -43,6 +43,7 @@ export const soakPackages = {
   wine: 'wine',
   tc: 'iproute2',
   nft: 'nftables',
+  bindfs: 'bindfs',
 } as const;
 
 /** Command -> conda-forge package, for programs that Debian lacks. `.ci/run` reads this list too. */

@@ -7,7 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ObjectStore, StoreOutcome } from '../../../actors/ports.ts';
 import { withRetries } from '../../../command/archive/archiveSource.ts';
-import { lockFolder } from '../../../storage/folderLock.ts';
+import { lockFolder } from '../../../storage/lock/folderLock.ts';
 import { anArchive, type Objects, Site } from '../../actors/restore/world.ts';
 import { append } from '../../support/streamWorld.ts';
 import { untilTrue } from '../../support/waiting.ts';

@@ -32,7 +32,7 @@ async function inFolder(test: (folder: string) => Promise<void>): Promise<void> 
 }
 function aLife(folder: string, clock: { at: number }, release = '0.6.0') {
   const log = aLog();
-  const file = new HistoryInFolder(folder, 8001, log);
+  const file = new HistoryInFolder({ path: folder }, 8001, log);
   open.push(file);
   const history = new IncidentHistory({ nodeId: 8001, release, file, now: () => clock.at });
   const lines = history.listening(nothing);
@@ -256,7 +256,7 @@ for (const [name, offMs] of [
       clock.at += 5000;
 
       let isAgreed = false;
-      const file = new HistoryInFolder(folder, 8001, nothing);
+      const file = new HistoryInFolder({ path: folder }, 8001, nothing);
       open.push(file);
       const history = new IncidentHistory({
         nodeId: 8001,

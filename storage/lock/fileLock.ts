@@ -1,6 +1,7 @@
 /**
  * Locks a folder by holding a file in it exclusively. The kernel releases the lock however the process dies. This is the fallback
- * for folders that cannot hold a socket (folderLock.ts): Windows folders, also under WSL, and shared folders.
+ * for folders that cannot hold a socket (folderLock.ts): Windows folders, also under WSL, and shared folders. On macOS and the BSDs it
+ * also goes with the socket.
  *
  *   Windows      `.lock` is opened without sharing, which also works between a Windows process and a WSL process
  *   macOS, BSD   O_EXLOCK
@@ -11,6 +12,7 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { giveToFolderOwner } from '../folderOwner.ts';
 
 /** The exclusive-open flag of each platform, from the system headers. Node passes these through but has no names for them. */
 const exclusiveFlags: Partial<Record<NodeJS.Platform, number>> = {
@@ -26,13 +28,21 @@ export type FileLock =
   /** `holder` is the other process's description of itself. */
   | { readonly kind: 'refused'; readonly holder: string };
 
-export const lockFileIn = (folder: string): string => join(folder, '.lock');
+export const lockFileName = '.lock';
 
-export function lockFile(folder: string, introduction: string): FileLock {
+/** Whether this platform locks a file as it opens it, and so needs no other program. */
+export const locksOnOpen = (): boolean => exclusiveFlags[process.platform] !== undefined;
+
+export function lockFile(folder: string, introduction: string, name = lockFileName): FileLock {
   const holderFile = join(folder, '.lock-holder');
-  const fd = openExclusive(lockFileIn(folder));
+  const fd = openExclusive(join(folder, name));
   if (fd === null) return { kind: 'refused', holder: textOf(holderFile) };
-  writeFileSync(holderFile, introduction);
+  try {
+    writeFileSync(holderFile, introduction);
+  } catch {
+    // On a full disk, the holder goes without a name.
+  }
+  for (const path of [join(folder, name), holderFile]) giveToFolderOwner(path);
   return { kind: 'held', release: () => closeSync(fd) };
 }
 

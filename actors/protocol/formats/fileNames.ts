@@ -1,0 +1,5 @@
+/** The names of the files in a data folder that both the store and the folder's lock must know. */
+
+export const identityName = 'identity';
+/** The identity's name until a restore from the archive has completed the folder (R69). */
+export const stagedIdentityName = 'unfinished-restore';

@@ -1,0 +1,229 @@
+/**
+ * Opens a data folder for one process (R106). The lock keeps others out, but it can be deleted, and another mount does not see it.
+ * So the log's safety rests on the fence (tenure.ts), and the lock only decides how much a start has to do:
+ *
+ *   the lock is held ------------------------------------------------------> refused
+ *   it is free, and that proves that the last holder has ended ------------> stamp the anchor
+ *   it proves nothing > knock, if the anchor is stamped --an answer--------> refused
+ *                                                       `-silence----------> stamp the anchor, and replace the writable files
+ *
+ * The holder looks at its folder once a second. It answers a knock, renews a lock that was deleted, and reports a move or a loss.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { LogLines } from '../../actors/ports.ts';
+import { msUntilPulse } from '../../actors/protocol/pulse.ts';
+import { kindOf } from '../diskErrors.ts';
+import type { Fence } from '../fence.ts';
+import { Anchor, attributeCacheMs } from './anchor.ts';
+import { askHolder, lockFolder } from './folderLock.ts';
+import { FolderPlace, type FolderTraits } from './folderPlace.ts';
+import { hasMark } from './holderMark.ts';
+import { type FolderLock, FolderLocked, type FreeLock, inUse } from './lock.ts';
+import { replaceWritableFiles } from './takeover.ts';
+import { anchorNames, FolderLost, type NamedAnchor, Tenure } from './tenure.ts';
+
+export interface HoldOptions {
+  readonly log?: LogLines;
+  /** Called once the lock is taken. A takeover may then need a few more seconds. */
+  readonly onLocked?: (() => void) | undefined;
+  /** Called once if the folder is lost, so that an idle holder finds out too. */
+  onLost?(loss: FolderLost): void;
+  /** Whether the log is kept in memory, so that deleting the folder loses nothing. */
+  readonly survivesDeletion?: boolean;
+}
+
+/** Holds an existing folder until `release` or the end of this process. Rejects with `FolderLocked` if another process has it. */
+export async function holdFolder(folder: string, options: HoldOptions = {}): Promise<HeldFolder> {
+  const place = new FolderPlace(folder);
+  let last: LastHolder | undefined;
+  let held: HeldFolder | undefined;
+  try {
+    const traits = place.probeTraits();
+    const lock = await lockFolder(folder, async (free) => {
+      last?.anchor.file.close();
+      last = findLastHolder(place, traits, free);
+      if (last?.state === 'unknown' && (await last.anchor.file.knock())) throw await refusalBy(place.given);
+    });
+    held = new HeldFolder(place, lock, traits, last?.anchor, options);
+    await held.begin(last);
+    return held;
+  } catch (error) {
+    const fault = error instanceof FolderLost ? new FolderLocked(error.message) : place.restate(error as Error);
+    last?.anchor.file.close();
+    if (held) await held.release();
+    else place.close();
+    throw fault;
+  }
+}
+
+interface LastHolder {
+  readonly anchor: NamedAnchor;
+  /** If it is `unstamped`, it was of an earlier release, or has closed the folder through another mount. It would answer no knock. */
+  readonly state: 'ended' | 'unstamped' | 'unknown';
+}
+
+/** Returns undefined if the folder has no log yet. */
+function findLastHolder(place: FolderPlace, traits: FolderTraits, free: FreeLock): LastHolder | undefined {
+  const name = anchorNames.find((each) => existsSync(join(place.path, each)));
+  if (name === undefined) return undefined;
+  const file = new Anchor(join(place.path, name));
+  const anchor = { name, file };
+  const { links } = file;
+  if (links === 0 && traits.countsLinks) {
+    file.close();
+    throw new FolderLocked(
+      `another process has taken over ${place.given} through another mount, and this mount still shows the old files. ` +
+        'Stop that process, and mount the folder again, for example by restarting the container',
+    );
+  }
+  const hasEnded = (free.wasReleased && !file.isStamped) || hasMark(place.path, free.view, file);
+  if (hasEnded && links <= 1) return { anchor, state: 'ended' };
+  return { anchor, state: file.isStamped ? 'unknown' : 'unstamped' };
+}
+
+/** The process that has answered may have taken or renewed the lock meanwhile. */
+async function refusalBy(folder: string): Promise<FolderLocked> {
+  const holder = await askHolder(folder);
+  if (holder) return inUse(folder, holder);
+  return new FolderLocked(
+    `${folder} is in use by a process that reaches it through another mount, as a container and its host do. ` +
+      'Stop that process, or run this one beside it, for example with `docker exec`',
+    true,
+  );
+}
+
+export class HeldFolder {
+  readonly #place: FolderPlace;
+  readonly #lock: FolderLock;
+  readonly #traits: FolderTraits;
+  readonly #tenure: Tenure;
+  readonly #options: HoldOptions;
+  #timer: NodeJS.Timeout | undefined;
+  #hasMoved = false;
+  #released: Promise<void> | undefined;
+
+  constructor(
+    place: FolderPlace,
+    lock: FolderLock,
+    traits: FolderTraits,
+    anchor: NamedAnchor | undefined,
+    options: HoldOptions,
+  ) {
+    this.#place = place;
+    this.#lock = lock;
+    this.#traits = traits;
+    this.#options = options;
+    this.#tenure = new Tenure(place, lock, traits, anchor, options.survivesDeletion ?? false);
+  }
+
+  /** The folder's disk must use this. */
+  get fence(): Fence {
+    return this.#tenure;
+  }
+
+  /** Where the folder is now. */
+  get path(): string {
+    return this.#place.current;
+  }
+
+  async begin(last: LastHolder | undefined): Promise<void> {
+    const { given } = this.#place;
+    const fault = this.#tenure.checkNames();
+    if (fault) throw fault;
+    last?.anchor.file.stamp();
+    this.#options.onLocked?.();
+    if (last && last.state !== 'ended') await this.#takeOver(last);
+    else await this.#tenure.sweep(true);
+    this.#tenure.mark();
+    this.#watch();
+    const { ownerRefusal } = this.#traits;
+    if (ownerRefusal) {
+      const message = `this process runs as root, but cannot give the files that it creates to the owner of ${given}, who may then need chown to use them`;
+      this.#options.log?.write(
+        'warn',
+        'folder_owner_differs',
+        `${message}: ${this.#place.restate(ownerRefusal).message}`,
+      );
+    }
+  }
+
+  async #takeOver({ anchor, state }: LastHolder): Promise<void> {
+    const { given } = this.#place;
+    const message = `the last process that had ${given} cannot be proven to have ended, so the files that it could write to are replaced with copies`;
+    this.#options.log?.write('info', 'folder_taken_over', message);
+    // A holder that has just woken up may not see the stamp at once.
+    if (state === 'unknown') await sleep(attributeCacheMs);
+    try {
+      await replaceWritableFiles(this.#tenure, anchor.name);
+    } catch (error) {
+      const cause = this.#place.restate(error as NodeJS.ErrnoException);
+      if (cause.syscall === 'rename' && ['EPERM', 'EBUSY'].includes(cause.code ?? ''))
+        throw new FolderLocked(`another process has a file of ${given} open, so stop that one: ${cause.message}`);
+      if (kindOf(cause) === 'missing') throw this.#tenure.check() ?? cause;
+      if (kindOf(cause) !== 'full') throw cause;
+      // A full disk must not keep an operator from upgrading. An earlier release is then protected no less than by its own.
+      if (state === 'unstamped') return;
+      throw new Error(
+        `the log in ${given} was not closed, and the process that had it may only be paused. To open it safely, its newest files ` +
+          'must be copied, but the disk is full. Free as much space as the largest file there takes, and try again',
+        { cause },
+      );
+    }
+  }
+
+  #watch(): void {
+    const look = (): void => {
+      const fault = this.#tenure.checkNames();
+      if (fault instanceof FolderLost && fault.kind !== 'moved') return this.#options.onLost?.(fault);
+      this.#reportMove();
+      void this.#stayVisible().catch(() => {}); // The next look tries again.
+      this.#watch();
+    };
+    this.#timer = setTimeout(look, msUntilPulse(performance.now())).unref();
+  }
+
+  /** The lock comes first, so that a process that gets our answer also finds out who we are. */
+  async #stayVisible(): Promise<void> {
+    try {
+      if (this.#hasMoved || this.#lock.state(this.#place.path) !== 'removed') return;
+      await this.#lock.renew();
+      this.#tenure.mark();
+    } finally {
+      if (!this.#released) this.#tenure.anchor?.file.answerKnock();
+    }
+  }
+
+  #reportMove(): void {
+    const { given, hasMoved, followsMoves, current } = this.#place;
+    const isNews = hasMoved && !this.#hasMoved;
+    this.#hasMoved = hasMoved;
+    if (!isNews) return;
+    const where = followsMoves ? `now at ${current}` : 'until it needs a new file';
+    const message =
+      `the folder ${given} has been moved or replaced while its log was open. This process goes on with the log that it opened, ${where}. ` +
+      `Whoever opens ${given} from now on gets another log. Move the folder back, or restart this process`;
+    this.#options.log?.write('warn', 'folder_moved', message);
+  }
+
+  /** Call this before ending a thread that could not release the folder. */
+  abandon(): void {
+    this.#tenure.abandon();
+  }
+
+  /** Resolves once the writes in flight have finished, and another process can have the folder. */
+  release(): Promise<void> {
+    this.#released ??= (async () => {
+      clearTimeout(this.#timer);
+      let isClean = false;
+      try {
+        isClean = await this.#tenure.end();
+      } finally {
+        this.#lock.release(isClean);
+        this.#place.close();
+      }
+    })();
+    return this.#released;
+  }
+}
