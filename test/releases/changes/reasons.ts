@@ -3,6 +3,16 @@ import type { Reason } from './change.ts';
 
 export const reasons: readonly Reason[] = [
   {
+    lines: ['Two processes could write to one folder', 'when its folder is moved or replaced'],
+    reason:
+      'No correct program has two writers. The tests of `openLog` check that copies of open and closed folders still open, and that the release can open a folder again.',
+  },
+  {
+    lines: ['gives its new files to the owner'],
+    reason:
+      'Root can still use those files. The tests of `openLog` check that a root that may not change owners still runs.',
+  },
+  {
     lines: ['Several processes can share the folder'],
     reason:
       'The release refused the option. The tests of `openLog` check that a second process without it gets the same code as before.',
