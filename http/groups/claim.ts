@@ -86,11 +86,18 @@ export class Claim {
     }
   }
 
-  /** Renews the leases while the reads take their time, because a lease that runs out counts as a failure (R55). */
+  /**
+   * Renews the leases while the reads take their time, because a lease that runs out counts as a failure (R55). A read may hang for
+   * good, so the leases are given back once the worker has left.
+   */
   *#useAll(group: GroupRow, granted: readonly Position[]): Task<Attempt[]> {
     const ports = this.#ports;
     const { clock } = ports;
     const renew = (): void => {
+      if (ports.isWorkerGone()) {
+        for (const { position } of this.#held) ports.spawn(ports.write(giveBackOf(position)));
+        return this.#held.clear();
+      }
       timer = clock.setTimeout(renew, group.leaseMs / 3);
       for (const lease of this.#held) ports.spawn(ports.write(lease.request('renew')));
     };

@@ -96,6 +96,32 @@ test('a worker claims, renews and acknowledges at any node, and its results are 
     assert.is(errorOf(answer), '404 GROUP_NOT_FOUND');
 });
 
+test(
+  'a node whose read hangs holds the lease only while its worker waits',
+  async ([one, two]) => {
+    await put(one, 'stuck', { streams: 'stuck', lease_ms: 1_000 });
+    await append(one, 'stuck', [1]);
+    const reading = new Promise<void>((began) => {
+      Object.assign(one.parts.facade.streams, { readMany: () => new Promise(() => began()) });
+    });
+    const worker = new AbortController();
+    const request = {
+      method: 'POST',
+      body: '{}',
+      headers: { 'Content-Type': 'application/json' },
+      signal: worker.signal,
+    };
+    const waiting = fetch(`${one.url}/v1/groups/stuck/claim?timeout=30000`, request).catch(() => 'left');
+    await reading;
+    assert.ok(await isIdle(two, 'stuck'));
+    worker.abort();
+    assert.is(await waiting, 'left');
+    const answer = await post(two, 'stuck/claim?timeout=30000');
+    assert.equal([answer.status, answer.json.failures], [200, 0]);
+  },
+  {},
+);
+
 test('a message that keeps failing becomes a dead letter, and the next one is delivered', async ([
   one,
   two,
