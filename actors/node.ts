@@ -81,6 +81,7 @@ import { replicator } from './replication/replicator.ts';
 import { AgreedClock } from './runtime/agreedClock.ts';
 import type { ConnectionKey, NodeEvent, Recovered } from './runtime/events.ts';
 import { deliverInOrder, tell, tellLink } from './runtime/system.ts';
+import { TimedDisk } from './runtime/timedDisk.ts';
 import { store } from './store/store.ts';
 
 export interface Node {
@@ -368,6 +369,7 @@ const describeError = (error: unknown): string =>
 
 export function createNode(options: NodeOptions): Node {
   const agreedClock = new AgreedClock(options.ports.clock, options.ports.wallClock);
+  const timedDisk = new TimedDisk(options.ports.disk, options.ports.clock);
   const record = makeRecord(options.nodeId, { ...options.ports, wallClock: agreedClock }, () => look.standing);
   const settings: Settings = {
     priority: 0,
@@ -386,9 +388,10 @@ export function createNode(options: NodeOptions): Node {
     about: { release: '', address: '' },
     ...options,
     voters: [...options.voters].sort((a, b) => a - b),
-    ports: { ...options.ports, log: record.history },
+    ports: { ...options.ports, disk: timedDisk.port, log: record.history },
     record,
     agreedClock,
+    diskTimes: timedDisk,
   };
   const root = createActor(nodeMachine, {
     id: 'node',

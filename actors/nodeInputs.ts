@@ -12,6 +12,7 @@ import { LogicalLog } from './protocol/logicalLog.ts';
 import type { StreamLimits, StreamSizes } from './protocol/streams/limits.ts';
 import type { AgreedClock } from './runtime/agreedClock.ts';
 import type { Recovered } from './runtime/events.ts';
+import type { DiskTimes } from './runtime/timedDisk.ts';
 
 export interface NodeOptions {
   readonly nodeId: NodeId;
@@ -53,6 +54,7 @@ export interface NodeOptions {
 export type Settings = Required<Omit<NodeOptions, 'failed' | 'onEvent'>> & {
   readonly record: NodeRecord;
   readonly agreedClock: AgreedClock;
+  readonly diskTimes: DiskTimes;
 };
 export interface NodeContext extends Settings {
   readonly recovered: Recovered | null;
@@ -131,6 +133,7 @@ export function electionInput(context: NodeContext) {
     clock: time,
     wallClock,
     agreedClock: context.agreedClock,
+    diskTimes: context.diskTimes,
     random,
     failpoints,
     log,

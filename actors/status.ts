@@ -1,4 +1,5 @@
 /** The status of a node and its cluster, as reported by the facade. */
+import type { SlowDisks } from './protocol/election/diskPace.ts';
 import type { Fitness } from './protocol/election/fitness.ts';
 import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
 import type { DiskSpace } from './protocol/formats/frames.ts';
@@ -150,6 +151,8 @@ export interface NodeStatus {
   readonly clocksApartMs: number | null;
   /** The median of this node's recent writes, or null if there were too few. */
   readonly writeMs: number | null;
+  /** The disks that hold up every commit, if this node's is one of them (R110). */
+  readonly slowDisks: SlowDisks | null;
   /** The used fraction of the disk, from 0 to 1, or null if unknown. */
   readonly diskUsed: number | null;
   /** The size of the log on disk, or null before recovery. */

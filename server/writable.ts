@@ -7,10 +7,10 @@ import { formatOfTrims } from '../actors/protocol/membership/changes.ts';
 export interface WaitLimits {
   /** For reading the log, which takes longer the larger it is. */
   readonly recoveryMs: number;
-  /** For the election, and again for the first commits, which only a stuck disk delays. */
+  /** For the election, and again for the first commits, which only the disk delays. Each takes several writes (R110). */
   readonly electionMs: number;
 }
-const defaultLimits: WaitLimits = { recoveryMs: 300_000, electionMs: 10_000 };
+const defaultLimits: WaitLimits = { recoveryMs: 300_000, electionMs: 60_000 };
 const pollMs = 2;
 
 /**

@@ -155,19 +155,20 @@ const chart = setup({
       if ('frame' in event && 'seenEpoch' in event.frame) ballot.see(event.frame.seenEpoch);
       if ('frame' in event && 'epoch' in event.frame) ballot.see(event.frame.epoch);
     },
-    noteLog: ({ context, self, system }, { position, fsyncMs, quickestMs, waitingSince }: LogReported) => {
+    noteLog: ({ context, self, system }, { position, fsyncMs, waitingSince }: LogReported) => {
       const { ballot, writes } = context;
       ballot.position = position;
       ballot.noteFsync(fsyncMs);
-      writes.quickestMs = quickestMs;
       writes.batchSince = waitingSince;
       if (waitingSince !== null) endRest({ context, self, system });
     },
     noteReceiving: ({ context }, peer: NodeId) => context.ballot.receiving(peer, now({ context })),
     noteNear: ({ context }, { peer, near }: { peer: NodeId; near: boolean }) =>
       context.ballot.handover.noteNear(peer, near, now({ context })),
-    noteConnected: ({ context: { ballot } }, { peer, hello }: { peer: NodeId; hello: Hello }) =>
-      ballot.table.noteHello(peer, hello.priority, hello.incarnation),
+    noteConnected: ({ context: { ballot } }, { peer, hello }: { peer: NodeId; hello: Hello }) => {
+      ballot.table.noteHello(peer, hello.priority, hello.incarnation);
+      ballot.checkup.forget(peer); // It may have restarted.
+    },
     noteDisconnected,
     noteDisk: ({ context, self, system }, full: boolean) => {
       context.ballot.diskFull = full;
@@ -185,8 +186,7 @@ const chart = setup({
       acting.context.ballot.leaving = true;
       ping(acting, leading, 0);
     },
-    noteDurable: ({ context: { ballot, writes }, event }) => {
-      writes.promiseSince = null;
+    noteDurable: ({ context: { ballot }, event }) => {
       if (event.type === 'promise.persisted') ballot.notePromised(event.epoch, event.ms);
     },
 
@@ -243,7 +243,7 @@ const chart = setup({
     held: [],
     fitnessLog: new FitnessLog(input.log),
     timers: { heartbeatAt: 0, intervalMs: 0, isResting: false },
-    writes: { quickestMs: null, batchSince: null, promiseSince: null, wokeAt: Number.NEGATIVE_INFINITY },
+    writes: { batchSince: null, wokeAt: Number.NEGATIVE_INFINITY },
     leadership: { drainingFor: null, handoverSent: false, vacancy: null },
     full: { gateway: false, pipeline: false },
   }),

@@ -1,11 +1,12 @@
 /**
  * Logs when a node becomes sick, begins to recover, or is fit again (R100). Each node does so for all, as the sick one may be unable to.
- * It also logs when the clocks disagree and nothing tells which is right (R101).
+ * It also logs when the clocks disagree and nothing tells which is right (R101), and when most disks are slow (R110).
  */
 import type { LogLines } from '../ports.ts';
 import type { AgreedTime } from '../protocol/election/agreedTime.ts';
+import type { SlowDisks } from '../protocol/election/diskPace.ts';
 import { type Fitness, fit } from '../protocol/election/fitness.ts';
-import { sayFitness, sayMs } from '../protocol/election/fitnessWords.ts';
+import { sayFitness, sayMs, saySlowDisks } from '../protocol/election/fitnessWords.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 
 /** Each further failure of an unsteady node is news too. */
@@ -20,6 +21,7 @@ export class FitnessLog {
   readonly #logged = new Map<NodeId, Fitness>();
   #apartSince: number | null = null;
   #loggedApartMs = 0;
+  #areDisksSlow = false;
 
   constructor(log: LogLines) {
     this.#log = log;
@@ -39,6 +41,14 @@ export class FitnessLog {
     this.#loggedApartMs = ms;
     const message = `The voters' clocks are ${sayMs(ms)} apart, and no majority of them agrees, so timers may be late by as much.`;
     this.#log.write('warn', 'clocks_disagree', message, { ms });
+  }
+
+  noteDisks(slow: SlowDisks | null): void {
+    if (this.#areDisksSlow === (slow !== null)) return;
+    this.#areDisksSlow = slow !== null;
+    if (slow)
+      this.#log.write('warn', 'disks_slow', saySlowDisks(slow), { nodes: slow.nodes, ms: Math.round(slow.writeMs) });
+    else this.#log.write('info', 'disks_slow_ended', 'No recent commit has had to wait for a slow disk.');
   }
 
   note(about: NodeId, fitness: Fitness): void {

@@ -14,6 +14,7 @@ import type { AgreedClock } from '../runtime/agreedClock.ts';
 import type { ElectionEvent, FrameReceived } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
 import { tell } from '../runtime/system.ts';
+import type { DiskTimes } from '../runtime/timedDisk.ts';
 import type { Wake } from '../runtime/wake.ts';
 import { type End, electionFields, sayEnd, sayLoss, type Vacancy } from './vacancy.ts';
 import { examine, noteVitals, type VitalsContext } from './vitals.ts';
@@ -22,6 +23,7 @@ export interface ElectionInput extends Omit<BallotInput, 'now'> {
   readonly clock: Clock;
   readonly wallClock: WallClock;
   readonly agreedClock: AgreedClock;
+  readonly diskTimes: DiskTimes;
   readonly random: RandomSource;
   readonly failpoints: Failpoints;
   readonly log: LogLines;

@@ -1,9 +1,11 @@
 /** Feeds the ballot's checkup with this node's measurements and its peers' vitals, and passes on what follows from them (R100, R101). */
 import type { Clock, WallClock } from '../ports.ts';
 import type { Ballot } from '../protocol/election/ballot.ts';
+import type { DiskWaits } from '../protocol/election/checkup.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import type { Vitals } from '../protocol/formats/vitals.ts';
 import type { AgreedClock } from '../runtime/agreedClock.ts';
+import type { DiskTimes } from '../runtime/timedDisk.ts';
 import type { FitnessLog } from './fitnessLog.ts';
 
 export interface VitalsContext {
@@ -14,39 +16,44 @@ export interface VitalsContext {
   readonly agreedClock: AgreedClock;
   readonly fitnessLog: FitnessLog;
   readonly timers: { heartbeatAt: number };
-  readonly writes: DiskWaits;
-}
-
-export interface DiskWaits {
-  /** The quickest write since the last heartbeat. */
-  quickestMs: number | null;
-  /** Since when the pipeline has been waiting for the disk, and since when a promise has. */
-  batchSince: number | null;
-  promiseSince: number | null;
-  /** When this process was last paused. */
-  wokeAt: number;
+  readonly diskTimes: DiskTimes;
+  readonly writes: {
+    /** Since when the pipeline has been waiting for the disk. */
+    batchSince: number | null;
+    /** When this process was last paused. */
+    wokeAt: number;
+  };
 }
 
 const pausedFromMs = 500;
 
 const ownTimeIn = ({ wallClock }: VitalsContext): number | null => (wallClock.isShared ? null : wallClock.now());
 
+function diskWaitsIn({ ballot, diskTimes, writes }: VitalsContext, now: number): DiskWaits {
+  const msSince = (since: number): number => Math.max(0, now - Math.max(since, writes.wokeAt));
+  // A batch may also be waiting for a file to be created or removed. A full disk refuses it, and is reported as such.
+  const batchSince = ballot.diskFull ? now : Math.max(writes.batchSince ?? now, diskTimes.wroteAt);
+  return {
+    waitingMs: msSince(Math.min(diskTimes.writingSince, batchSince)),
+    readingMs: msSince(diskTimes.readingSince),
+  };
+}
+
 /** Runs at each heartbeat. Returns the vitals for its ping. */
 export function examine(context: VitalsContext, now: number): Vitals {
   const { ballot, writes, timers, fitnessLog } = context;
   const { checkup, table } = ballot;
-  // A busy event loop hears late of a write, and that is not the disk's fault.
+  // A busy or paused process hears late of a write, and that is not the disk's fault.
   const lateMs = Math.max(0, now - timers.heartbeatAt);
-  if (writes.quickestMs !== null) checkup.writes.add(Math.max(0, writes.quickestMs - lateMs), now);
-  writes.quickestMs = null;
-  writes.promiseSince = ballot.durable < ballot.promised ? (writes.promiseSince ?? now) : null;
   if (lateMs > pausedFromMs) writes.wokeAt = now;
-  const since = Math.max(writes.wokeAt, Math.min(writes.batchSince ?? now, writes.promiseSince ?? now));
-  // A full disk refuses writes, and is reported as such.
-  const waitingMs = ballot.diskFull ? 0 : now - since;
-  checkup.examine(ownTimeIn(context), waitingMs, now);
+  const quickestMs = context.diskTimes.takeQuickestWriteMs();
+  if (quickestMs !== null) checkup.writes.add(Math.max(0, Math.min(quickestMs - lateMs, now - writes.wokeAt)), now);
+  const { paceMs } = checkup;
+  checkup.examine(ownTimeIn(context), diskWaitsIn(context, now), now);
+  if (checkup.paceMs !== paceMs) ballot.retime();
   context.agreedClock.agreed = checkup.time;
   fitnessLog.noteClocks(checkup.time, now);
+  fitnessLog.noteDisks(checkup.slowDisks);
   fitnessLog.note(table.self, checkup.fitnessOf(table.self, now));
   // Nothing new is known about a silent peer, except that it may have failed.
   for (const peer of table.peers)

@@ -94,8 +94,8 @@ export class Core {
   durableTicket = 0;
   /** The highest commit index that the writer has been sent. */
   notedCommit: Index;
-  #fsyncMsMax = 0;
-  #fsyncMsMin: number | null = null;
+  /** The slowest write since the last report, or null if none has finished. */
+  #fsyncMsMax: number | null = null;
   #droppedBefore: Index = 1;
   #heardStart: Index = 1;
   #closedAt = Number.NEGATIVE_INFINITY;
@@ -296,8 +296,7 @@ export class Core {
   persisted(ticket: number, ms: number): void {
     this.durableTicket = ticket;
     this.writingSince = this.clock.now();
-    this.#fsyncMsMax = Math.max(this.#fsyncMsMax, ms);
-    this.#fsyncMsMin = Math.min(this.#fsyncMsMin ?? ms, ms);
+    this.#fsyncMsMax = Math.max(this.#fsyncMsMax ?? 0, ms);
     while (this.#ends.length > 0 && (this.#ends[0]?.ticket ?? 0) <= ticket) {
       this.log.durable = this.#ends.shift()?.end ?? 0;
     }
@@ -319,17 +318,15 @@ export class Core {
   }
   #reportLog(): void {
     const { last } = this.log;
-    if (last === this.#reported && this.#fsyncMsMin === null) return;
+    if (last === this.#reported && this.#fsyncMsMax === null) return;
     tell(this.scope, 'election', {
       type: 'log.reported',
       position: last,
-      fsyncMs: this.#fsyncMsMax,
-      quickestMs: this.#fsyncMsMin,
+      fsyncMs: this.#fsyncMsMax ?? 0,
       waitingSince: this.storeIdle ? null : this.writingSince,
     });
     this.#reported = last;
-    this.#fsyncMsMax = 0;
-    this.#fsyncMsMin = null;
+    this.#fsyncMsMax = null;
   }
   #reportTable(): void {
     const { streams } = this;

@@ -166,9 +166,8 @@ export type NodeBound = { readonly type: 'node.bound' } & Founding;
 export type LogReported = {
   readonly type: 'log.reported';
   readonly position: Position;
-  /** The slowest and the quickest write since the previous report. */
+  /** The slowest write since the previous report. */
   readonly fsyncMs: number;
-  readonly quickestMs: number | null;
   /** Since when the pipeline has been waiting for the disk. */
   readonly waitingSince: number | null;
 };

@@ -1,6 +1,6 @@
 /** Turns the election's verdict on each node (R100) into what /health reports. Pure. */
 import type { Fitness } from '../../actors/protocol/election/fitness.ts';
-import { sayFitness, sayMs } from '../../actors/protocol/election/fitnessWords.ts';
+import { sayFitness, sayMs, saySlowDisks } from '../../actors/protocol/election/fitnessWords.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { NodeStatus } from '../../actors/status.ts';
 import type { HealthProblem } from './healthProblem.ts';
@@ -20,7 +20,7 @@ export const sicknessCodes = {
 } as const satisfies Record<Sickness, HealthProblem['code']>;
 
 /** The hints of these problems hold a measured figure, so those of two nodes differ even if they mean the same. */
-export const fitnessCodes: readonly string[] = [...Object.values(sicknessCodes), 'CLOCKS_DISAGREE'];
+export const fitnessCodes: readonly string[] = [...Object.values(sicknessCodes), 'DISKS_SLOW', 'CLOCKS_DISAGREE'];
 
 /** This node and its peers, by ascending id. */
 export const verdictsIn = ({
@@ -38,6 +38,12 @@ export const sickNodes = (status: NodeStatus): readonly HealthProblem[] =>
     const hint = `${finding}. It leads only if no fitter node can. ${remedies[sickness]}`;
     return { code: sicknessCodes[sickness], nodes: [id], hint };
   });
+
+export function slowMajority({ slowDisks }: NodeStatus): HealthProblem | null {
+  if (slowDisks === null) return null;
+  const hint = `${saySlowDisks(slowDisks)} Look for other load on that storage or a limit on its IOPS, or move to faster disks.`;
+  return { code: 'DISKS_SLOW', nodes: slowDisks.nodes, hint };
+}
 
 export function disagreeingClocks({ clocksApartMs }: NodeStatus): HealthProblem | null {
   if (clocksApartMs === null) return null;

@@ -18,6 +18,7 @@ export const problemCodes = [
   'DISK_SLOW',
   'DISK_HUNG',
   'NODE_UNSTEADY',
+  'DISKS_SLOW',
   'CLOCKS_DISAGREE',
   'ARCHIVE_CONFLICT',
   'ARCHIVE_BEHIND',

@@ -18,7 +18,7 @@ import {
 } from './clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
 import { type ClusterView, viewOf } from './clusterView.ts';
-import { disagreeingClocks, sickNodes } from './fitnessProblems.ts';
+import { disagreeingClocks, sickNodes, slowMajority } from './fitnessProblems.ts';
 import type { HealthProblem } from './healthProblem.ts';
 import { limitUses } from './limitUse.ts';
 import { spaceAdviceOf } from './space/advice.ts';
@@ -254,6 +254,7 @@ const kinds = (space: Situation): readonly Kind[] => [
   () => fullDisks(space),
   voterDown,
   sickness,
+  slowMajority,
   disagreeingClocks,
   notReloaded,
   archive,

@@ -61,13 +61,21 @@ groups:
         annotations:
           summary: 'the disk of node {{ $labels.node }} takes {{ $value | humanizeDuration }} for a write, far longer than the others; look for other load on it'
 
+      - alert: DisksSlow
+        expr: quantile by (cluster) (0.5, dlog_disk_write_seconds) > 0.5
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: 'most disks take {{ $value | humanizeDuration }} for a write, so all calls are slow; look for other load on that storage'
+
       - alert: DiskHung
         expr: max by (cluster, node) (dlog_node_sick{cause="hung_disk"}) == 1
         for: 15s
         labels:
           severity: critical
         annotations:
-          summary: 'the disk of node {{ $labels.node }} has not finished a write for over 15 seconds; check its volume'
+          summary: 'the disk of node {{ $labels.node }} has kept a read or write waiting for over 15 seconds; check its volume'
 
       # A node is sick for only half a minute after each failure, so this looks back far enough to bridge the gaps.
       - alert: NodeUnsteady

@@ -33,9 +33,11 @@ export function warningsOf(dir: string): Logger {
       `the disk of ${dir} has only ${sizeOf(Number(free_bytes))} left, and writes are refused once it is full. ${makeRoom}`,
     disk_full: () => `the disk of ${dir} is full, so writes are refused until there is room. ${makeRoom}`,
     disk_may_forget: (message) => `${message}. If the data must survive that, choose a dir on a local disk`,
+    disks_slow: (_, { ms }) =>
+      `the disk takes ${sayMs(Number(ms))} for a write, so calls are slow. If this lasts, move ${dir} to a faster disk`,
     node_sick: (_, { cause, ms }) =>
       cause === 'hungDisk'
-        ? `the disk has not finished a write for ${sayMs(Number(ms))}, so calls must wait. If this recurs, move ${dir} to another disk`
+        ? `the disk has kept a read or write waiting for ${sayMs(Number(ms))}, so calls must wait. If this recurs, move ${dir} to another disk`
         : null,
   });
 }

@@ -39,7 +39,8 @@ Problems('of openLog are those that its user can act on, with the step to take',
   const low = printedBy(logger, 'info', 'disk_space_low', '', { free_bytes: 9e8 });
   assert.match(low, /has only 900 MB left.* status --dir \/app\/data\n$/);
   const hung = printedBy(logger, 'warn', 'node_sick', '', { cause: 'hungDisk', ms: 3_000 });
-  assert.match(hung, /has not finished a write for 3 s.* move \/app\/data to another disk/);
+  assert.match(hung, /a read or write waiting for 3 s.* move \/app\/data to another disk/);
+  assert.match(printedBy(logger, 'warn', 'disks_slow', '', { ms: 2_500 }), /takes 2.5 s.* move \/app\/data/);
   assert.is(printedBy(logger, 'error', 'log_damaged', 'text'), 'distributed-log: text\n');
 });
 

@@ -333,6 +333,25 @@ export const faults = {
   trim: (place) => place.order(true),
   /** Happens at most once per run (disaster.ts). */
   rescue: loseAllButOne,
+  /** Disks often slow down together, because they share their storage. */
+  'slow disks': (place) => {
+    const disks = place.cluster.nodes.map((id) => place.cluster.disk(id).faults);
+    const ms = place.random.pick([300, 1200, 2500]);
+    for (const disk of disks) disk.slowFsyncMs = ms;
+    place.later(aWhile(place.random) + 2 * ms, () => {
+      for (const disk of disks) disk.slowFsyncMs = 0;
+    });
+    return `all disks are ${ms} ms slower`;
+  },
+  'hanging reads': (place) => {
+    const id = randomVictim(place);
+    const { faults: disk } = place.cluster.disk(id);
+    disk.slowReadMs = 4000;
+    place.later(aWhile(place.random), () => {
+      disk.slowReadMs = 0;
+    });
+    return `reads at ${id} hang for 4 s`;
+  },
   /** With automatic voting, any disks may be lost. Only the second fault also loses majorities (autoVoting.ts). */
   'lost disks': (place) => loseDisks(place, false),
   'lost majority': (place) => loseDisks(place, true),

@@ -156,6 +156,8 @@ const fewKeys: KeyMemory = { volumes: 9, marks: 2, lastMs: 500 };
 export const operatorFaults: ReadonlySet<FaultName> = new Set<FaultName>(['change', 'trim', 'rescue']);
 /** Losses of arbitrary disks have their own schedule too. They replace the faults that rely on a fixed fragile minority. */
 export const diskLosses: readonly FaultName[] = ['lost disks', 'lost majority'];
+/** These stall the whole cluster, and would mask the other faults if they were as common. */
+const stalls: readonly FaultName[] = ['slow disks', 'hanging reads'];
 export const fragileFaults: readonly FaultName[] = ['rot', 'wipe', 'found', 'change', 'rescue'];
 
 const drawNamedStreams = (random: SeededRandom, prefix: string): NamedStreamsPlan => ({
@@ -215,8 +217,11 @@ export function drawPlan(random: SeededRandom, { calm = false, ...wanted }: Plan
   const drift = random.pick([0, 0.0001, 0.05]);
   const pace = random.pick([1, 1, 2, 5]);
   const share = random.pick([0.15, 0.3, 0.6, 1]);
-  const others = faultNames.filter((name) => !operatorFaults.has(name) && !diskLosses.includes(name));
-  const drawn = others.filter(() => random.chance(share));
+  const others = faultNames.filter((name) => !operatorFaults.has(name) && ![...diskLosses, ...stalls].includes(name));
+  const drawn = [
+    ...others.filter(() => random.chance(share)),
+    ...stalls.filter((name) => random.fork(name).chance(0.1)),
+  ];
   const keyMemory = random.fork('keys').chance(0.25) ? fewKeys : undefined;
   const breaking = drawn.length > 0 || options.faults ? drawn : [random.pick(others)];
   const changes = random.fork('change');

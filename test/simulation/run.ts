@@ -315,7 +315,7 @@ class Run implements FaultContext {
     this.replaced.clear();
     for (const from of nodes) for (const to of nodes) if (from !== to) cluster.network.shape(from, to, plan.shape);
     for (const id of nodes) {
-      Object.assign(cluster.disk(id).faults, { slowFsyncMs: 0, failingFsync: false });
+      Object.assign(cluster.disk(id).faults, { slowFsyncMs: 0, slowReadMs: 0, failingFsync: false });
       this.#empty(id);
       cluster.resume(id);
       if (this.core.includes(id)) this.start(id);

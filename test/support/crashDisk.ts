@@ -50,6 +50,8 @@ export interface DiskFaults {
   failingFsync: boolean;
   /** Extra latency for each write. */
   slowFsyncMs: number;
+  /** Extra latency for each read. */
+  slowReadMs: number;
 }
 
 interface PlatterFile {
@@ -91,7 +93,8 @@ export class CrashDisk {
 
   constructor(options: CrashDiskOptions) {
     this.#options = options;
-    this.faults = { freeBytes: options.totalBytes ?? Number.MAX_SAFE_INTEGER, failingFsync: false, slowFsyncMs: 0 };
+    const freeBytes = options.totalBytes ?? Number.MAX_SAFE_INTEGER;
+    this.faults = { freeBytes, failingFsync: false, slowFsyncMs: 0, slowReadMs: 0 };
     this.#disk = this.#port();
   }
 
@@ -244,8 +247,8 @@ export class CrashDisk {
     const fileOf = (name: string, platter: PlatterFile): DiskFile => ({
       name,
       bytes: platter.bytes.length,
-      read(offset, length, done) {
-        const ms = between(readMs);
+      read: (offset, length, done) => {
+        const ms = between(readMs) + this.faults.slowReadMs;
         later(ms, () => done({ ok: true, value: Buffer.from(platter.bytes.subarray(offset, offset + length)) }));
       },
       write: (offset, parts, done) => {

@@ -178,8 +178,7 @@ export class Scenario {
     cluster.clearFailpoints();
     for (const id of cluster.voters) {
       cluster.resume(id);
-      cluster.disk(id).faults.slowFsyncMs = 0;
-      cluster.disk(id).faults.failingFsync = false;
+      Object.assign(cluster.disk(id).faults, { slowFsyncMs: 0, slowReadMs: 0, failingFsync: false });
       if (!cluster.isUp(id)) cluster.start(id);
     }
   }

@@ -7,10 +7,18 @@ import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { start } from '../../actors/protocol/epoch.ts';
 import type { Frame, FrameKind, FrameOf, Ping } from '../../actors/protocol/formats/frames.ts';
 import { AgreedClock } from '../../actors/runtime/agreedClock.ts';
+import type { DiskTimes } from '../../actors/runtime/timedDisk.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aLog, aMachine, type MachineWorld, noFailpoints } from './actorWorld.ts';
 import { aDisk, votersAre } from './electorate.ts';
 import { aPing } from './pipelineWorld.ts';
+
+const idleDisk: DiskTimes = {
+  readingSince: Number.POSITIVE_INFINITY,
+  writingSince: Number.POSITIVE_INFINITY,
+  wroteAt: Number.NEGATIVE_INFINITY,
+  takeQuickestWriteMs: () => null,
+};
 
 export class Voter {
   readonly world: MachineWorld<typeof election>;
@@ -38,6 +46,7 @@ export class Voter {
         clock,
         wallClock: clock,
         agreedClock: new AgreedClock(clock, clock),
+        diskTimes: idleDisk,
         random: { next: () => 0.5 },
         failpoints: noFailpoints,
         log: aLog(),

@@ -10,6 +10,8 @@ export interface ClockReading {
   readonly origin: number;
   /** The round trip of the ping that brought the reading, or 0 for this node's own clock. */
   readonly roundTripMs: number;
+  /** The origin of the time that a peer goes by, or null if it cannot tell which clock is right. Undefined if that is unknown. */
+  readonly believed?: number | null | undefined;
 }
 
 /** Both origins are the same, unless the clocks disagree and nothing tells which is right. */
@@ -18,10 +20,12 @@ export interface AgreedTime {
   readonly latest: number;
   /** A clock that is at most this far off counts as right. */
   readonly toleranceMs: number;
+  /** Whether a majority of the clocks shows this time. Otherwise it rests on the last time that they did. */
+  readonly isConfirmed?: true;
 }
 
 /** Whether the nodes that satisfy `is` are a majority of the voters. */
-type Decides = (is: (id: NodeId) => boolean) => boolean;
+export type Decides = (is: (id: NodeId) => boolean) => boolean;
 
 export const clockToleranceMs = 1000;
 
@@ -35,7 +39,7 @@ const between = (first: ClockReading, last: ClockReading): AgreedTime => ({
   toleranceMs: toleranceOf(first, last),
 });
 
-/** `clocks` must not be empty. `remembered` is the origin of the last agreed time, if there was one. */
+/** `clocks` must not be empty. `remembered` is the origin of the last time that a majority confirmed, if there is one. */
 export function agreeOnTime(clocks: readonly ClockReading[], decides: Decides, remembered: number | null): AgreedTime {
   const sorted = [...clocks].sort((a, b) => a.origin - b.origin);
   const areMajority = (some: readonly ClockReading[]): boolean => decides((id) => some.some((one) => one.id === id));
@@ -46,13 +50,21 @@ export function agreeOnTime(clocks: readonly ClockReading[], decides: Decides, r
   const middle = hasMajority ? sorted.slice(from, to + 1) : sorted;
   const first = middle[0] as ClockReading;
   const last = middle.at(-1) as ClockReading;
-  const doAgree = hasMajority && last.origin - first.origin <= toleranceOf(first, last);
-  if (remembered === null) return doAgree ? settledOn(first) : between(first, last);
+  if (hasMajority && last.origin - first.origin <= toleranceOf(first, last))
+    return { ...settledOn(first), isConfirmed: true };
+  if (remembered === null) return between(first, last);
 
   const distanceOf = ({ origin }: ClockReading): number => Math.abs(origin - remembered);
   const nearest = middle.reduce((best, clock) => (distanceOf(clock) < distanceOf(best) ? clock : best));
-  if (doAgree || distanceOf(nearest) <= toleranceOf(nearest)) return settledOn(nearest);
+  const isNear = distanceOf(nearest) <= toleranceOf(nearest);
+  const continued = isNear ? nearest : { ...nearest, origin: remembered };
   // Only a majority can move the time.
-  const hasMoved = hasMajority && (remembered < first.origin || remembered > last.origin);
-  return hasMoved ? between(first, last) : settledOn({ ...nearest, origin: remembered });
+  const hasMoved = !isNear && hasMajority && (remembered < first.origin || remembered > last.origin);
+  // Each node continues the time on its monotonic clock. That shows a step of a wall clock, but may drift along with it.
+  const isDisputed = clocks.some((clock) => disputes(clock, continued));
+  return hasMoved || isDisputed ? between(first, last) : settledOn(continued);
 }
+
+const disputes = (peer: ClockReading, own: ClockReading): boolean =>
+  peer.believed !== undefined &&
+  (peer.believed === null || Math.abs(peer.believed - own.origin) > toleranceOf(peer, own));

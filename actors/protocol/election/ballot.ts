@@ -134,7 +134,7 @@ export class Ballot {
   // ------------------------------------------------------------------------------------------------ measuring
 
   get measured(): Measured {
-    return { ...this.#measures.all, pauseMs: this.#pauseMs };
+    return { ...this.#measures.all, pauseMs: this.#pauseMs, paceMs: this.checkup.paceMs };
   }
   /** Ignores samples taken right after this process was paused: they measure the pause, not the network (R20). */
   noteRtt(peer: NodeId, rttMs: number, now: number): void {

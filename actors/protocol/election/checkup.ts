@@ -1,10 +1,18 @@
 /**
- * Collects this node's measurements and its peers' vitals. At each heartbeat, it works out the agreed time (R101) and this node's
- * symptom (R100) from them. It reads no clock; the ballot passes the time in.
+ * Collects this node's measurements and its peers' vitals. At each heartbeat, it works out the agreed time (R101), the pace of the
+ * disks (R110) and this node's symptom (R100) from them. It reads no clock; the ballot passes the time in.
  */
 import type { NodeId } from '../epoch.ts';
 import type { Vitals } from '../formats/vitals.ts';
-import { type AgreedTime, agreeOnTime, type ClockReading, clockToleranceMs, isSettled } from './agreedTime.ts';
+import {
+  type AgreedTime,
+  agreeOnTime,
+  type ClockReading,
+  clockToleranceMs,
+  type Decides,
+  isSettled,
+} from './agreedTime.ts';
+import { type DiskReading, paceOf, reportedWriteMs, type SlowDisks, slowDisksAmong } from './diskPace.ts';
 import { type Fitness, fitnessOf, type Symptom, symptomIn } from './fitness.ts';
 import { Lapses } from './lapses.ts';
 import type { PeerTable } from './peerTable.ts';
@@ -14,12 +22,34 @@ interface Report {
   readonly vitals: Vitals;
   readonly clock: ClockReading | undefined;
   readonly at: number;
+  /** A peer that has just started needs a moment to learn the agreed time. Until then, it means nothing that it knows none. */
+  readonly learnsUntil: number | undefined;
+}
+
+/** How long this node's oldest unfinished write and read have been waiting. */
+export interface DiskWaits {
+  readonly waitingMs: number;
+  readonly readingMs: number;
 }
 
 /** What a peer has reported counts for this long. */
 const reportMs = 3000;
 /** A symptom must last this long before it counts, and so must its end. Clocks that jump together need a moment to find that out. */
 const confirmMs = 1000;
+
+/** A finding that changes only once the signs have contradicted it for a while. */
+class Confirmed<Finding> {
+  finding: Finding | null = null;
+  #doubtedSince: number | null = null;
+
+  note(found: Finding | null, now: number): void {
+    const isChange = (found === null) !== (this.finding === null);
+    this.#doubtedSince = isChange ? (this.#doubtedSince ?? now) : null;
+    if (this.#doubtedSince !== null && now - this.#doubtedSince < confirmMs) return;
+    this.#doubtedSince = null;
+    this.finding = found;
+  }
+}
 
 export class Checkup {
   readonly lapses: Lapses;
@@ -29,14 +59,20 @@ export class Checkup {
   time: AgreedTime | null = null;
   /** The result of the last examination. */
   own: Omit<Vitals, 'wallMs' | 'lapses'> = { aheadMs: null, writeMs: null, pauseMs: 0, symptom: null };
+  /** The median of this node's recent writes, or null if there were too few. */
+  medianWriteMs: number | null = null;
+  /** How long a majority of the voters takes for a write, or 0 if their disks are quick. */
+  paceMs = 0;
 
   readonly #table: PeerTable;
   readonly #stableMs: number;
   readonly #reports = new Map<NodeId, Report>();
-  /** The origin of the last time that was settled. */
-  #remembered: number | null = null;
-  /** Since when the signs have contradicted the verdict. */
-  #doubtedSince: number | null = null;
+  readonly #decides: Decides = (is) => this.#table.decides(is);
+  /** The origin of the last time that a majority confirmed. It is null once that is disputed, and undefined before there was one. */
+  #remembered: number | null | undefined;
+  #examinedAt = 0;
+  readonly #symptom = new Confirmed<Symptom>();
+  readonly #slowDisks = new Confirmed<SlowDisks>();
 
   constructor(table: PeerTable, stableMs: number) {
     this.#table = table;
@@ -47,13 +83,16 @@ export class Checkup {
   /** `roundTripMs` is negative if the ping has none. Returns whether it says something new about the peer's clock. */
   noteVitals(id: NodeId, vitals: Vitals, roundTripMs: number, now: number): boolean {
     this.lapses.merge(vitals.lapses, now);
-    const known = this.#reportOf(id, now)?.clock;
-    const reading = roundTripMs < 0 ? undefined : { id, origin: vitals.wallMs + roundTripMs / 2 - now, roundTripMs };
+    const last = this.#reportOf(id, now);
+    const known = last?.clock;
+    const reading = roundTripMs < 0 ? undefined : readingOf(id, vitals, roundTripMs, now);
     const isNews =
       !!reading && (!known || Math.abs(reading.origin - known.origin) > clockToleranceMs + roundTripMs / 2);
     // A ping that was held up says little about the time.
     const clock = isNews || (reading && roundTripMs <= clockToleranceMs) ? reading : known;
-    this.#reports.set(id, { vitals, clock, at: now });
+    const learnsUntil =
+      vitals.aheadMs !== null ? now : (last?.learnsUntil ?? (reading && now + confirmMs + roundTripMs));
+    this.#reports.set(id, { vitals, clock, at: now, learnsUntil });
     return isNews;
   }
   forget(id: NodeId): void {
@@ -76,47 +115,79 @@ export class Checkup {
     return fitnessOf(symptom, this.lapses.of(id, now), this.#stableMs);
   }
 
+  /** The disks that slow down the whole cluster, if this node's is one of them. */
+  get slowDisks(): SlowDisks | null {
+    return this.#slowDisks.finding;
+  }
+
   /** `wallMs` is this node's wall clock, or null if all nodes share it. */
   compareClocks(wallMs: number | null, now: number): void {
-    const table = this.#table;
-    const reports = this.#votersReports(now);
-    const theirs = reports.flatMap(({ clock }) => clock ?? []);
-    const isAlone = table.decides((id) => id === table.self) || (theirs.length === 0 && this.#remembered === null);
+    const { self } = this.#table;
+    const theirs = this.#votersReports(now).flatMap((report) => clockIn(report, now) ?? []);
+    // A node that has just started takes the agreed time from a peer.
+    if (this.#remembered === undefined)
+      this.#remembered = theirs.find(({ believed }) => typeof believed === 'number')?.believed;
+    const remembered = this.#remembered ?? null;
+    const isAlone = this.#decides((id) => id === self) || (theirs.length === 0 && remembered === null);
     if (wallMs === null || isAlone) {
       this.time = null;
       return;
     }
-    const clocks = [{ id: table.self, origin: wallMs - now, roundTripMs: 0 }, ...theirs];
-    this.time = agreeOnTime(clocks, (is) => table.decides(is), this.#remembered ?? rememberedIn(reports));
-    if (isSettled(this.time)) this.#remembered = this.time.earliest;
+    this.time = agreeOnTime([{ id: self, origin: wallMs - now, roundTripMs: 0 }, ...theirs], this.#decides, remembered);
+    if (this.time.isConfirmed) this.#remembered = this.time.earliest;
+    else if (remembered !== null && !isSettled(this.time)) this.#remembered = null;
   }
 
-  /** Runs at each heartbeat. `waitingMs` is how long this node's oldest unfinished write has been waiting. */
-  examine(wallMs: number | null, waitingMs: number, now: number): void {
+  /** Runs at each heartbeat. */
+  examine(wallMs: number | null, waits: DiskWaits, now: number): void {
     this.compareClocks(wallMs, now);
     const { time } = this;
     const isKnown = wallMs !== null && time !== null && isSettled(time);
     const clock = isKnown ? { aheadMs: wallMs - now - time.earliest, toleranceMs: time.toleranceMs } : null;
-    const writeMs = this.writes.medianMs(now);
-    const othersWriteMs = this.#votersReports(now).flatMap(({ vitals }) => vitals.writeMs ?? []);
-    const found = symptomIn({ clock, writeMs, othersWriteMs, waitingMs }, this.own.symptom);
-    const symptom = this.#confirmed(found, now);
+    this.medianWriteMs = this.writes.medianMs(now);
+    const disk = { ...waits, medianMs: this.medianWriteMs, lastMs: this.writes.lastMs(now) };
+    const writeMs = reportedWriteMs(disk);
+    const others = this.#othersDisks(now);
+    const paceMs = paceOf([{ id: this.#table.self, writeMs: writeMs ?? 0 }, ...others], this.#decides);
+    // The pace falls gradually, because slow writes may still be under way when the first disks are quick again.
+    this.paceMs = Math.max(paceMs, this.paceMs - (now - this.#examinedAt));
+    this.#examinedAt = now;
+    const othersWriteMs = this.#votersReports(now).flatMap(({ vitals }) =>
+      hangs(vitals) ? [] : (vitals.writeMs ?? []),
+    );
+
+    const had = this.#symptom.finding;
+    this.#symptom.note(symptomIn({ ...disk, clock, othersWriteMs, paceMs: this.paceMs }, had), now);
+    const symptom = this.#symptom.finding;
+    if (had && !symptom) this.lapses.noteRecovery(this.#table.self, had.cause, now);
     this.own = { aheadMs: clock?.aheadMs ?? null, writeMs, pauseMs: this.pauses.recurringMs(now), symptom };
+    this.#slowDisks.note(this.#findSlowDisks(others, now), now);
   }
 
-  #confirmed(found: Symptom | null, now: number): Symptom | null {
-    const had = this.own.symptom;
-    const isChange = (found === null) !== (had === null);
-    this.#doubtedSince = isChange ? (this.#doubtedSince ?? now) : null;
-    if (this.#doubtedSince !== null && now - this.#doubtedSince < confirmMs) return had;
-    this.#doubtedSince = null;
-    if (had && !found) this.lapses.noteRecovery(this.#table.self, had.cause, now);
-    return found;
+  /** A voter that reports no write time counts as quick. */
+  #othersDisks(now: number): DiskReading[] {
+    const table = this.#table;
+    const heard = table.voters.filter((id) => table.up(id, now, reportMs));
+    return heard.map((id) => ({ id, writeMs: this.vitalsOf(id, now)?.writeMs ?? 0 }));
+  }
+
+  /** Only a median tells slow disks from one slow write, so a node needs its own as evidence. A disk that hangs is reported as that. */
+  #findSlowDisks(others: readonly DiskReading[], now: number): SlowDisks | null {
+    const { self } = this.#table;
+    if (hangs(this.own) || !this.#table.configuration.ids.includes(self)) return null;
+    const working = others.filter(({ id }) => !hangs(this.vitalsOf(id, now)));
+    const disks = [{ id: self, writeMs: this.medianWriteMs ?? 0 }, ...working];
+    const slow = slowDisksAmong(disks, this.#decides, this.slowDisks);
+    return slow?.nodes.includes(self) ? slow : null;
   }
 }
 
-/** A node that has just started takes the agreed time from a peer. */
-function rememberedIn(reports: readonly Report[]): number | null {
-  for (const { clock, vitals } of reports) if (clock && vitals.aheadMs !== null) return clock.origin - vitals.aheadMs;
-  return null;
+const hangs = (vitals: Pick<Vitals, 'symptom'> | undefined): boolean => vitals?.symptom?.cause === 'hungDisk';
+
+function readingOf(id: NodeId, { wallMs, aheadMs }: Vitals, roundTripMs: number, now: number): ClockReading {
+  const origin = wallMs + roundTripMs / 2 - now;
+  return { id, origin, roundTripMs, believed: aheadMs === null ? null : origin - aheadMs };
 }
+
+const clockIn = ({ clock, learnsUntil = 0 }: Report, now: number): ClockReading | undefined =>
+  clock?.believed === null && now < learnsUntil ? { ...clock, believed: undefined } : clock;

@@ -11,7 +11,7 @@ export type Cause = (typeof causes)[number];
 /** What a node can find out about itself. */
 export interface Symptom {
   readonly cause: (typeof symptomCauses)[number];
-  /** How far its clock is ahead (or behind, if negative), how long its writes take, or how long one has been waiting. */
+  /** How far its clock is ahead (or behind, if negative), how long its writes take, or how long a read or write has been waiting. */
   readonly ms: number;
   /** How long the other voters' writes take. It is 0 for a clock, and if they have not written lately. */
   readonly othersMs: number;
@@ -34,28 +34,41 @@ export type Fitness =
 
 export const fit: Fitness = { state: 'fit' };
 
-export interface Signs {
-  /** How far this node's clock is ahead of the agreed time, and how far it may be off. Null if no time is agreed. */
-  readonly clock: { readonly aheadMs: number; readonly toleranceMs: number } | null;
-  /** The median of its recent writes, or null if there were too few. */
-  readonly writeMs: number | null;
-  readonly othersWriteMs: readonly number[];
-  /** How long its oldest unfinished write has been waiting. */
+export interface WriteTimes {
+  /** The median of this node's recent writes, or null if there were too few. */
+  readonly medianMs: number | null;
+  /** How long its last write took, or 0 if that was long ago. */
+  readonly lastMs: number;
+  /** How long it has been waiting for a write to finish. */
   readonly waitingMs: number;
 }
 
+export interface Signs extends WriteTimes {
+  /** How far this node's clock is ahead of the agreed time, and how far it may be off. Null if no time is agreed. */
+  readonly clock: { readonly aheadMs: number; readonly toleranceMs: number } | null;
+  /** How long its oldest unfinished read has been waiting. */
+  readonly readingMs: number;
+  readonly othersWriteMs: readonly number[];
+  /** How long a majority of the voters takes for a write (R110). */
+  readonly paceMs: number;
+}
+
 const slowFromMs = 100;
-const hungFromMs = 2000;
+export const hungFromMs = 2000;
 const timesOthers = 5;
 const firstRestMs = 30_000;
 export const maxRestMs = 3_600_000;
 
 /** A symptom that the node already has ends only at half its threshold, so that it does not come and go. */
-export function symptomIn({ clock, writeMs, othersWriteMs, waitingMs }: Signs, had: Symptom | null): Symptom | null {
+export function symptomIn(signs: Signs, had: Symptom | null): Symptom | null {
+  const { clock, medianMs: writeMs, othersWriteMs } = signs;
   const exceeds = (ms: number, limitMs: number, cause: Cause): boolean =>
     ms > (had?.cause === cause ? limitMs / 2 : limitMs);
   const othersMs = [...othersWriteMs].sort((a, b) => a - b)[othersWriteMs.length >> 1];
-  if (waitingMs > Math.max(hungFromMs, timesOthers * (othersMs ?? 0)))
+  const waitingMs = Math.max(signs.waitingMs, signs.readingMs);
+  // Disks that hang together set a slow pace too. So it excuses only a disk that has finished a write at that pace.
+  const usualMs = Math.min(signs.paceMs, Math.max(signs.lastMs, writeMs ?? 0));
+  if (waitingMs > Math.max(hungFromMs, timesOthers * usualMs))
     return { cause: 'hungDisk', ms: waitingMs, othersMs: othersMs ?? 0 };
   if (clock && exceeds(Math.abs(clock.aheadMs), clock.toleranceMs, 'clock'))
     return { cause: 'clock', ms: clock.aheadMs, othersMs: 0 };

@@ -1,5 +1,6 @@
 /** Says a node's fitness in words, with the measured figure. */
 import type { NodeId } from '../epoch.ts';
+import type { SlowDisks } from './diskPace.ts';
 import type { Cause, Fitness } from './fitness.ts';
 
 const units = [
@@ -32,8 +33,13 @@ export function sayFitness(id: NodeId, fitness: Fitness): string {
     case 'slowDisk':
       return `the disk of node ${id} takes ${sayMs(fitness.ms)} for a write, and the others take ${sayMs(fitness.othersMs)}`;
     case 'hungDisk':
-      return `the disk of node ${id} has not finished a write for ${sayMs(fitness.ms)}`;
+      return `the disk of node ${id} has kept a read or write waiting for ${sayMs(fitness.ms)}`;
     case 'unsteady':
       return `node ${id} has failed ${fitness.failures} times lately, the last time ${sayMs(fitness.agoMs)} ago`;
   }
+}
+
+export function saySlowDisks({ nodes, writeMs }: SlowDisks): string {
+  const disks = nodes.length > 1 ? `disks of nodes ${nodes.join(', ')} take` : `disk of node ${nodes[0]} takes`;
+  return `The ${disks} ${sayMs(writeMs)} for a write, and every commit has to wait for that.`;
 }

@@ -16,6 +16,12 @@ export class RecentWrites {
     this.#samples.push({ at, ms });
   }
 
+  /** How long the last write took, or 0 if it has expired. */
+  lastMs(now: number): number {
+    const last = this.#samples.at(-1);
+    return last && now - last.at <= writes.expireMs ? last.ms : 0;
+  }
+
   /** It is null if there were too few writes, or if they were so close together that one hiccup could explain them. */
   medianMs(now: number): number | null {
     const samples = this.#samples;

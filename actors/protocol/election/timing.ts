@@ -36,6 +36,8 @@ export interface Measured {
   readonly loopLagP99Ms: number;
   /** The longest of the recurring pauses of this node or its leader (R102). */
   readonly pauseMs?: number;
+  /** How long a majority of the voters takes for a write, if that is slow (R110). */
+  readonly paceMs?: number;
 }
 
 export interface Timing {
@@ -47,16 +49,23 @@ export interface Timing {
   readonly probingMs: number;
   readonly candidateMs: number;
   readonly adoptingMs: number;
+  /** How much longer a leader waits for its disk and its followers, because most disks are slow (R110). */
+  readonly patienceMs: number;
 }
 
 const clamp = (low: number, value: number, high: number): number => Math.max(low, Math.min(value, high));
 export const suspectMsMax = 2000;
 /** A promise that took longer than this was waiting for something other than a slow disk, such as free space. */
 const promiseMsMax = 500;
+/** A promise is saved twice. */
+const writesInPromise = 2;
+/** An entry may be queued behind a marker and two saves of the identity. */
+const writesInPatience = 6;
 
 export function timingFrom(config: TimingConfig, measured: Measured): Timing {
-  const { srttMs, rttvarMs, rttP99Ms, nearestRttP99Ms, fsyncP99Ms, loopLagP99Ms, pauseMs = 0 } = measured;
-  const promiseMs = Math.min(promiseMsMax, measured.promiseMs);
+  const { srttMs, rttvarMs, rttP99Ms, nearestRttP99Ms, loopLagP99Ms, pauseMs = 0, paceMs = 0 } = measured;
+  const fsyncP99Ms = Math.max(measured.fsyncP99Ms, paceMs);
+  const promiseMs = Math.max(Math.min(promiseMsMax, measured.promiseMs), writesInPromise * paceMs);
   const beat = (rttMs: number): number => clamp(config.heartbeatMs, rttMs / 2, Math.max(250, config.heartbeatMs));
   // A node pings at the rate that suits its nearest peer, and expects only the rate that suits its farthest. Any two nodes both
   // measure the link between them, so TS spans five heartbeats of any peer, whatever their other links are like.
@@ -80,6 +89,7 @@ export function timingFrom(config: TimingConfig, measured: Measured): Timing {
     probingMs: 2 * rttP99Ms + 20,
     candidateMs: 3 * rttP99Ms + 3 * fsyncP99Ms + 3 * promiseMs + 40,
     adoptingMs: 4 * rttP99Ms + 4 * fsyncP99Ms + 100,
+    patienceMs: writesInPatience * paceMs,
   };
 }
 

@@ -1,6 +1,6 @@
 /**
  * The leading role: it passes the pipeline's events to the `Leader`, and tells the election which followers are caught up (R17)
- * and whether replication is stuck (R23).
+ * and whether replication is stuck (R23). Both allow for the time that slow disks need, if most of them are slow (R110).
  */
 
 import type { Timing } from '../../protocol/election/timing.ts';
@@ -119,16 +119,17 @@ export class Leading extends Role {
   #watch(timing: Timing, intervalMs: number, quorumConnected: boolean): void {
     const { leader } = this;
     const now = this.core.clock.now();
-    leader.followers.tick(unansweredSuspicions * timing.suspectMs);
+    const { suspectMs, patienceMs } = timing;
+    leader.followers.tick(unansweredSuspicions * suspectMs + patienceMs);
     if (leader.changes.isDue(now) || leader.streams.isDue) leader.flush();
     const ends = this.#ends;
-    if (now - (ends.at(-1)?.at ?? now) > intervalMs + timing.suspectMs) this.#wokeAt = now;
+    if (now - (ends.at(-1)?.at ?? now) > intervalMs + suspectMs) this.#wokeAt = now;
     ends.push({ at: now, last: this.core.log.last.index });
-    // Even a perfect follower cannot have acknowledged entries that are younger than one round trip.
+    // Even a perfect follower cannot have acknowledged entries that are younger than one round trip and its disk's writes.
     const [longest = 0] = [...leader.followers.progress.values()]
       .map(({ quickestMs }) => quickestMs)
       .sort((a, b) => b - a);
-    const since = now - 2 * timing.heartbeatMs;
+    const since = now - 2 * timing.heartbeatMs - patienceMs;
     while (ends.length > 1 && (ends[1]?.at ?? now) <= since - longest) ends.shift();
     this.#responsive.clear();
     for (const [peer, progress] of leader.followers.progress) {
@@ -136,11 +137,13 @@ export class Leading extends Role {
       const isNear = !progress.probing && progress.match >= (mark?.last ?? 0);
       this.#setNear(peer, leader.established && isNear);
       const silentMs = now - (this.#pingedAt.get(peer) ?? Number.NEGATIVE_INFINITY);
-      if (isNear && silentMs < timing.suspectMs) this.#responsive.add(peer);
+      if (isNear && silentMs < suspectMs) this.#responsive.add(peer);
     }
-    if (leader.uncommitted && quorumConnected && now - Math.max(leader.movedAt, this.#wokeAt) > 4 * timing.suspectMs)
+    const isOverdue = (from: number, limitMs: number): boolean =>
+      now - Math.max(from, this.#wokeAt) > limitMs + patienceMs;
+    if (leader.uncommitted && quorumConnected && isOverdue(leader.movedAt, 4 * suspectMs))
       this.#stuck('nothing was acknowledged although a majority answers pings');
-    if (!this.core.storeIdle && now - Math.max(this.core.writingSince, this.#wokeAt) > fsyncStuckMs)
+    if (!this.core.storeIdle && isOverdue(this.core.writingSince, fsyncStuckMs))
       this.#stuck('its disk does not answer');
   }
 

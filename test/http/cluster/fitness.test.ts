@@ -48,6 +48,12 @@ Verdicts('clocks that disagree without a verdict are a problem', async ({ url, n
   assert.match(await metricsAt(url), '\ndlog_clocks_apart_seconds 600\n');
 });
 
+Verdicts('disks that are slow together are a problem, although no node is sick', async ({ url, node }) => {
+  node.statusPatch = { slowDisks: { nodes: [1, 2, 3], writeMs: 2500 } };
+  const [problem] = (await healthAt(url)).troubles ?? [];
+  assert.match(`${problem?.code} ${problem?.nodes} ${problem?.hint}`, /^DISKS_SLOW 1,2,3 .* take 2.5 s .*IOPS/);
+});
+
 Verdicts('a recovering node is no problem, and is listed while it is up', { nodes: 3 }, async (world) => {
   setPeer3(world, resting);
   const { troubles, recovering } = await healthAt(world.url);

@@ -353,7 +353,22 @@ tests:
         eval_time: 1m
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c, node: 1 }
-            exp_annotations: { summary: the disk of node 1 has not finished a write for over 15 seconds; check its volume }
+            exp_annotations: { summary: the disk of node 1 has kept a read or write waiting for over 15 seconds; check its volume }
+      - { alertname: DisksSlow, eval_time: 1m, exp_alerts: [] }
+
+  - name: two of three disks are slow
+    interval: 15s
+    input_series:
+      - { series: 'dlog_disk_write_seconds{cluster="c", instance="a"}', values: '0.002x8' }
+      - { series: 'dlog_disk_write_seconds{cluster="c", instance="b"}', values: '1.2x8' }
+      - { series: 'dlog_disk_write_seconds{cluster="c", instance="c"}', values: '1.3x8' }
+    alert_rule_test:
+      - alertname: DisksSlow
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: most disks take 1.2s for a write, so all calls are slow; look for other load on that storage
 
   - name: a node that cannot be scraped keeps failing, and the clocks of the other two disagree
     interval: 1m

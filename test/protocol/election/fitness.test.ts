@@ -1,6 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { agreeOnTime } from '../../../actors/protocol/election/agreedTime.ts';
+import { paceOf, reportedWriteMs } from '../../../actors/protocol/election/diskPace.ts';
 import { fit, fitnessOf, restMsAfter, type Signs, symptomIn } from '../../../actors/protocol/election/fitness.ts';
 import { Lapses } from '../../../actors/protocol/election/lapses.ts';
 import { RecentWrites } from '../../../actors/protocol/election/recent.ts';
@@ -34,17 +35,51 @@ Fitness('the last agreed time breaks a tie, and otherwise both clocks bound the 
   assert.equal(agreed(3, [hour, 2 * hour], 0), [hour, 2 * hour]);
 });
 
+Fitness('the last agreed time breaks no tie if a peer goes by another time, or by none (R101)', () => {
+  const against = (believed: number | null): number[] => {
+    const own = { id: 1, origin: 0, roundTripMs: 0 };
+    const { earliest, latest } = agreeOnTime(
+      [own, { ...own, id: 2, origin: hour, believed }],
+      (is) => is(1) && is(2),
+      0,
+    );
+    return [earliest, latest];
+  };
+  assert.equal(against(300), [0, 0]);
+  assert.equal(against(hour), [0, hour]);
+  assert.equal(against(null), [0, hour]);
+});
+
+const idle = { medianMs: null, lastMs: 0, waitingMs: 0 };
 const causeIn = (signs: Partial<Signs>) =>
-  symptomIn({ clock: null, writeMs: null, othersWriteMs: [], waitingMs: 0, ...signs }, null)?.cause ?? 'none';
+  symptomIn({ ...idle, clock: null, readingMs: 0, othersWriteMs: [], paceMs: 0, ...signs }, null)?.cause ?? 'none';
 
 Fitness("a disk is slow if it takes over 100 ms, and over five times as long as the others' (R100)", () => {
-  assert.is(causeIn({ writeMs: 101, othersWriteMs: [1, 2] }), 'slowDisk');
-  assert.is(causeIn({ writeMs: 99, othersWriteMs: [1, 2] }), 'none');
-  assert.is(causeIn({ writeMs: 700, othersWriteMs: [1, 150] }), 'none');
-  assert.is(causeIn({ writeMs: 700, othersWriteMs: [1, 1, 1, 700] }), 'slowDisk');
-  assert.is(causeIn({ writeMs: 700 }), 'none');
+  assert.is(causeIn({ medianMs: 101, othersWriteMs: [1, 2] }), 'slowDisk');
+  assert.is(causeIn({ medianMs: 99, othersWriteMs: [1, 2] }), 'none');
+  assert.is(causeIn({ medianMs: 700, othersWriteMs: [1, 150] }), 'none');
+  assert.is(causeIn({ medianMs: 700, othersWriteMs: [1, 1, 1, 700] }), 'slowDisk');
+  assert.is(causeIn({ medianMs: 700 }), 'none');
+});
+
+Fitness('a disk hangs after 2 s, unless it has finished writes at the slow pace of a majority (R100, R110)', () => {
   assert.is(causeIn({ waitingMs: 2001 }), 'hungDisk');
-  assert.is(causeIn({ waitingMs: 2001, othersWriteMs: [1500, 1500] }), 'none');
+  assert.is(causeIn({ readingMs: 2001 }), 'hungDisk');
+  assert.is(causeIn({ waitingMs: 2001, lastMs: 1500, paceMs: 1500 }), 'none');
+  assert.is(causeIn({ waitingMs: 7501, lastMs: 1500, paceMs: 1500 }), 'hungDisk');
+  assert.is(causeIn({ waitingMs: 2001, lastMs: 1500 }), 'hungDisk');
+  assert.is(causeIn({ waitingMs: 2001, lastMs: 1, paceMs: 2000 }), 'hungDisk');
+});
+
+Fitness('the pace is that of the quickest majority, and a slow write counts before it has finished (R110)', () => {
+  const paceAmong = (...times: number[]): number => {
+    const disks = times.map((writeMs, i) => ({ id: i + 1, writeMs }));
+    return paceOf(disks, (is) => [1, 2, 3].filter(is).length >= 2);
+  };
+  assert.equal([paceAmong(1, 900, 2), paceAmong(1, 900, 700), paceAmong(1, 900), paceAmong(900)], [0, 700, 900, 0]);
+  assert.is(paceAmong(45_000, 45_000), 5000);
+  const reported = [150, 900, 45_000].map((waitingMs) => reportedWriteMs({ medianMs: 1, lastMs: 1, waitingMs }));
+  assert.equal([reportedWriteMs(idle), ...reported], [null, 1, 900, 2000]);
 });
 
 Fitness('a few slow writes in a row make no median, and the samples expire (R100)', () => {

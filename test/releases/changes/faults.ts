@@ -8,7 +8,7 @@ const hourMs = 3_600_000;
 
 export const faults: readonly Program[] = [
   {
-    lines: ['A leader with a wrong clock'],
+    lines: ['A leader with a wrong clock', 'a clock that drifted'],
     name: 'a test that sets all clocks ahead finds its delayed jobs due by those clocks',
     nodes: { count: 3, symptoms: { aheadMs: 2 * hourMs } },
     async run({ log }) {
@@ -20,7 +20,13 @@ export const faults: readonly Program[] = [
     },
   },
   {
-    lines: ['A leader with a slow disk', 'whose disk hung looked healthy', 'Workers and producers stalled'],
+    lines: [
+      'A leader with a slow disk',
+      'whose disk hung looked healthy',
+      'Workers and producers stalled',
+      'most disks took over a second',
+      'whose reads hung',
+    ],
     name: 'a cluster whose disks are all slow runs its jobs, and stays ready',
     nodes: { count: 3, symptoms: { writeMs: 300 } },
     async run({ log, cluster }) {

@@ -5,7 +5,15 @@ import { SeededRandom } from '../../support/seededRandom.ts';
 import { isSoak, seeds } from '../../support/seeds.ts';
 import { step } from '../jobs/queueWorld.ts';
 import { SickWorld } from './sickWorld.ts';
-import { leasesThroughFailovers, type Sick, slowDisk, unsteadyNode, wrongClock } from './stories.ts';
+import {
+  driftingClock,
+  hangingReads,
+  leasesThroughFailovers,
+  type Sick,
+  slowDisk,
+  unsteadyNode,
+  wrongClock,
+} from './stories.ts';
 
 const Fitness = suite('a sick node');
 
@@ -71,6 +79,16 @@ Fitness('fires no timer early if nothing tells which of two clocks is right (R10
   }
 });
 
+Fitness('fires no timer early if one of two clocks drifts, and says that they disagree (R101)', async () => {
+  assertNone(await driftingClock(2, 3, 1.05));
+  for (const seed of seeds(20)) {
+    const random = new SeededRandom(`drift ${seed}`);
+    const victim = random.pick([1, 3]);
+    const rate = random.pick([0.9, 0.95, 1.05, 1.1]);
+    assertNone(await driftingClock(seed, victim, rate), { seed, victim, rate });
+  }
+});
+
 Fitness('stops no schedule and stores no future time while nothing tells which clock is right (R101)', async () => {
   for (const offMs of [year, -year]) {
     const world = new SickWorld(1);
@@ -124,6 +142,11 @@ Fitness('is nobody if all disks are equally slow (R100)', () => {
   const since = world.scenario.now;
   world.writeFor(1, 20_000);
   assert.equal([world.scenario.lines('node_sick'), world.changesSince(since)], [[], 0]);
+});
+
+Fitness('gives up the lead if its reads hang, although its writes work (R100)', () => {
+  assertNone(hangingReads({ seed: 1 }));
+  for (const { plan } of isSoak ? drawn('reads', 20) : []) assertNone(hangingReads(plan), plan);
 });
 
 Fitness('leads if no fit node can (R100)', async () => {

@@ -55,10 +55,10 @@ export class SickWorld extends QueueWorld {
     return terms.filter(({ id, at }, i) => at > since && id !== terms[i - 1]?.id).length;
   }
 
-  /** Sets a timer every half second at node `at`, in turn with a delay and with a time, and notes when the timers fire. */
-  async runTimers(at: NodeId, ms: number, delayMs = 4000): Promise<void> {
+  /** Sets a timer every `everyMs` at node `at`, in turn with a delay and with a time, and notes when the timers fire. */
+  async runTimers(at: NodeId, ms: number, delayMs = 4000, everyMs = 500): Promise<void> {
     for (let passed = 0; passed < ms; passed += pollMs) {
-      if (passed % 500 === 0) this.setTimer(at, delayMs);
+      if (passed % everyMs === 0) this.setTimer(at, delayMs);
       await this.run(pollMs);
       this.#noteFired(at);
     }
@@ -85,8 +85,11 @@ export class SickWorld extends QueueWorld {
     return this.#timers.filter(({ firedAt }) => firedAt !== undefined).length;
   }
   get earlyTimers(): string[] {
+    return this.timersEarlierThan(0);
+  }
+  timersEarlierThan(ms: number): string[] {
     return this.#timers.flatMap(({ name, from, firedAt = Number.POSITIVE_INFINITY }) =>
-      firedAt < from - skewMs ? `${name} fired ${Math.round(from - firedAt)} ms early` : [],
+      firedAt < from - skewMs - ms ? `${name} fired ${Math.round(from - firedAt)} ms early` : [],
     );
   }
   get lateTimers(): string[] {

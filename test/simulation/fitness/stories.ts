@@ -1,5 +1,7 @@
 /** What a cluster must do while one node is sick. Each story returns what went wrong. */
+import { clockToleranceMs } from '../../../actors/protocol/election/agreedTime.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { jobSteps, step } from '../jobs/queueWorld.ts';
 import { type Shape, SickWorld } from './sickWorld.ts';
 
@@ -9,8 +11,8 @@ export interface Sick extends Shape {
   readonly victim?: NodeId;
 }
 
-function begin({ seed, victim, ...shape }: Sick) {
-  const world = new SickWorld(seed, shape);
+function begin({ seed, victim, ...shape }: Sick, more: ClusterOptions = {}) {
+  const world = new SickWorld(seed, shape, more);
   const { voters } = world.cluster;
   const sick = victim ?? Math.max(...voters);
   const others = voters.filter((id) => id !== sick);
@@ -82,6 +84,50 @@ export function slowDisk(plan: Sick, writeMs: number): string[] {
   cluster.disk(sick).faults.slowFsyncMs = 0;
   world.writeFor(witness, Math.max(10_000, writeMs));
   checkReturn();
+  return wrong;
+}
+
+/** The node's reads hang, while its writes work. */
+export function hangingReads(plan: Sick): string[] {
+  const { world, sick, witness, wrong, checkSickness, checkReturn } = begin(plan);
+  const { cluster } = world;
+  world.fill(); // The first messages are then only on the disk.
+  world.writeFor(witness, 1000);
+  cluster.disk(sick).faults.slowReadMs = 15_000;
+  cluster.readHistory(sick, { type: 'messages.read', afterId: 0, maxBytes: 1024, reply: () => undefined });
+  world.writeFor(witness, 10_000);
+  checkSickness('hungDisk');
+  cluster.disk(sick).faults.slowReadMs = 0;
+  checkReturn();
+  return wrong;
+}
+
+/** The node's wall clock and monotonic clock both run at `rate`, while one of three voters is down. */
+export async function driftingClock(seed: number, victim: NodeId, rate: number): Promise<string[]> {
+  const rates = new Map([[victim, rate]]);
+  const { world, wrong, check } = begin({ seed }, { clockRates: rates, wallRates: rates });
+  const { cluster } = world;
+  const checkDisagreement = (): void => {
+    for (const id of [1, 3])
+      check(cluster.node(id).facade.status().clocksApartMs !== null, `R101: node ${id} finds that the clocks agree`);
+  };
+  cluster.kill(2);
+  for (let i = 0; i < 4; i++) world.setTimer(1, 50_000);
+  await world.runTimers(1, 60_000, 4000, 5000);
+  checkDisagreement();
+  // A node that restarts must not take the other's word for the time.
+  cluster.kill(1);
+  cluster.start(1);
+  await world.run(5000);
+  await world.runTimers(1, 10_000, 4000, 5000);
+  checkDisagreement();
+  wrong.push(...world.timersEarlierThan(clockToleranceMs).map((words) => `R101: ${words}`));
+  check(world.firedTimers >= 10, `R101: only ${world.firedTimers} timers have fired`);
+
+  cluster.start(2);
+  await world.run(5000);
+  const fitness = world.fitnessAt(2, victim);
+  check(fitness.state === 'sick' && fitness.cause === 'clock', `R100: node ${victim} is ${JSON.stringify(fitness)}`);
   return wrong;
 }
 
