@@ -100,6 +100,8 @@ export interface Plan {
   readonly timing: TimingConfig;
   /** The size of the deduplication table. Undefined means the node's default. */
   readonly keyMemory: KeyMemory | undefined;
+  /** How often the Lamport time leaps by nearly 2³¹ or 2³². The first leap comes before the clients begin. */
+  readonly leaps: number;
   readonly clients: ClientPlan;
   /** Null if the run has no named streams. */
   readonly namedStreams: NamedStreamsPlan | null;
@@ -278,6 +280,7 @@ export function drawPlan(random: SeededRandom, { calm = false, ...wanted }: Plan
     wallRates: each(() => 1 + 0.2 * (2 * random.next() - 1)),
     timing: random.chance(0.7) ? defaultTiming : { ...defaultTiming, stableMs: random.pick([0, 500, 4000]) },
     keyMemory,
+    leaps: options.faults ? 0 : random.fork('leaps').pick([0, 0, 0, 0, 0, 0, 1, 4]),
     clients: {
       writers: 2 + random.int(8),
       readers: random.int(4),

@@ -169,6 +169,29 @@ Rescue('differs from a restore, which starts and continues with the ids of its b
   assert.is(cluster.node(2).facade.cluster().rescue, null);
 });
 
+Rescue('differs from a restore, whose ids can pass 2³¹ and leap by 2³² within one segment', () => {
+  const scenario = Scenario.up({ seed: 4, segmentBytes: 2 * 1024 * 1024, tailBytes: 4096 });
+  const { cluster } = scenario;
+  const write = (count: number): number[] =>
+    Array.from({ length: count }, () => {
+      const answer = scenario.answerOf(scenario.writeText(1, [`${cluster.clock.now()}`.padEnd(40_000)]), 1000);
+      return answer.kind === 'done' ? answer.firstId : 0;
+    });
+  const firstReadFrom = (id: number): number | undefined => cluster.messages(1, id).find((each) => each.id >= id)?.id;
+  assert.is(order(scenario, 2, { next_id: 2 ** 31 - 2 }).kind, 'done');
+  const ids = write(6);
+  assert.is(order(scenario, 2, { next_id: 2 ** 32 + 2 ** 31 }).kind, 'done');
+  ids.push(...write(6));
+  assert.equal(ids.map(firstReadFrom), ids);
+  // Once the segment is full, a node that restarts takes its index from the summary.
+  write(60);
+  cluster.run(10_000);
+  cluster.kill(1);
+  cluster.start(1);
+  cluster.run(2000);
+  assert.equal(ids.map(firstReadFrom), ids);
+});
+
 Rescue('differs from a restore, whose leap in Lamport time reaches a node that was down, and outlives restarts', () => {
   const scenario = Scenario.up({ seed: 4 });
   const { cluster } = scenario;

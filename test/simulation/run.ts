@@ -33,6 +33,7 @@ import { type Counts, noCounts } from './counts.ts';
 import { type FaultContext, type FaultName, faults, partitions, type Wire } from './faults.ts';
 import { Workers } from './groups/workers.ts';
 import { convergeMsMax, HealedCluster, summaryMs, waitFor } from './healedCluster.ts';
+import { drawNearLimit, leapBy } from './leaps.ts';
 import { Operators } from './people.ts';
 import { diskLosses, drawPlan, operatorFaults, type Plan, type PlanOptions } from './plan.ts';
 import { SimulatedClients } from './simulatedClients.ts';
@@ -215,6 +216,7 @@ class Run implements FaultContext {
   #play(): void {
     this.#start();
     if (this.plan.preloadedSegments > 0) this.#preload();
+    this.#planLeaps();
     this.#clients.start();
     this.#streams?.start();
     this.#workers?.start();
@@ -254,6 +256,15 @@ class Run implements FaultContext {
     if (plan.autoVote) agreeOnFormat(cluster);
     // As in a StatefulSet that has grown, a node that restarts from now on has all others in its PEERS.
     if (this.#losses.length > 0) for (const id of cluster.nodes) this.#peers.set(id, cluster.nodes);
+  }
+
+  #planLeaps(): void {
+    const random = this.random.fork('leaps');
+    const leap = (): void => {
+      const lamport = this.#phase === 'liveness' ? null : leapBy(this.cluster, drawNearLimit(random));
+      if (lamport !== null) this.#tell(null, `the Lamport time leaps to ${lamport}`);
+    };
+    for (let i = 0; i < this.plan.leaps; i++) this.later(i === 0 ? 0 : random.between(0, this.plan.safetyMs), leap);
   }
 
   #preload(): void {

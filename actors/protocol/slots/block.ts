@@ -13,6 +13,8 @@ import { type Slot, type SlotState, slotStates } from './shape.ts';
 
 const gone = slotStates.length;
 const firstEnded = slotStates.indexOf('done');
+/** The columns of the sizes and of the distances to the tails have 32 bits. */
+const maxUint32 = 2 ** 32 - 1;
 /** The widths of the columns add up to this. */
 export const bytesPerPlace = 31;
 
@@ -200,7 +202,8 @@ export class Block {
 
   // ------------------------------------------------------------------------------------------------------- changing
 
-  canHold({ keep }: Slot): boolean {
+  canHold({ id, tail, bytes, keep }: Slot): boolean {
+    if (tail - id > maxUint32 || bytes > maxUint32) return false;
     const own = this.#keep;
     return !keep || !own || (keep.keepSeconds === own.keepSeconds && keep.keepStreams === own.keepStreams);
   }

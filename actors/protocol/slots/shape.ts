@@ -40,8 +40,6 @@ export interface SlotStore {
   removeSlot(slot: Slot): void;
 }
 
-/** A slot stores its size and the distance to its tail in 32 bits. */
-const maxNumber = 2 ** 32 - 1;
 const noPositions: readonly Position[] = [];
 const runningCode = codeOf({ state: 'running', since: 1 });
 
@@ -71,8 +69,6 @@ const hasNothingRare = (row: StreamRow): boolean =>
   row.seq === null &&
   !row.isClosed &&
   !row.isDeleted &&
-  row.bytes <= maxNumber &&
-  row.tail - row.id <= maxNumber &&
   isUsualKept(row.settings);
 
 /** Returns undefined unless the stream is the record of a plain job. */

@@ -125,7 +125,7 @@ export class Locations {
     return { segment: own.segment, isCrossed: this.#isCrossed(own) || this.#isCrossed(next) };
   }
   /** The sparse index and the jumps of a log that consists of one segment, for that segment's summary. */
-  get onlySparseIndex(): { readonly marks: Uint32Array; readonly jumps: readonly number[] } | null {
+  get onlySparseIndex(): { readonly marks: Float64Array; readonly jumps: readonly number[] } | null {
     const [sparseIndex] = this.#sparseIndexes;
     const jumps = this.#jumps.flatMap(({ from, to }) => [from.offset, to.offset]);
     return sparseIndex ? { marks: sparseIndex.marks, jumps } : null;

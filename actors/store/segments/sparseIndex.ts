@@ -1,7 +1,9 @@
 /**
  * The sparse index of one segment. Each mark gives the file offset of one live (not truncated) batch.
  *
- *   each mark: entries since the start of the segment u32 | messages since the start u32 | offset u32
+ *   each mark: entries since the start of the segment | ids since the start | offset
+ *
+ * A restore or a rescue can make the ids leap by more than 2³² within a segment, so the numbers are doubles.
  */
 import type { Index, Lamport, Position } from '../../protocol/epoch.ts';
 
@@ -19,20 +21,20 @@ export class SparseIndex {
   readonly firstId: number;
   /** Earlier segments hold only lower Lamport times, and this one holds none of those. */
   readonly firstLamport: Lamport;
-  #marks: Uint32Array;
+  #marks: Float64Array;
   #count: number;
 
   /** Pass `marks` to restore an index from another one's `marks`. */
-  constructor(segment: number, before: Position, firstId: number, firstLamport: Lamport, marks?: Uint32Array) {
+  constructor(segment: number, before: Position, firstId: number, firstLamport: Lamport, marks?: Float64Array) {
     this.segment = segment;
     this.before = before;
     this.firstId = firstId;
     this.firstLamport = firstLamport;
-    this.#marks = marks ?? new Uint32Array(16 * columns);
+    this.#marks = marks ?? new Float64Array(16 * columns);
     this.#count = marks ? marks.length / columns : 0;
   }
 
-  get marks(): Uint32Array {
+  get marks(): Float64Array {
     return this.#marks.subarray(0, this.#count * columns);
   }
   get newestOffset(): number {
@@ -43,7 +45,7 @@ export class SparseIndex {
   add(previous: Index, firstId: number, at: number): void {
     const end = this.#count * columns;
     if (end === this.#marks.length) {
-      const grown = new Uint32Array(end * 2);
+      const grown = new Float64Array(end * 2);
       grown.set(this.#marks);
       this.#marks = grown;
     }

@@ -32,7 +32,7 @@ export interface Summary {
   readonly runs: readonly EpochRun[];
   readonly configurations: readonly Batch[];
   /** The segment's sparse index. */
-  readonly marks: Uint32Array;
+  readonly marks: Float64Array;
   /** Pairs of from and to offsets. */
   readonly jumps: readonly number[];
   readonly floor: LogPlace;
@@ -94,7 +94,7 @@ export function decodeSummary(bytes: Buffer): Summary | 'malformed' {
   const runs = list(() => ({ epoch: reader.varint(), firstIndex: reader.varint() }));
   const configurations = list(() => decodeBatch(Buffer.from(reader.bytes())));
   const jumps = list(() => reader.varint());
-  const marks = new Uint32Array(reader.varint());
+  const marks = new Float64Array(reader.varint());
   for (let i = 0; i < marks.length; i++) marks[i] = reader.varint() + (marks[i - markColumns] ?? 0);
   const floor = { index: reader.varint(), lamport: reader.varint() };
   const [keysBytes, keyMarks, tellsKeys] = [reader.varint(), reader.varint(), reader.bool()];

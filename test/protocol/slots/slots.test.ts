@@ -100,6 +100,10 @@ class Twins {
     for (const decider of this.#deciders) decider.now = now;
   }
 
+  leap(distance: number): void {
+    this.append();
+    for (const decider of this.#deciders) decider.at += distance;
+  }
   log(head: Operation): void {
     for (const decider of this.#deciders) decider.log(head);
   }
@@ -283,6 +287,23 @@ Slots('hold a plain job for all its life, also through a checkpoint and an image
   assert.equal([slotCountOf(twins.withSlots), slotCountOf(loaded), differencesOf(loaded, twins.table)], [300, 300, []]);
   const estimate = loaded.checkpointBytes / twins.table.checkpointBytes;
   assert.ok(estimate >= 1 && estimate < 2, `the size of a checkpoint is estimated as ${estimate} times the true one`);
+});
+
+Slots('become rows if their jobs end more than 2³² Lamport times after they were added', () => {
+  for (const [distance, slots] of [
+    [2 ** 32 - 100, 2],
+    [2 ** 32, 0],
+  ] as const) {
+    const twins = new Twins(16);
+    twins.declare('q');
+    const group = twins.draft.groups.named('q') as Group;
+    twins.add('q', ['a', 'b']);
+    twins.leap(distance);
+    for (const _ of 'ab') twins.claim(group);
+    twins.complete(group, leasesOf(group));
+    twins.commit();
+    assert.equal([slotCountOf(twins.withSlots), differencesOf(twins.withSlots, twins.table)], [slots, []]);
+  }
 });
 
 Slots('leave nothing of a deleted job in an image (R78)', () => {

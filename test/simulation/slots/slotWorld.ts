@@ -13,6 +13,7 @@ import { SeededRandom } from '../../support/seededRandom.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { remove } from '../../support/streamWorld.ts';
 import { batchOf, QueueWorld, step } from '../jobs/queueWorld.ts';
+import { drawNearLimit, leapBy } from '../leaps.ts';
 import { nodes } from '../namedStreamsWorld.ts';
 import { Expansion } from './expansion.ts';
 
@@ -95,6 +96,10 @@ export class SlotWorld extends QueueWorld {
     await this.ask(this.#newJobs());
     this.cluster.start(leader);
     this.settle();
+  }
+  async #leap(): Promise<void> {
+    leapBy(this.cluster, drawNearLimit(this.#random));
+    await this.run(100);
   }
   /** A follower misses a trim, so it starts again from a checkpoint. */
   async #trimWithout(id: NodeId): Promise<void> {
@@ -188,6 +193,7 @@ export class SlotWorld extends QueueWorld {
       const keep = { keepSeconds: random.pick([10, 3_600]), keepStreams: random.pick([5, 40]) };
       return this.ask(step({ kind: 'putQueue', name: 'q', keep, isRestoring: null }));
     };
+    if (random.chance(0.7)) await this.#leap();
     await setLimits();
     const rare = [
       () => setLimits().then(() => this.run(6_000)),
@@ -195,6 +201,7 @@ export class SlotWorld extends QueueWorld {
       () => this.#readJobs(random.pick(nodes)),
       () => this.#backUp(random.pick(nodes)),
       () => this.#failOver(),
+      () => this.#leap(),
       () => this.restartAll(),
       () => this.#trimWithout(random.pick([1, 2])),
     ];
