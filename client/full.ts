@@ -15,6 +15,7 @@ import type { Runtime } from './runtime/runtime.ts';
 import { TurnoverSet } from './runtime/turnoverSet.ts';
 import { lifetime } from './streams/lifetime.ts';
 import { listings } from './streams/listings.ts';
+import { noticeNotKept } from './streams/notKept.ts';
 import { warnOfSchedules } from './streams/scheduleWarnings.ts';
 import { noteTaken } from './streams/shortcuts.ts';
 import { consume, drainWorkers, startWorkersAs } from './workers/consumers.ts';
@@ -65,6 +66,7 @@ export const connectIn = (
       queueWarnings,
       rethrowFor,
       addBatches,
+      noticeNotKept,
       noteTaken,
       noteWait,
       drain: drainWorkers,

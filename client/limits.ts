@@ -6,14 +6,18 @@ export const firstTryMs = 2_000;
 /** Extra time for the network, on top of the timeout that the node is given. */
 export const networkAllowanceMs = 1_000;
 export const shortestTryMs = 100;
+/** A timer that is this late shows that the program has stood still, as when its machine sleeps. */
+export const sleptAfterMs = 1_000;
+/** After that, a call without a timeout of its own has at least this long. It covers an attempt that takes all its time, and another. */
+export const afterSleepMs = 5_000;
+/** Nodes remember an idempotency key for ten minutes. The client relies on half of that, which leaves the rest for the request's way. */
+export const keyYoungMs = 300_000;
 /** Readers share an answer of /health for this long. */
 export const healthFreshMs = 1_000;
 /** For this long, a node that has failed is tried after the others. */
 export const rememberMs = 60_000;
 /** While a node is sick or has failed lately, a client that makes calls asks all nodes this often how they are. */
 export const sickCheckMs = 5_000;
-/** How many notices are remembered, so that they are not repeated. */
-export const maxNoticed = 1_000;
 /** The pause after all nodes have failed. It doubles with each round. */
 export const pauseMsMin = 50;
 export const pauseMsMax = 2_000;

@@ -12,13 +12,22 @@ import type { Options } from './types.ts';
 
 export { Attempts } from './connection/attempts.ts';
 export { objectIn } from './connection/failure.ts';
-export type { Call } from './connection/nodes.ts';
-export type { Reply } from './connection/request.ts';
+export type { Call, Reply } from './connection/request.ts';
 export { sourceOf } from './copies.ts';
 export { InvalidAnswer } from './errors.ts';
+export { Deadline } from './runtime/deadline.ts';
 export { standardRuntime } from './runtime/runtime.ts';
 export { onAbort, sleep, within } from './runtime/waiting.ts';
-export { ask, deleteStream, isMissing, pathOf, type StreamSource, tooOld, truncateStream } from './streams/calls.ts';
+export {
+  ask,
+  deleteStream,
+  isMissing,
+  keyFor,
+  pathOf,
+  type StreamSource,
+  tooOld,
+  truncateStream,
+} from './streams/calls.ts';
 export { askLines } from './streams/lines.ts';
 export { listings } from './streams/listings.ts';
 export { readPages, readStream } from './streams/reader.ts';

@@ -24,6 +24,7 @@ import { StreamReplica } from './state/replica.ts';
 import { cancelTimer, deleteStream, tracked, truncateStream } from './streams/calls.ts';
 import type { lifetime } from './streams/lifetime.ts';
 import type { listings } from './streams/listings.ts';
+import type { noticeNotKept } from './streams/notKept.ts';
 import { readStream } from './streams/reader.ts';
 import type { warnOfSchedules } from './streams/scheduleWarnings.ts';
 import type { noteTaken } from './streams/shortcuts.ts';
@@ -81,6 +82,7 @@ export interface Platform extends Reach {
       readonly queueWarnings: typeof queueWarnings;
       readonly rethrowFor: typeof rethrowFor;
       readonly addBatches: typeof addBatches;
+      readonly noticeNotKept: typeof noticeNotKept;
       readonly noteTaken: typeof noteTaken;
       readonly noteWait: typeof noteWait;
     };
@@ -131,8 +133,8 @@ class ClientSession<T> implements Session<T> {
     return this.#writer().append(values.map((value) => codec.encode(value)), options); // biome-ignore format: one line
   }
   async appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally> {
-    const { timeoutMs, busy } = this.#source();
-    const stream = new Stream(this.#source(), source, { timeoutMs, ...options });
+    const { busy } = this.#shared;
+    const stream = new Stream(this.#source(), source, options);
     busy.add(stream);
     try {
       return await stream.idle;

@@ -18,10 +18,10 @@ export class CallSocket {
   /** The number of frames that have arrived. */
   frames = 0;
   /** When the last frame arrived. It uses the wall clock, so that time during which the machine was suspended counts too. */
-  heardAt: number;
+  declare heardAt: number;
   hasOpened = false;
   /** Called once, when it closes. */
-  onClose: (() => void) | undefined;
+  declare onClose: (() => void) | undefined;
   readonly #runtime: Runtime;
   readonly #madeAt: number;
   readonly #socket: Socket | undefined;

@@ -25,7 +25,8 @@ export function objectIn(text: string): ReturnType<typeof JSON.parse> {
 }
 
 /** Whether a node has refused a call because it has too many. */
-export const lacksRoom = ({ code }: LogError): boolean => /^(OVERLOADED|TOO_MANY_(TAILS|CONNECTIONS))$/.test(code);
+export type LacksRoom = (error: LogError) => boolean;
+export const lacksRoom: LacksRoom = ({ code }) => /^(OVERLOADED|TOO_MANY_(TAILS|CONNECTIONS))$/.test(code);
 
 /** An error answer from a node or a proxy. `now` is the wall time. */
 export async function failureOfAnswer(response: Reply, now: number): Promise<Failure> {
@@ -58,11 +59,11 @@ function retryAfterMsIn(headers: ReplyHeaders, now: number): number {
   return ms > 0 ? ms : 0;
 }
 
-/** A try that threw. `isAccepted`: a node's headers had already announced success. `lateAfterMs`: the try timed out. */
+/** A try that threw. `isAccepted`: a node's headers had already announced success. `whyLate`: the try timed out. */
 export function failureOfThrow(
   cause: unknown,
   isAccepted: boolean,
-  lateAfterMs: number | undefined,
+  whyLate: string | undefined,
   neverSent: RegExp | undefined,
 ): Failure {
   if (cause instanceof LogError) return { error: cause, retry: retryAfterRefusal(cause), waitMs: 0 };
@@ -75,8 +76,8 @@ export function failureOfThrow(
     cause,
   } as const;
   const error =
-    lateAfterMs === undefined
+    whyLate === undefined
       ? new LogError('UNREACHABLE', message || String(code ?? reason), details)
-      : new LogError('TIMEOUT', `no answer within ${lateAfterMs} ms`, details);
+      : new LogError('TIMEOUT', whyLate, details);
   return { error, retry: 'anywhere', waitMs: 0 };
 }

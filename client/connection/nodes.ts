@@ -8,12 +8,11 @@
  * - An idle client has no timers running.
  */
 
-import { InvalidAnswer, LogError } from '../errors.ts';
+import { InvalidAnswer, LogError, withOutcome } from '../errors.ts';
 import {
   embeddedPauseMsMax,
   firstTryMs,
   healthFreshMs,
-  maxNoticed,
   networkAllowanceMs,
   pauseMsMax,
   pauseMsMin,
@@ -21,24 +20,27 @@ import {
   shortestTryMs,
   sickCheckMs,
 } from '../limits.ts';
+import type { Deadline } from '../runtime/deadline.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
-import { onAbort, type Signal, Stop, setPatientTimer, sleep, whenAborted, within } from '../runtime/waiting.ts';
+import {
+  noDeadline,
+  onAbort,
+  type Signal,
+  Stop,
+  setPatientTimer,
+  sleep,
+  wakeTimeOf,
+  whenAborted,
+  within,
+} from '../runtime/waiting.ts';
 import type { Options } from '../types.ts';
 import type { Attempts } from './attempts.ts';
-import { type Failure, failureOfAnswer, failureOfThrow, lacksRoom, objectIn } from './failure.ts';
-import type { Reply, Transport } from './request.ts';
+import { type Failure, failureOfAnswer, failureOfThrow, type LacksRoom, objectIn } from './failure.ts';
+import type { Call, Reply, Transport } from './request.ts';
 import { SessionPosition } from './sessionPosition.ts';
 import { SickNodes } from './sickNodes.ts';
 import { type Cancel, SocketBroken, type Sockets } from './sockets.ts';
-
-export interface Call {
-  readonly path: string;
-  readonly method?: 'POST' | 'PUT' | 'PATCH' | 'DELETE';
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string | Uint8Array<ArrayBuffer>;
-  /** On a socket, it may become a part of a joint write. */
-  readonly canJoin?: boolean;
-}
+import type { WriteKey } from './writeKey.ts';
 
 export interface RetriedCall<R, Res = Response> {
   /** Builds the request for an attempt that may take `tryMs`. */
@@ -48,15 +50,17 @@ export interface RetriedCall<R, Res = Response> {
   /** Runs while an attempt waits for its response. If this rejects, it counts as a failure of the node. */
   watch?(url: string, ready: Promise<true>): unknown;
   readonly memory: SessionPosition;
-  /** The deadline. It uses the wall clock, so that time during which the machine was suspended counts too. */
-  readonly until: number;
+  /** Default: none. */
+  readonly deadline?: Pick<Deadline, 'leftMs'>;
+  /** With a key, a write is committed at most once, however often it is tried. */
+  readonly key?: WriteKey | undefined;
   readonly signal?: Signal | undefined;
   readonly tries: Attempts;
   readonly firstTryMs?: number | undefined;
   /** The answer to a claim holds leases. If there are none, it is a 204 without the Lamport-Time that tells nodes from proxies. */
   readonly isClaim?: boolean;
-  /** The caller can do without this call. If a node lacks room for it and no other takes it, it is not retried. */
-  readonly isSurplus?: boolean;
+  /** Makes this a surplus call, which the caller can do without. If a node lacks room for it and no other takes it, it is not retried. */
+  readonly lacksRoom?: LacksRoom | undefined;
   /** An error code that says nothing about the node, and that the caller handles itself. It is not retried. */
   readonly finalCode?: string;
   /** Whether the caller has another way now. If so, one address's refusal is final, because the others may be down for long. */
@@ -112,11 +116,11 @@ const unreachedMs = 100;
 export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 
 export class Nodes {
-  readonly runtime: Runtime;
-  readonly urls: readonly string[];
-  readonly options: Options;
-  readonly isEmbedded: boolean | undefined;
-  readonly sockets: Sockets | undefined;
+  declare readonly runtime: Runtime;
+  declare readonly urls: readonly string[];
+  declare readonly options: Options;
+  declare readonly isEmbedded: boolean | undefined;
+  declare readonly sockets: Sockets | undefined;
   /** The cluster's log format, as a node has last said it, or 0 if none has. */
   format = 0;
   readonly #nodes: readonly Node[];
@@ -127,7 +131,6 @@ export class Nodes {
   readonly #closed = new Stop();
   #keyPrefix: string | undefined;
   #keys = 0;
-  readonly #noticed = new Set<string>();
   #met: Promise<void> | undefined;
   #haveMet = false;
   #checkedAt: number;
@@ -167,7 +170,7 @@ export class Nodes {
   ask<R>(question: RetriedCall<R>): Promise<R>;
   ask<R>(question: RetriedCall<R, Reply>, maySocket: boolean): Promise<R>;
   async ask<R>(question: RetriedCall<R, never>, maySocket = false): Promise<R> {
-    const { signal, until, tries } = question;
+    const { signal, deadline = noDeadline, tries } = question;
     const tried = new Set<string>();
     let refusing: Set<string> | undefined;
     let noRoom: LogError | undefined;
@@ -176,21 +179,19 @@ export class Nodes {
     let isTokenNew = false;
     let wasSentAway = false;
     for (;;) {
-      if (!this.#haveMet) await this.#untilMet(until - this.runtime.now(), signal);
+      if (!this.#haveMet) await this.#untilMet(deadline.leftMs, signal);
       const node = this.#best(tried, question.firstUrl);
       if (signal?.aborted) throw tries.aborted(signal.reason);
-      const leftMs = until - this.runtime.now();
+      const { leftMs } = deadline;
       // Skip a last attempt that has too little time: it would make the outcome unknown. Timers may also fire 1 ms early.
       if (leftMs <= (tries.areMade ? shortestTryMs : 1)) throw tries.late;
       const tryMs = Math.min((question.firstTryMs ?? firstTryMs) * 2 ** round, 0.9 * leftMs, maxWaitMs);
       tries.begin();
       const known = round >= roundsAlone ? this.#justUnreached(node) : undefined;
-      const result = known ?? (await this.#try(node, question, Math.ceil(tryMs), maySocket));
+      const result = known ?? (await this.#try(node, question, deadline, Math.ceil(tryMs), maySocket));
       if ('value' in result) return result.value;
       const { error, retry } = result;
-      if (!known) this.#noteIfUnreached(node, result);
-      tries.note(node.url, error);
-      if (signal?.aborted) throw tries.aborted(signal.reason);
+      if (noteAttempt(question, node.url, error)) continue;
       isTokenNew = error.code === 'TOKEN_REQUIRED' && typeof this.options.auth === 'function' && !isTokenNew;
       if (isTokenNew) {
         this.#token = undefined; // So the `auth` function is called again.
@@ -205,26 +206,22 @@ export class Nodes {
         wasSentAway = true;
         continue;
       }
-      if (retry === 'elsewhere') refusing = new Set(refusing).add(node.url);
+      if (retry === 'elsewhere') refusing = new Set(question.hasFallback?.() ? this.urls : refusing).add(node.url);
       if (retry === 'never' || error.code === question.finalCode || refusing?.size === this.#nodes.length)
         throw tries.refused(error);
       this.failed(node.url, error);
       tried.add(node.url);
       waitMs = Math.max(waitMs, result.waitMs);
-      if (question.isSurplus && lacksRoom(error)) noRoom = error;
+      if (question.lacksRoom?.(error)) noRoom = error;
       if (tried.size < this.#nodes.length) continue;
       if (noRoom) throw noRoom;
       const pauseMs = Math.max(this.#backoffMs(round++), waitMs);
-      await sleep(this.runtime, Math.min(pauseMs, until - this.runtime.now()), signal);
+      await sleep(this.runtime, Math.min(pauseMs, deadline.leftMs), signal);
       tried.clear();
       waitMs = 0;
     }
   }
 
-  #noteIfUnreached(node: Node, failure: Failure): void {
-    const { code, outcome } = failure.error;
-    if (code === 'UNREACHABLE' && outcome === 'not_done') node.unreached = { at: this.runtime.monotonicNow(), failure };
-  }
   #justUnreached({ unreached }: Node): Failure | undefined {
     return unreached && this.runtime.monotonicNow() < unreached.at + unreachedMs ? unreached.failure : undefined;
   }
@@ -298,13 +295,6 @@ export class Nodes {
     this.options.notice?.(text, error);
   }
 
-  noticeOnce(text: string): void {
-    if (this.#noticed.has(text)) return;
-    if (this.#noticed.size === maxNoticed) this.#noticed.clear();
-    this.#noticed.add(text);
-    this.notice(text, new Error(text));
-  }
-
   /** Waits with exponential backoff. */
   pause(failures: number, signal?: Signal): Promise<void> {
     return sleep(this.runtime, this.#backoffMs(failures), signal);
@@ -359,11 +349,13 @@ export class Nodes {
   async #try<R>(
     node: Node,
     question: RetriedCall<R, never>,
+    deadline: Pick<Deadline, 'leftMs'>,
     tryMs: number,
     maySocket: boolean,
   ): Promise<{ readonly value: R } | Failure> {
-    const { memory, signal, isClaim = false, isSurplus } = question;
-    const call = question.call(tryMs);
+    const { memory, signal, isClaim = false, lacksRoom, key } = question;
+    const call = key ? key.beginAttempt(question.call(tryMs)) : question.call(tryMs);
+    const beganAt = this.runtime.now();
     const stop = new AbortController();
     let cancel: Cancel | undefined;
     let isLate = false;
@@ -372,7 +364,7 @@ export class Nodes {
       cancel?.(isLate);
     };
     const unsubscribe = onAbort(signal, end);
-    const waitMs = Math.min(tryMs + networkAllowanceMs, question.until - this.runtime.now());
+    const waitMs = Math.min(tryMs + networkAllowanceMs, deadline.leftMs);
     const cancelTimer = setPatientTimer(
       this.runtime,
       waitMs,
@@ -380,7 +372,7 @@ export class Nodes {
         isLate = true;
         end();
       },
-      question.until,
+      deadline,
     );
     let isAccepted = false;
     try {
@@ -396,7 +388,7 @@ export class Nodes {
         const headers = this.#headersWith(memory, call.headers);
         [coming, cancel] = this.sockets.send(
           url,
-          { method, path, headers, body: `${body ?? ''}`, canJoin, tryMs, isClaim, isSurplus },
+          { method, path, headers, body: `${body ?? ''}`, canJoin, tryMs, isClaim, isSurplus: !!lacksRoom },
           overHttp,
         );
       } else coming = overHttp();
@@ -404,19 +396,22 @@ export class Nodes {
       if (question.watch) await question.watch(url, coming.then(ready, ready));
       const response = await coming;
       this.#noteAnswer(node.url, response);
-      if (response.status >= 300) {
-        const failure = await failureOfAnswer(response, this.runtime.now());
-        return failure.retry === 'elsewhere' && question.hasFallback?.() ? { ...failure, retry: 'never' } : failure;
-      }
+      if (response.status >= 300) return await failureOfAnswer(response, this.runtime.now());
       if (!(isClaim && response.status === 204) && !/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
         throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
       memory.noteAnswer(response.headers);
+      if (key) memory.wroteAt = key.triedAt;
       this.format = Number(response.headers.get('log-format')) || this.format;
       return { value: await question.read({ url, response: response as never, stop }) };
     } catch (error) {
       end();
-      return failureOfThrow(error, isAccepted, isLate ? tryMs : undefined, this.#transport.neverSent);
+      const whyLate =
+        wakeTimeOf(this.runtime) > beganAt ? 'this program was suspended' : `no answer within ${tryMs} ms`;
+      const failure = failureOfThrow(error, isAccepted, isLate ? whyLate : undefined, this.#transport.neverSent);
+      if (failure.error.code === 'UNREACHABLE' && failure.error.outcome === 'not_done')
+        node.unreached = { at: this.runtime.monotonicNow(), failure };
+      return failure;
     } finally {
       cancelTimer();
       unsubscribe();
@@ -431,6 +426,18 @@ export class Nodes {
       signal,
     });
   }
+}
+
+/** Records a failed attempt, and throws if the call is aborted. Returns true if only the session's old time was refused (R116). */
+function noteAttempt(
+  { key, tries, signal }: RetriedCall<unknown, never>,
+  url: string,
+  error: LogError,
+): boolean | undefined {
+  const wasTimeStale = key?.noteFailure(error);
+  tries.note(url, wasTimeStale ? withOutcome(error, 'not_done') : error);
+  if (signal?.aborted) throw tries.aborted(signal.reason);
+  return wasTimeStale;
 }
 
 function baseOf(text: string): string {

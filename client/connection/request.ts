@@ -10,6 +10,15 @@ import { LogError } from '../errors.ts';
 const maxRedirects = 5;
 const redirectStatuses = [301, 302, 303, 307, 308];
 
+export interface Call {
+  readonly path: string;
+  readonly method?: 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array<ArrayBuffer>;
+  /** On a socket, it may become a part of a joint write. */
+  readonly canJoin?: boolean;
+}
+
 export interface Outgoing {
   readonly headers: Readonly<Record<string, string>>;
   /** A request with a body is a write, and its method is POST unless another is given. */

@@ -9,6 +9,8 @@ import type { ReplyHeaders } from './request.ts';
 const pattern = /^([!-~]{0,100})@(\d{1,16})$/;
 
 export class SessionPosition {
+  /** The wall time at which the session began its latest committed write. Its Lamport time is no older than that. */
+  wroteAt = 0;
   #logId: string | undefined;
   #lamport = 0;
   /** Whether the time comes from a bookmark that no node has confirmed yet. */

@@ -38,7 +38,7 @@ export function lengthOf({ path, headers, body }: SocketRequest): number {
 }
 
 export class SocketRecord {
-  readonly id: number;
+  declare readonly id: number;
   isSent = false;
   #parts: Part[] = [];
   /** This counts a head for each part, so it is more than enough. */
@@ -100,7 +100,7 @@ export class SocketRecord {
 
 /** A `Response` would cost more than all the rest of a call. */
 class SocketReply implements Reply {
-  readonly status: number;
+  declare readonly status: number;
   readonly statusText = '';
   readonly headers = this;
   readonly #fields: Readonly<Record<string, string>>;

@@ -19,7 +19,7 @@ interface Pending {
 
 export class Watchdog {
   /** Where to go on after `wait` has thrown, if a better node was found. */
-  betterUrl: string | undefined;
+  declare betterUrl: string | undefined;
   readonly #nodes: Nodes;
   #checks = 0;
   /** Each move in a row doubles the wait, so that readers do not keep hopping between overloaded nodes. */

@@ -10,8 +10,10 @@
  */
 
 import { Attempts } from '../connection/attempts.ts';
+import { WriteKey } from '../connection/writeKey.ts';
 import { LogError } from '../errors.ts';
 import { maxBuffered, maxFrames, maxFramesLength, postForMs, silentMs, socketCheckMs } from '../limits.ts';
+import { Deadline, withOneDeadline } from '../runtime/deadline.ts';
 import { repeat, whenAborted } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Codec, Position, StreamOptions, Tally } from '../types.ts';
@@ -25,9 +27,10 @@ export interface StreamParts<T> extends StreamSource {
 }
 
 export class Stream<T> implements Busy {
-  readonly idle: Promise<Tally>;
+  declare readonly idle: Promise<Tally>;
   readonly #parts: StreamParts<T>;
-  readonly #options: StreamOptions & { readonly timeoutMs: number };
+  readonly #options: StreamOptions;
+  readonly #timeoutMs: number;
   readonly #values: Iterator<T> | AsyncIterator<T>;
   #isExhausted = false;
   #taking: Promise<void> | undefined;
@@ -39,7 +42,9 @@ export class Stream<T> implements Busy {
   #next: number;
   #count = 0;
   /** When the last acknowledgement arrived, or when the first frame after an idle period was queued. */
-  #answeredAt: number;
+  #answeredAt!: number;
+  /** The deadline for the next acknowledgement. */
+  #deadline!: Deadline;
   #hasOpened = false;
   /** Aborts when the caller or `close()` gives up. */
   readonly #abandoned = new AbortController();
@@ -52,14 +57,11 @@ export class Stream<T> implements Busy {
   #wake: () => void = () => {};
   #change: Promise<void> = Promise.resolve();
 
-  constructor(
-    parts: StreamParts<T>,
-    values: Iterable<T> | AsyncIterable<T>,
-    options: StreamOptions & { readonly timeoutMs: number },
-  ) {
+  constructor(parts: StreamParts<T>, values: Iterable<T> | AsyncIterable<T>, options: StreamOptions) {
     this.#parts = parts;
-    this.#answeredAt = parts.runtime.now();
     this.#options = options;
+    this.#timeoutMs = options.timeoutMs ?? parts.timeoutMs;
+    this.#restartTimeout();
     this.#values = Symbol.asyncIterator in values ? values[Symbol.asyncIterator]() : values[Symbol.iterator]();
     this.#next = options.from ?? 1;
     if (!Number.isInteger(this.#next)) throw new TypeError('`from` must be an integer');
@@ -117,11 +119,21 @@ export class Stream<T> implements Busy {
   }
 
   async #register(): Promise<void> {
-    const { session, timeoutMs } = this.#options;
+    const { session } = this.#options;
     const { signal } = this.#abandoned;
-    const first = await register({ ...this.#parts, closing: signal }, session, { timeoutMs, signal });
+    const first = await register({ ...this.#parts, closing: signal }, session, {
+      ...withOneDeadline(this.#parts, this.#options),
+      signal,
+    });
     this.#since = first?.since;
     this.#isRerun = first?.isNew === false;
+    this.#restartTimeout();
+  }
+
+  #restartTimeout(): void {
+    this.#answeredAt = this.#parts.runtime.now();
+    // Without a time, nodes could not refuse a frame whose key they have forgotten during a sleep. So then the timeout is never extended.
+    this.#deadline = new Deadline(this.#parts, this.#since ? this.#options.timeoutMs : this.#timeoutMs);
   }
 
   get #tally(): Tally {
@@ -147,11 +159,10 @@ export class Stream<T> implements Busy {
   /** Throws when the source has failed, the caller has given up, or a frame has waited too long. */
   #throwIfOver(): void {
     if (this.#sourceFailure) throw this.#sourceFailure.error;
-    const { timeoutMs } = this.#options;
     const { aborted, reason } = this.#abandoned.signal;
     if (aborted) throw new Attempts('write').aborted(reason);
-    if (this.#frames.length > 0 && this.#parts.runtime.now() > this.#answeredAt + timeoutMs)
-      throw new LogError('TIMEOUT', `no answer within ${timeoutMs} ms`, { outcome: 'not_done' });
+    if (this.#frames.length > 0 && this.#deadline.leftMs < 0)
+      throw new LogError('TIMEOUT', `no answer within ${this.#timeoutMs} ms`, { outcome: 'not_done' });
   }
 
   /** Reads one value from the source. Concurrent callers share the pending read, so that no value is lost. */
@@ -174,7 +185,7 @@ export class Stream<T> implements Busy {
     const text = this.#parts.codec.encode(value);
     const refusal = refusalOf(text);
     if (refusal) throw refusal;
-    if (this.#frames.length === 0) this.#answeredAt = this.#parts.runtime.now();
+    if (this.#frames.length === 0) this.#restartTimeout();
     this.#frames.push(text);
     this.#length += text.length;
   }
@@ -184,7 +195,7 @@ export class Stream<T> implements Busy {
     this.#next = n + 1;
     this.#count += count;
     this.#since &&= lamport;
-    this.#answeredAt = this.#parts.runtime.now();
+    this.#restartTimeout();
     this.#parts.memory.noteTime(lamport + count - 1);
     this.#options.progress?.(this.#tally);
     this.#changed();
@@ -231,22 +242,17 @@ export class Stream<T> implements Busy {
    * whether any node accepts writes, or continues for `postForMs` if no WebSocket has ever opened.
    */
   async #post(): Promise<void> {
-    const { nodes, memory } = this.#parts;
-    const { session, signal, timeoutMs } = this.#options;
-    const until = this.#parts.runtime.now() + (this.#hasOpened ? 0 : postForMs);
+    const { nodes, memory, runtime } = this.#parts;
+    const { session, signal } = this.#options;
+    const until = runtime.now() + (this.#hasOpened ? 0 : postForMs);
     do {
       const [text = ''] = this.#frames;
-      const batch = { texts: [text], jsons: [JSON.stringify(text)], key: `${session}:${this.#next}` };
-      const [position] = await write(nodes, memory, {
-        batch: () => batch,
-        since: this.#since,
-        until: this.#answeredAt + timeoutMs,
-        signal,
-        tries: new Attempts('write'),
-      });
+      const key = new WriteKey(runtime, memory, `${session}:${this.#next}`, false, this.#since);
+      const question = { memory, key, deadline: this.#deadline, signal, tries: new Attempts('write') };
+      const [position] = await write(nodes, question, () => ({ texts: [text], jsons: [JSON.stringify(text)] }));
       const { id, lamport } = position as Position;
       this.#note({ n: this.#next, first_id: id, count: 1, lamport_timestamp: lamport });
-    } while (!(await this.#isDone()) && this.#parts.runtime.now() < until);
+    } while (!(await this.#isDone()) && runtime.now() < until);
   }
 }
 

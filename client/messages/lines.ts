@@ -4,9 +4,9 @@ import type { Answer } from '../connection/nodes.ts';
 const newline = 0x0a;
 
 export class Lines {
-  readonly url: string;
+  declare readonly url: string;
   /** The Lamport-Time of the answer. */
-  readonly lamport: number;
+  declare readonly lamport: number;
   readonly #stop: AbortController;
   readonly #pieces: ReadableStreamDefaultReader<Uint8Array> | undefined;
   readonly #decoder = new TextDecoder();

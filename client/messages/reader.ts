@@ -14,6 +14,7 @@ import type { SessionPosition } from '../connection/sessionPosition.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
 import { firstLineMs, firstReadTryMs } from '../limits.ts';
+import { Deadline } from '../runtime/deadline.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { onAbort, within } from '../runtime/waiting.ts';
 import type { Codec, Message, ReadOptions } from '../types.ts';
@@ -92,13 +93,13 @@ export class Reader<T> {
   async #next(): Promise<readonly WireMessage[] | undefined> {
     const { nodes } = this.#source;
     const { signal } = this.#ended;
-    const beganAt = this.#source.runtime.now();
+    const deadline = new Deadline(this.#source, this.#options.timeoutMs);
     const tries = new Attempts('read');
     while (!this.#isComplete && !signal.aborted) {
       try {
         if (this.#whyLeave) throw this.#whyLeave;
         if (this.#lines === undefined) {
-          this.#lines = await this.#open(beganAt, tries);
+          this.#lines = await this.#open(deadline, tries);
           continue;
         }
         // A tail has a deadline only while it is being opened, and newer messages do not concern a list.
@@ -113,7 +114,7 @@ export class Reader<T> {
           continue;
         }
         if (this.#follows) this.#failures++;
-        else if (await this.#wasListComplete(beganAt)) this.#left = 0;
+        else if (await this.#wasListComplete(deadline)) this.#left = 0;
         else throw new Error('the list ended before its last message');
       } catch (error) {
         if (signal.aborted) return undefined;
@@ -135,14 +136,14 @@ export class Reader<T> {
    * Decides whether a list without Last-Id was complete. Its Lamport-Time is at least that of its last message, so a reader that
    * has reached this time has everything. Otherwise the list was complete only if no message follows.
    */
-  async #wasListComplete(beganAt: number): Promise<boolean> {
+  async #wasListComplete(deadline: Deadline): Promise<boolean> {
     if (this.#end?.id !== Infinity) return false;
-    return this.#lamport >= this.#end.lamport || (await this.#peek(this.#place, beganAt)) === undefined;
+    return this.#lamport >= this.#end.lamport || (await this.#peek(this.#place, deadline)) === undefined;
   }
 
   /** The first message at this place, if there is one. It comes as a JSON array, which does not parse when it is cut off. */
-  #peek(place: string, wantedAt: number): Promise<WireMessage | undefined> {
-    return this.#ask(wantedAt, new Attempts('read'), `${place}&limit=1`, 'application/json', async ({ response }) => {
+  #peek(place: string, deadline: Deadline): Promise<WireMessage | undefined> {
+    return this.#ask(deadline, new Attempts('read'), `${place}&limit=1`, 'application/json', async ({ response }) => {
       const list: unknown = await response.json();
       if (!Array.isArray(list)) throw new InvalidAnswer('a list of messages');
       return list.map(checkedMessage)[0];
@@ -183,14 +184,14 @@ export class Reader<T> {
     return this.#last === undefined ? '' : `&last=${this.#last}`;
   }
 
-  async #open(wantedAt: number, tries: Attempts, isTail = this.#follows): Promise<Lines> {
+  async #open(deadline: Deadline, tries: Attempts, isTail = this.#follows): Promise<Lines> {
     const place = this.#place;
     // Nodes refuse a tail that has both `last` and `limit`.
     const isLimited = this.#left < Infinity && !(isTail && place.startsWith('&last'));
     const query = `${place}${isLimited ? `&limit=${this.#left}` : ''}`;
     let isHeldBack = false;
     const type = isTail ? 'text/event-stream' : 'application/x-ndjson';
-    const lines = await this.#ask(wantedAt, tries, query, type, async (answer) => {
+    const lines = await this.#ask(deadline, tries, query, type, async (answer) => {
       const opened = new Lines(answer);
       isHeldBack = isTail && !(await within(this.#source.runtime, firstLineMs, opened.ready, this.#ended.signal));
       // A reader that has no position yet starts over, so it takes the new end too.
@@ -205,14 +206,14 @@ export class Reader<T> {
     this.#source.nodes.failed(lines.url, why);
     if (this.#at === undefined && this.#last === 0) {
       // A list of the last 0 messages is always empty, so the reader needs a position. An empty log is read from its start.
-      this.#at = (await this.#peek('&last=1', wantedAt))?.id;
+      this.#at = (await this.#peek('&last=1', deadline))?.id;
       this.#last = undefined;
     }
-    return this.#open(wantedAt, tries, false);
+    return this.#open(deadline, tries, false);
   }
 
   #ask<R>(
-    wantedAt: number,
+    deadline: Deadline,
     tries: Attempts,
     query: string,
     type: string,
@@ -222,7 +223,7 @@ export class Reader<T> {
     const consistency = this.#isLinearizable ? '&consistency=linearizable' : '';
     return nodes.ask({
       memory,
-      until: (this.#follows ? this.#source.runtime.now() : wantedAt) + this.#timeoutMs,
+      deadline: this.#follows ? new Deadline(this.#source, this.#timeoutMs) : deadline,
       signal: this.#ended.signal,
       tries,
       firstTryMs: firstReadTryMs,

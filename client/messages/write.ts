@@ -1,7 +1,7 @@
 /** Sends one write. Its idempotency key stays the same across retries, so it is committed at most once. */
 
-import type { Call, Nodes, RetriedCall } from '../connection/nodes.ts';
-import type { SessionPosition } from '../connection/sessionPosition.ts';
+import type { Nodes, RetriedCall } from '../connection/nodes.ts';
+import type { Call } from '../connection/request.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
 import { maxJsonLength, maxMessageBytes } from '../limits.ts';
 import type { Position } from '../types.ts';
@@ -9,47 +9,33 @@ import type { Position } from '../types.ts';
 export interface Batch {
   readonly texts: readonly string[];
   readonly jsons: readonly string[];
-  readonly key: string;
-}
-interface Write extends Pick<RetriedCall<unknown>, 'until' | 'signal' | 'tries'> {
-  /** Called before each attempt. */
-  readonly batch: () => Batch;
-  /** A Lamport time before the key's first use. Default: the session's current time. */
-  readonly since?: number | undefined;
 }
 
+/** `batch` is called before each attempt. */
 export function write(
   nodes: Nodes,
-  memory: SessionPosition,
-  { batch, until, signal, tries, since = memory.lamport }: Write,
+  question: Omit<RetriedCall<unknown>, 'call' | 'read'>,
+  batch: () => Batch,
 ): Promise<readonly Position[]> {
   let count = 0;
   return nodes.ask({
-    memory,
-    until,
-    signal,
-    tries,
+    ...question,
     call: (tryMs) => {
-      const { texts, jsons, key } = batch();
+      const { texts, jsons } = batch();
       count = texts.length;
-      const { path, headers, body } = requestOf(texts, jsons);
-      return { path: `${path}?timeout=${tryMs}`, headers: { ...headers, ...keyHeaders(key, since) }, body };
+      return requestOf(texts, jsons, `?timeout=${tryMs}`);
     },
     read: async ({ response }) => positionsIn(await response.json(), count),
   });
 }
 
-/** `since` is the session's Lamport time before the first attempt. It lets a node tell a new key from one it has forgotten. */
-export const keyHeaders = (key: string, since: number): Record<string, string> =>
-  since > 0 ? { 'Idempotency-Key': key, 'Key-Since': String(since) } : { 'Idempotency-Key': key };
-
 /** A single message can be too large as JSON, where a control character takes six bytes, but it always fits as a form. */
-function requestOf(texts: readonly string[], jsons: readonly string[]): Call & { readonly body: string } {
+function requestOf(texts: readonly string[], jsons: readonly string[], query: string): Call {
   const [text = ''] = texts;
   if (texts.length > 1 || (jsons[0]?.length ?? 0) <= maxJsonLength)
-    return { path: '/messages', headers: { 'Content-Type': 'application/json' }, body: `[${jsons.join(',')}]` };
+    return { path: `/messages${query}`, headers: { 'Content-Type': 'application/json' }, body: `[${jsons.join(',')}]` };
   return {
-    path: '/',
+    path: `/${query}`,
     headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
     body: `message=${encodeURIComponent(withBomIfAmbiguous(text))}`,
   };

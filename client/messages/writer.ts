@@ -10,14 +10,16 @@
 import { Attempts } from '../connection/attempts.ts';
 import type { Nodes } from '../connection/nodes.ts';
 import type { SessionPosition } from '../connection/sessionPosition.ts';
+import { WriteKey } from '../connection/writeKey.ts';
 import { LogError, withOutcome } from '../errors.ts';
 import { deadlineCheckMs, maxJoinedBytes, maxMessagesInRequest } from '../limits.ts';
 import { sameRequest } from '../runtime/cloudflare.ts';
+import { Deadline } from '../runtime/deadline.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
 import type { SetLike } from '../runtime/turnoverSet.ts';
 import { onAbort } from '../runtime/waiting.ts';
 import type { AppendOptions, Position } from '../types.ts';
-import { type Batch, byteLength, refusalOf, write } from './write.ts';
+import { byteLength, refusalOf, write } from './write.ts';
 
 /** One call of `append` or `appendBatch`. Its messages are committed atomically, with consecutive ids. */
 interface Item {
@@ -26,7 +28,7 @@ interface Item {
   /** What it adds to a request body, with a comma or bracket after each message. */
   readonly bytes: number;
   readonly key: string | undefined;
-  readonly until: number;
+  readonly deadline: Deadline;
   readonly end: (result: Position[] | LogError) => void;
 }
 
@@ -39,6 +41,7 @@ export interface Busy {
 }
 
 export interface WriterLimits {
+  readonly runtime: Runtime;
   readonly timeoutMs: number;
   readonly bufferLength: number;
   /** The total length buffered by all writers of the client. */
@@ -92,7 +95,7 @@ export class Writer implements Busy {
         jsons,
         bytes: jsons.reduce((sum, json) => sum + byteLength(json) + 1, 0),
         key,
-        until: this.#runtime.now() + (timeoutMs ?? this.#limits.timeoutMs),
+        deadline: new Deadline(this.#limits, timeoutMs),
         end: (result) => {
           if (!this.#open.delete(item)) return;
           held.length -= length;
@@ -105,7 +108,7 @@ export class Writer implements Busy {
       held.length += length;
       this.#open.add(item);
       this.#queue.push(item);
-      this.#lookBy(item.until);
+      this.#lookIn(item.deadline.leftMs);
       if (!this.#limits.busy.has(this)) this.#idle = this.#work();
     });
   }
@@ -121,8 +124,8 @@ export class Writer implements Busy {
     if (![...this.#underWay].some((item) => this.#open.has(item))) this.#stop.abort();
   }
 
-  #lookBy(time: number): void {
-    const at = Math.min(time, this.#runtime.now() + deadlineCheckMs);
+  #lookIn(ms: number): void {
+    const at = this.#runtime.now() + Math.min(ms, deadlineCheckMs);
     if (at >= this.#lookAt) return;
     this.#cancelTimer?.();
     this.#lookAt = at;
@@ -130,10 +133,10 @@ export class Writer implements Busy {
   }
   #look(): void {
     this.#lookAt = Infinity;
-    const now = this.#runtime.now();
-    const late = [...this.#open].filter(({ until }) => until <= now);
+    const late = [...this.#open].filter(({ deadline }) => deadline.leftMs <= 0);
     if (late.length > 0) this.#giveUp(late, (tries) => tries.late);
-    if (this.#open.size > 0) this.#lookBy([...this.#open].reduce((next, { until }) => Math.min(next, until), Infinity));
+    if (this.#open.size > 0)
+      this.#lookIn([...this.#open].reduce((ms, { deadline }) => Math.min(ms, deadline.leftMs), Infinity));
   }
 
   async #work(): Promise<void> {
@@ -175,24 +178,26 @@ export class Writer implements Busy {
   }
 
   #newKey(): string {
-    const [first] = this.#underWay;
-    return first?.key ?? `${this.#name}:${++this.#n}`;
+    return `${this.#name}:${++this.#n}`;
   }
 
   #write(): Promise<readonly Position[]> {
-    let key = this.#newKey();
-    const batch = (): Batch => {
+    const all = [...this.#underWay];
+    const callersKey = all[0]?.key;
+    const memory = this.#memory;
+    const key = new WriteKey(this.#runtime, memory, callersKey ?? this.#newKey(), callersKey === undefined);
+    const deadline = {
+      // Keep trying while any caller waits.
+      get leftMs() {
+        return Math.max(...all.map(({ deadline }) => deadline.leftMs));
+      },
+    };
+    return write(this.#nodes, { memory, key, deadline, signal: this.#stop.signal, tries: this.#tries }, () => {
       // Abandoned appends can be left out only if no earlier attempt may have been committed.
       const items = [...this.#underWay].filter((item) => this.#tries.isDoubtful || this.#open.has(item));
-      if (items.length < this.#underWay.size) key = this.#newKey();
+      if (items.length < this.#underWay.size) key.name = this.#newKey();
       this.#underWay = new Set(items);
-      return { texts: items.flatMap(({ texts }) => texts), jsons: items.flatMap(({ jsons }) => jsons), key };
-    };
-    return write(this.#nodes, this.#memory, {
-      batch,
-      until: Math.max(...[...this.#underWay].map(({ until }) => until)), // Keep trying while any caller waits.
-      signal: this.#stop.signal,
-      tries: this.#tries,
+      return { texts: items.flatMap(({ texts }) => texts), jsons: items.flatMap(({ jsons }) => jsons) };
     });
   }
 }

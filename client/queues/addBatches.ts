@@ -16,8 +16,9 @@ import { InvalidAnswer, LogError, withOutcome } from '../errors.ts';
 import { formatOfBatches, shortestTryMs } from '../limits.ts';
 import { Batcher, type Member, refusedForMs } from '../runtime/batcher.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
+import { type Deadline, deadlineKey, deadlineOf, type StepOptions, withOneDeadline } from '../runtime/deadline.ts';
 import { Stop, whenAborted, within } from '../runtime/waiting.ts';
-import { ask, type Duplicates, EncodedValue, jsonHeaders, type StreamSource } from '../streams/calls.ts';
+import { ask, type Duplicates, jsonType, keyFor, type StreamSource } from '../streams/calls.ts';
 import type { CallOptions } from '../types.ts';
 import type { AddedJobs } from '../wire.ts';
 import { addOne } from './adding.ts';
@@ -39,6 +40,7 @@ interface Add extends Member {
 /** What a node has said about a batch. */
 interface Answer extends AddedJobs {
   readonly headers: ReplyHeaders;
+  readonly wroteAt: number;
 }
 
 interface ClientBatches {
@@ -79,13 +81,13 @@ function join(
   job: PreparedJob,
   options: CallOptions,
 ): Promise<boolean> {
-  const { signal, timeoutMs = source.timeoutMs } = options;
+  const { signal } = options;
   const { id, tenant, priority, values } = job;
   const message = encode(values?.[0]);
   // A `toJSON` that returns nothing leaves a message without a value.
-  if (!message.startsWith('{"value":')) return addAlone({ source, own, job, message, signal }, timeoutMs);
+  if (!message.startsWith('{"value":')) return addAlone({ source, own, job, message, signal }, options);
   const json = `${JSON.stringify({ id, tenant, priority }).slice(0, -1)},${message.slice(1)}`;
-  const batcher = batcherFor(source, queueNameOf(job.stream) as string, timeoutMs);
+  const batcher = batcherFor(source, queueNameOf(job.stream) as string, options);
   return new Promise((resolve, reject) => batcher.add({ json, source, own, job, message, signal, resolve, reject }));
 }
 
@@ -96,21 +98,22 @@ function sendOpen({ nodes }: StreamSource): void {
 
 function addAlone(
   { source, own, job, message, signal }: Pick<Add, 'source' | 'own' | 'job' | 'message' | 'signal'>,
-  timeoutMs: number,
+  bounds: StepOptions,
 ): Promise<boolean> {
-  const encoded = { ...job, values: [new EncodedValue(message)] };
-  const options = { ...(signal && { signal }), timeoutMs };
+  const encoded = { ...job, jsons: [message] };
+  const options = withOneDeadline(source, { ...bounds, signal });
   return own ? own.add(source, encoded, options) : addOne(source, encoded, options, {});
 }
 
-function batcherFor({ nodes, runtime, memory }: StreamSource, queue: string, timeoutMs: number): Batcher<Add> {
+function batcherFor({ nodes, runtime, memory }: StreamSource, queue: string, options: StepOptions): Batcher<Add> {
   const client = ofClient.get(nodes) ?? { batchers: new Map<string, Batcher<Add>>(), refusedUntil: 0 };
-  const key = `${queue} ${timeoutMs} ${memory.sharingKey}`;
+  // A call that is under way has a `timeoutMs` too, but that does not say whether a sleep extends it.
+  const key = `${queue} ${options.timeoutMs} ${deadlineKey in options} ${memory.sharingKey}`;
   const known = client.batchers.get(key);
   if (known) return known;
   const batcher = new Batcher<Add>(
     runtime,
-    ({ source }) => new AddBatch(source, client, queue, timeoutMs).send,
+    ({ source }) => new AddBatch(source, client, queue, deadlineOf(source, options)).send,
     () => client.batchers.delete(key),
   );
   client.batchers.set(key, batcher);
@@ -124,16 +127,16 @@ class AddBatch {
   readonly #source: StreamSource;
   readonly #client: ClientBatches;
   readonly #queue: string;
-  readonly #until: number;
+  readonly #deadline: Deadline;
   readonly #stop = new Stop();
   #isSent = false;
   #ended: (() => void) | undefined;
 
-  constructor(source: StreamSource, client: ClientBatches, queue: string, timeoutMs: number) {
+  constructor(source: StreamSource, client: ClientBatches, queue: string, deadline: Deadline) {
     this.#source = source;
     this.#client = client;
     this.#queue = queue;
-    this.#until = source.runtime.now() + timeoutMs;
+    this.#deadline = deadline;
     this.idle = new Promise((resolve) => {
       this.#ended = resolve;
     });
@@ -145,7 +148,7 @@ class AddBatch {
   }
 
   get #leftMs(): number {
-    return this.#until - this.#source.runtime.now();
+    return this.#deadline.leftMs;
   }
 
   readonly send = async (all: readonly Add[]): Promise<void> => {
@@ -159,7 +162,9 @@ class AddBatch {
       const alone = canBatch && adds.length > 1 ? await this.#addTogether(adds) : adds;
       if (this.#stop.aborted) throw new Attempts('write').aborted(this.#stop.reason);
       unsubscribe();
-      await Promise.all(alone.map((add) => addAlone(add, this.#leftMs).then(add.resolve, add.reject)));
+      await Promise.all(
+        alone.map((add) => addAlone(add, { [deadlineKey]: this.#deadline }).then(add.resolve, add.reject)),
+      );
     } catch (error) {
       unsubscribe();
       for (const { reject } of all) reject(errorForOne(error));
@@ -212,21 +217,24 @@ class AddBatch {
   #ask(adds: readonly Add[]): Promise<Answer> {
     // The write must come after all that any of the sessions has seen.
     const memory = new SessionPosition(this.#source.memory.bookmark);
-    for (const add of adds) memory.noteTime(add.source.memory.lamport);
+    for (const { source } of adds) {
+      memory.noteTime(source.memory.lamport);
+      memory.wroteAt = Math.max(memory.wroteAt, source.memory.wroteAt);
+    }
     const source = { ...this.#source, memory };
-    const headers = jsonHeaders(source);
     const body = `{"jobs":[${adds.map(({ json }) => json)}]}`;
     const tries = new Attempts('write');
     return ask(source, {
-      until: this.#until,
+      deadline: this.#deadline,
+      key: keyFor(source),
       signal: this.#stop,
       tries,
       hasFallback: () => !tries.isDoubtful,
-      call: (tryMs) => ({ path: `/v1/queues/${this.#queue}/add-many?timeout=${tryMs}`, headers, body }),
+      call: (tryMs) => ({ path: `/v1/queues/${this.#queue}/add-many?timeout=${tryMs}`, headers: jsonType, body }),
       read: async ({ response }) => {
         const { known, left_out } = Object(await response.json());
         if (!Array.isArray(known) || !Array.isArray(left_out)) throw new InvalidAnswer();
-        return { known, left_out, headers: response.headers };
+        return { known, left_out, headers: response.headers, wroteAt: memory.wroteAt };
       },
     });
   }
@@ -240,6 +248,7 @@ function settle(adds: readonly Add[], answer: Answer): Add[] {
   for (const [place, { source, resolve }] of adds.entries()) {
     if (memory !== source.memory) source.memory.noteAnswer(answer.headers);
     memory = source.memory;
+    memory.wroteAt = answer.wroteAt;
     if (!leftOut.has(place)) resolve(!known.has(place));
   }
   return adds.filter((_, place) => leftOut.has(place));

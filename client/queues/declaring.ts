@@ -1,12 +1,13 @@
 /** Declares a queue, which tells the nodes that its streams hold jobs. */
 import type { Nodes } from '../connection/nodes.ts';
 import { firstTryMs } from '../limits.ts';
+import { withOneDeadline } from '../runtime/deadline.ts';
 import { askLines } from '../streams/lines.ts';
-import { warnUser } from '../streams/warning.ts';
 import type { CallOptions } from '../types.ts';
 import type { QueueBody } from '../wire.ts';
 import type { QueueContext, QueueSettings, WorkerContext } from './context.ts';
 import { askQueue } from './requests.ts';
+import type { queueWarnings } from './warnings.ts';
 
 /** After a failure, a producer tries again this much later. The cluster may have been upgraded by then. */
 const repeatAfterMs = 10_000;
@@ -35,13 +36,13 @@ export async function declareIfUsed(context: QueueContext, options: CallOptions)
 
 /**
  * Runs a producer's write. A client's first one declares the queue at the same time. The write neither waits for that nor depends on
- * it, because the nodes also take over the jobs that were added earlier. If `check` resolves with false, a later write repeats this.
+ * it, because the nodes also take over the jobs that were added earlier. If it is too early to check the cleanup, a later write repeats this.
  */
 export function whileDeclaring<R>(
   context: WorkerContext,
   options: CallOptions,
   write: () => Promise<R>,
-  check?: (context: WorkerContext, queue: QueueSettings, bounds: CallOptions) => Promise<boolean>,
+  warnings: typeof queueWarnings | undefined,
 ): Promise<R> {
   const source = context.source();
   const { nodes, runtime, timeoutMs } = source;
@@ -51,21 +52,19 @@ export function whileDeclaring<R>(
   if (now < (times.get(name) ?? now)) return write();
   if (times.size === maxRemembered) times.clear();
   nextTimes.set(nodes, times.set(name, now + repeatAfterMs));
-  const bounds = { ...options, timeoutMs: Math.min(options.timeoutMs ?? timeoutMs, firstTryMs) };
+  const bounds = withOneDeadline(source, {
+    signal: options.signal,
+    timeoutMs: Math.min(options.timeoutMs ?? timeoutMs, firstTryMs),
+  });
   const declaring = declareQueue(context, bounds)
-    .then((queue) => !check || check(context, queue, bounds))
+    .then((queue) => !warnings || warnings.checkCleanup(context, queue, bounds))
     .then(
       (isSettled) => isSettled && times.set(name, Infinity),
       (error) => {
         // The write goes ahead, because its jobs can still run once the name or a group is free.
         if (error.code !== 'GROUP_DIFFERS' && error.code !== 'GROUP_LIMIT') return;
         times.set(name, Infinity);
-        // A worker may have room for a queue that a producer has none for.
-        const warning =
-          error.code === 'GROUP_LIMIT'
-            ? `the jobs of the queue ${name} must wait: ${error.message}. ${error.hint}`
-            : `no worker can run the jobs of the queue ${name}: ${error.message}`;
-        warnUser(source, warning);
+        warnings?.warnOfRefusal(source, name, error);
       },
     );
   lastDeclarations.set(nodes, declaring);

@@ -40,10 +40,10 @@ export const isWake = (message: unknown): message is WakeMessage => Object(messa
 export const scheduleTtlSeconds = 86_400;
 
 export class Layout {
-  readonly name: string;
-  readonly prefix: string;
+  declare readonly name: string;
+  declare readonly prefix: string;
   /** The limits for finished jobs. */
-  readonly finish: Append['finish'];
+  declare readonly finish: Append['finish'];
 
   constructor(name: string, keepSeconds: number, keepStreams: number) {
     this.name = name;

@@ -1,9 +1,11 @@
 /** Implements the calls to a queue as a whole: counting, listing, pausing, and acting on many jobs. They need log format 8. */
+
 import { jobStates } from '../../actors/protocol/jobs/names.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
+import { withOneDeadline } from '../runtime/deadline.ts';
 import { sleep } from '../runtime/waiting.ts';
-import { jsonHeaders, withOneDeadline } from '../streams/calls.ts';
+import { keyFor } from '../streams/calls.ts';
 import type { CallOptions } from '../types.ts';
 import type { CountedQueue, JobCount, JobFilterBody, JobPage } from '../wire.ts';
 import { listedJobOf } from './answers.ts';
@@ -25,10 +27,10 @@ async function askPatiently<Answer>(
   const source = context.source();
   const bounds = withOneDeadline(source, options);
   const tries = new Attempts(request.body ? 'write' : 'read');
-  const headers = jsonHeaders(source);
+  const key = keyFor(source);
   for (let hasDeclared = false; ; ) {
     try {
-      return await askQueue<Answer>(context, { ...request, headers, tries }, bounds);
+      return await askQueue<Answer>(context, { ...request, key, tries }, bounds);
     } catch (error) {
       const { code } = error as LogError;
       if (code === 'QUEUE_NOT_FOUND' && !hasDeclared) {
@@ -39,7 +41,7 @@ async function askPatiently<Answer>(
       }
       // Workers make room for more letters by running those that wait.
       const willPass = code === 'QUEUE_NOT_READY' || code === 'LETTER_LIMIT';
-      if (!willPass || (bounds.timeoutMs as number) < 2 * pauseMs) throw error;
+      if (!willPass || bounds.timeoutMs < 2 * pauseMs) throw error;
       await sleep(source.runtime, pauseMs, options.signal);
     }
   }

@@ -3,7 +3,7 @@
 import { ownWorkMs } from '../limits.ts';
 import { withinSignals } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
-import { mayTake, type OwnAppend, reserveIn, type Taker } from '../streams/shortcuts.ts';
+import { mayTake, reserveIn, type Taker, withTake } from '../streams/shortcuts.ts';
 import type { CallOptions } from '../types.ts';
 import { addOne } from './adding.ts';
 import type { Ending } from './ending.ts';
@@ -19,8 +19,7 @@ export class OwnJobs {
     const take = mayTake(source, options) ? reserveIn(this.takers) : undefined;
     if (!take) return addOne(source, job, options, {});
     try {
-      const taking: PreparedJob & OwnAppend = { ...job, shortcut: { take } };
-      return await addOne(source, taking, options, {});
+      return await addOne(source, withTake(job, take), options, {});
     } finally {
       if (take.lease)
         this.outcomes.set(job.stream, new Promise((resolve) => (take.onSettled = this.#ending(job.stream, resolve))));

@@ -129,7 +129,6 @@ export class Polls {
     const watchdog = new Watchdog(this.#source.nodes);
     const body = JSON.stringify({ ids: [...new Set([...waits].map(({ id }) => id))] } satisfies JobIdsBody);
     return ask(this.#source, {
-      until: Infinity,
       signal: stop,
       tries: new Attempts('read'),
       firstTryMs: longPollMs,

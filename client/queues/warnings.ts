@@ -1,6 +1,7 @@
 /** Warns a producer of options that do not have the effect that it expects. Only the full client has this. */
 
 import { keyOf, queueNameOf } from '../../actors/protocol/jobs/names.ts';
+import type { LogError } from '../errors.ts';
 import { lacksRight, type StreamSource } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import { warnOfSchedules } from '../streams/scheduleWarnings.ts';
@@ -53,4 +54,14 @@ async function checkSchedule(source: StreamSource, append: Append, options: Call
     );
 }
 
-export const queueWarnings = { checkCleanup, checkSchedule, bullNames };
+/** Call this if a producer could not declare its queue, because of another group or the limit on groups. */
+function warnOfRefusal(source: StreamSource, name: string, { code, message, hint }: LogError): void {
+  // A worker may have room for a queue that a producer has none for.
+  const warning =
+    code === 'GROUP_LIMIT'
+      ? `the jobs of the queue ${name} must wait: ${message}. ${hint}`
+      : `no worker can run the jobs of the queue ${name}: ${message}`;
+  warnUser(source, warning);
+}
+
+export const queueWarnings = { warnOfRefusal, checkCleanup, checkSchedule, bullNames };

@@ -35,10 +35,8 @@ export function bufferedRandom(): number {
   return (randomWords[--wordsLeft] as number) / 2 ** 32;
 }
 
-/** It is taken now, because a test may fake it later. */
-const atEndOfTurn: typeof soon = (isNode && Reflect.get(globalThis, 'setImmediate')) || soon;
-
-export const standardRuntime: Runtime = {
+/** A page has no batches, so its bundle needs no better `afterTurn` than this. */
+export const pageRuntime: Runtime = {
   now: () => Date.now(),
   monotonicNow: () => performance.now(),
   setTimer: (ms, callback, isBackground) => {
@@ -46,13 +44,20 @@ export const standardRuntime: Runtime = {
     if (isBackground) Object(timer).unref?.();
     return () => clearTimeout(timer);
   },
-  afterTurn: (callback) => atEndOfTurn(callback),
+  afterTurn: (callback) => soon(callback),
   random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
   fetch: (url, init) => fetch(url, init),
   openSocket: openWebSocket,
   // biome-ignore lint/suspicious/noConsole: every runtime has a console, and not every one has stderr
   warn: (text) => console.error('%s', text),
 };
+
+/** `setImmediate` is taken now, because a test may fake it later. */
+function withTurnsOfNode(runtime: Runtime): Runtime {
+  const atEndOfTurn: typeof soon = (isNode && Reflect.get(globalThis, 'setImmediate')) || soon;
+  return { ...runtime, afterTurn: (callback) => atEndOfTurn(callback) };
+}
+export const standardRuntime: Runtime = /* @__PURE__ */ withTurnsOfNode(pageRuntime);
 
 /** Returns 32 random bits for each of `words`, as letters and digits. */
 export const randomName = (runtime: Runtime, words = 4): string =>

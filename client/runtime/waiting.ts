@@ -1,13 +1,14 @@
 /** Waiting for time to pass or for a signal to abort. */
 
+import { sleptAfterMs } from '../limits.ts';
 import type { Runtime } from './runtime.ts';
 import type { SetLike } from './turnoverSet.ts';
 
 /** An `AbortController` and its signal in one. Making a real signal takes longer than all the rest of a call on a socket. */
 export class Stop {
   aborted = false;
-  reason: unknown;
-  readonly callbacks: SetLike<() => void>;
+  declare reason: unknown;
+  declare readonly callbacks: SetLike<() => void>;
 
   /** A stop that outlives very many calls should get a `TurnoverSet`. */
   constructor(callbacks: SetLike<() => void> = new Set()) {
@@ -67,6 +68,26 @@ export function whenAborted(signal: Signal | undefined, callback: () => void): (
   return onAbort(signal, callback);
 }
 
+const wakeTimes = new WeakMap<Runtime, number>();
+/** The wall time at which a wait has last shown that the program had stood still, or 0. */
+export const wakeTimeOf = (runtime: Runtime): number => wakeTimes.get(runtime) ?? 0;
+
+/** A timer that notes a sleep of the program when it fires or is cancelled. So finding a sleep takes no timer of its own. */
+function setWatchfulTimer(runtime: Runtime, ms: number, callback: () => void): () => void {
+  let dueAt = runtime.now() + ms;
+  const end = (): void => {
+    const now = runtime.now();
+    if (now > dueAt + sleptAfterMs) wakeTimes.set(runtime, now);
+    dueAt = Infinity;
+    cancelTimer();
+  };
+  const cancelTimer = runtime.setTimer(ms, () => {
+    end();
+    callback();
+  });
+  return end;
+}
+
 /** Resolves early, and does not reject, when the signal aborts. */
 export const sleep = (runtime: Runtime, ms: number, signal?: Signal): Promise<void> =>
   within(runtime, ms, new Promise<void>(() => {}), signal);
@@ -79,7 +100,8 @@ export function within<R>(runtime: Runtime, ms: number, promise: Promise<R>, sig
       unsubscribe();
       resolve(undefined); // This has no effect if the promise has settled first.
     };
-    const cancelTimer = ms === Infinity ? undefined : runtime.setTimer(Math.min(Math.max(ms, 0), 2 ** 31 - 1), end);
+    const cancelTimer =
+      ms === Infinity ? undefined : setWatchfulTimer(runtime, Math.min(Math.max(ms, 0), 2 ** 31 - 1), end);
     const unsubscribe = onAbort(signal, end);
     if (signal?.aborted) end();
     promise.then(resolve, reject).finally(end);
@@ -100,23 +122,25 @@ export function withinSignals<R>(
   });
 }
 
+export const noDeadline: { readonly leftMs: number } = { leftMs: Infinity };
+
 /** A timer that is this late has been held up by the program itself. */
 export const blockedAfterMs = 250;
 
 /**
  * A timer for giving up on an answer. After the event loop was blocked, timers fire before anything is read, although the answer may
- * have arrived long ago. So this one then waits a little longer, but never beyond `until` on the wall clock.
+ * have arrived long ago. So this one then waits a little longer, but never beyond the deadline.
  */
-export function setPatientTimer(runtime: Runtime, ms: number, giveUp: () => void, until = Infinity): () => void {
+export function setPatientTimer(runtime: Runtime, ms: number, giveUp: () => void, deadline = noDeadline): () => void {
   let dueAt = runtime.monotonicNow() + ms;
   const fire = (): void => {
     const now = runtime.monotonicNow();
-    const moreMs = now > dueAt + blockedAfterMs ? Math.min(blockedAfterMs, until - runtime.now()) : 0;
+    const moreMs = now > dueAt + blockedAfterMs ? Math.min(blockedAfterMs, deadline.leftMs) : 0;
     if (moreMs <= 0) return giveUp();
     dueAt = now + moreMs;
-    cancelTimer = runtime.setTimer(moreMs, fire);
+    cancelTimer = setWatchfulTimer(runtime, moreMs, fire);
   };
-  let cancelTimer = runtime.setTimer(ms, fire);
+  let cancelTimer = setWatchfulTimer(runtime, ms, fire);
   return () => cancelTimer();
 }
 

@@ -19,10 +19,11 @@ import {
   modificationChecks,
   repeatWindow,
 } from '../limits.ts';
+import { deadlineOf, withOneDeadline } from '../runtime/deadline.ts';
 import { isBytes } from '../runtime/realms.ts';
 import { onAbort, sleep, whenAborted, within } from '../runtime/waiting.ts';
 import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource, unreachedOffset } from '../streams/calls.ts';
-import { forAllPages, type Page, readPages } from '../streams/reader.ts';
+import { type Page, readPages } from '../streams/reader.ts';
 import type { Append, AppendOptions, CallOptions, Command, Logic, Replica, StreamReadOptions } from '../types.ts';
 import { Snapshots } from './snapshots.ts';
 import { differenceOf, frozen, modifies } from './states.ts';
@@ -109,8 +110,9 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   static sendAll<S, E>(
     source: StreamSource,
     sends: readonly (readonly [Replica<S, E>, Command<S, E>])[],
-    { key, signal, timeoutMs = source.timeoutMs }: AppendOptions,
+    options: AppendOptions,
   ): Promise<S[]> {
+    const { key, signal } = options;
     const replicas = sends.map(([replica]) => {
       const own = replica as StreamReplica<S, E>;
       if (own.#source.nodes === source.nodes) return own;
@@ -118,12 +120,11 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     });
     const commands = sends.map(([, command]) => command);
     const { runtime } = source;
-    const until = runtime.now() + timeoutMs;
-    const options = (): CallOptions => ({ ...(signal && { signal }), timeoutMs: until - runtime.now() });
+    const bounds = withOneDeadline(source, options);
     /** A wait must leave time for the call that follows it. */
-    const shortened = (ms: number): number => Math.min(ms, (until - runtime.now()) / 2);
+    const shortened = (ms: number): number => Math.min(ms, bounds.timeoutMs / 2);
     const catchUp = (some: typeof replicas, outcome: Outcome | undefined): Promise<unknown> =>
-      Promise.all(some.map((replica) => replica.#read(false, options()))).catch((error) => {
+      Promise.all(some.map((replica) => replica.#read(false, bounds))).catch((error) => {
         throw withOutcome(error, outcome);
       });
 
@@ -131,7 +132,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     const keyed =
       key === undefined ? {} : { key: `${key}@${hashOf(`${replicas.map((each) => each.#stream).sort()}`)}` };
     const append = (appends: readonly Append[]): Promise<string[] | LogError> =>
-      appendAll(source, appends, { ...options(), ...keyed }).catch((error: LogError) => error);
+      appendAll(source, appends, { ...bounds, ...keyed }).catch((error: LogError) => error);
     /**
      * Resolves with the newest states if a send with this key is committed. A repeat expects a later offset than the first send did,
      * so nodes take it for another write. They also say KEY_REUSED while a write that they refuse is in flight, so we ask twice.
@@ -145,7 +146,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
         await catchUp(replicas, 'unknown');
         if (!isLast) continue;
         for (const [i, each] of replicas.entries())
-          if (!(await each.#hasRecently(commands[i] as Command<S, E>, options()))) throw answer;
+          if (!(await each.#hasRecently(commands[i] as Command<S, E>, bounds))) throw answer;
         return replicas.map(({ state }) => state);
       }
       return undefined;
@@ -167,7 +168,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     const turn = Promise.all(replicas.map((replica) => replica.#queue));
     const run = async (): Promise<S[]> => {
       const tries = new Attempts('write');
-      if (!(await within(runtime, timeoutMs, turn, signal)))
+      if (!(await deadlineOf(source, bounds).wait(turn, signal)))
         throw signal?.aborted ? tries.aborted(signal.reason) : tries.late;
       for (let round = 0; ; round++) {
         let decisions: Decision<S>[];
@@ -188,7 +189,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
         const states = isReused && (await repeated());
         if (states) return states;
         // An attempt just before the deadline would only leave the outcome unknown.
-        if (!(isOvertaken(result) || isReused) || until - runtime.now() < 2 * maxConflictPauseMs) throw result;
+        if (!(isOvertaken(result) || isReused) || bounds.timeoutMs < 2 * maxConflictPauseMs) throw result;
         for (const [i, replica] of replicas.entries())
           if (replica.#stream === result.stream) replica.#checkTail(result.tail, appends[i]?.expected as string);
         await catchUp(replicas, result.outcome);
@@ -273,8 +274,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
 
   #pages(options: StreamReadOptions, follows = false): AsyncIterable<Page<E>> {
     const source = { ...this.#source, closing: this.#ended.signal };
-    // Only a send has a timeout of its own.
-    return readPages(source, this.#stream, options.timeoutMs ? forAllPages(source, options) : options, follows);
+    return readPages(source, this.#stream, options, follows);
   }
 
   #fold({ messages, next, headers }: Page<E>): void {

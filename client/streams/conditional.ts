@@ -2,9 +2,11 @@
  * Appends with `ifNew` and `also`. Nodes know neither: `ifNew` goes as `expected: '-1'`, and if that is refused, the write is repeated
  * without the append. A round begins only after the previous one has failed for good, so at most one of them is committed.
  */
+
 import type { LogError } from '../errors.ts';
+import { withOneDeadline } from '../runtime/deadline.ts';
 import type { Append, AppendOptions, CallOptions } from '../types.ts';
-import { appendAll, isMissing, isOvertaken, type StreamSource, withOneDeadline } from './calls.ts';
+import { appendAll, isMissing, isOvertaken, type StreamSource } from './calls.ts';
 import { readPages } from './reader.ts';
 
 export const isConditional = ({ ifNew, also }: Append): boolean => ifNew === true || also !== undefined;

@@ -108,7 +108,7 @@ class Followers implements Pacer {
   #waiter<R>(
     name: string,
     ended: AbortSignal,
-    longPoll: (isSurplus: boolean) => Promise<R>,
+    longPoll: PageCalls<R>['wait'],
     read: () => Promise<R>,
   ): () => Promise<R> {
     const { runtime } = this.#source;
@@ -144,11 +144,11 @@ class Followers implements Pacer {
       if (hasRoom()) {
         unpark();
         this.#longPolls++;
-        return longPoll(false).finally(() => this.#longPolls--);
+        return longPoll().finally(() => this.#longPolls--);
       }
       if (!this.#isCrowded) {
         try {
-          return await longPoll(true);
+          return await longPoll(lacksRoom);
         } catch (error) {
           if (ended.aborted || !lacksRoom(error as LogError)) throw error;
           this.#warnOnce(error);

@@ -8,14 +8,16 @@
  */
 
 import { Attempts } from '../connection/attempts.ts';
+import type { LacksRoom } from '../connection/failure.ts';
 import type { Reply, ReplyHeaders } from '../connection/request.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
 import { firstReadTryMs, longPollMs, maxLast } from '../limits.ts';
 import { iterate } from '../messages/iteration.ts';
+import { deadlineOf, withOneDeadline } from '../runtime/deadline.ts';
 import { isDate } from '../runtime/realms.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
-import { ask, isOffset, pathOf, type StreamSource, tooOld, withOneDeadline } from './calls.ts';
+import { ask, isOffset, pathOf, type StreamSource, tooOld } from './calls.ts';
 import { envelopeOf } from './envelope.ts';
 
 export interface Page<V> {
@@ -34,7 +36,7 @@ export interface Pacer {
 export interface PageCalls<R> {
   readonly read: (parameter?: string) => Promise<R>;
   /** An up-to-date follower waits for its next page with this. That page may be empty. */
-  readonly wait: (isSurplus?: boolean) => Promise<R>;
+  readonly wait: (lacksRoom?: LacksRoom) => Promise<R>;
 }
 
 export interface PageOptions extends StreamReadOptions {
@@ -55,12 +57,6 @@ export const readStream = <V>(...reading: Reading): AsyncIterable<Envelope<V>> =
 export const readPages = <V>(...reading: Reading): AsyncIterable<Page<V>> =>
   read((page: Page<V>) => [page], ...reading);
 
-/** The timeout of a read applies to each of its pages. With these options, it applies to all of them together. */
-export function forAllPages(source: StreamSource, options: StreamReadOptions): StreamReadOptions {
-  const { timeoutMs: _, ...others } = options;
-  return Object.assign(withOneDeadline(source, options), others);
-}
-
 /** Resolves with all messages of a read, within one timeout. */
 export async function readAll<V>(
   source: StreamSource,
@@ -68,7 +64,8 @@ export async function readAll<V>(
   options: StreamReadOptions,
 ): Promise<Envelope<V>[]> {
   const messages: Envelope<V>[] = [];
-  for await (const message of readStream<V>(source, name, forAllPages(source, options), false)) messages.push(message);
+  const bounded = { ...options, ...withOneDeadline(source, options) };
+  for await (const message of readStream<V>(source, name, bounded, false)) messages.push(message);
   return messages;
 }
 
@@ -88,20 +85,19 @@ function read<V, Item>(
   let isComplete = false;
 
   /** The node refuses options that do not go together, so all are passed on. */
-  async function fetchPage(parameter = '', waitMs = 0, isSurplus = false): Promise<Page<V>> {
+  async function fetchPage(parameter = '', waitMs = 0, lacksRoom?: LacksRoom): Promise<Page<V>> {
     let query = `&envelope=true${parameter}`;
     if (options.touches === false) query += '&touch=false';
     if (after !== undefined) query += `&offset=${encodeURIComponent(after)}`;
     if (before !== undefined) query += `&before=${encodeURIComponent(before)}`;
     const times = timeParameter('since', since) + timeParameter('until', options.until);
     query += times;
-    const { timeoutMs = follows ? Infinity : source.timeoutMs } = options;
     const page = await ask(source, {
-      until: source.runtime.now() + timeoutMs + waitMs,
+      deadline: deadlineOf(source, follows ? { timeoutMs: (options.timeoutMs ?? Infinity) + waitMs } : options),
       signal: ended.signal,
       tries: new Attempts('read'),
       firstTryMs: firstReadTryMs + waitMs,
-      isSurplus,
+      lacksRoom,
       watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
       call: (tryMs) => ({ path: `${path}?timeout=${tryMs}${query}` }),
       read: ({ response }) => pageIn<V>(response, name, after, before),
@@ -117,7 +113,7 @@ function read<V, Item>(
 
   const direct: PageCalls<Page<V>> = {
     read: fetchPage,
-    wait: (isSurplus) => fetchPage('&live=long-poll', longPollMs, isSurplus),
+    wait: (lacksRoom) => fetchPage('&live=long-poll', longPollMs, lacksRoom),
   };
   const calls = options.pacer?.pace(name, ended.signal, direct) ?? direct;
 

@@ -42,9 +42,16 @@ export function reserveIn(takers: Iterable<Taker>): Reservation | undefined {
 }
 
 export interface OwnAppend extends Append {
-  /** It has one of the two. `handledJson` is the member `handled` of the append. */
-  readonly shortcut?: { readonly take?: Reservation; readonly handledJson?: string };
+  /** The JSON of those of its values that have been encoded already. */
+  readonly jsons?: readonly (string | undefined)[];
+  /** `json` is the append's member `take` or `handled`, with a comma before it. */
+  readonly shortcut?: { readonly json: string; readonly take?: Reservation };
 }
+
+export const withTake = <A extends Append>(append: A, take: Reservation): A & OwnAppend => ({
+  ...append,
+  shortcut: { json: `,"take":${JSON.stringify(take.terms)}`, take },
+});
 
 /** Gives each lease in an answer's `taken` to the reservation of its append. */
 export function noteTaken(appends: readonly OwnAppend[], taken: unknown): void {

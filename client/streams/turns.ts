@@ -2,7 +2,8 @@
 import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
-import { type Signal, within } from '../runtime/waiting.ts';
+import { deadlineOf } from '../runtime/deadline.ts';
+import type { Signal } from '../runtime/waiting.ts';
 import type { AppendOptions } from '../types.ts';
 import type { StreamSource } from './calls.ts';
 
@@ -36,12 +37,12 @@ export class Turns {
     options: TurnOptions,
     call: () => Promise<R>,
   ): Promise<R> {
-    const { runtime } = source;
-    const { signal, timeoutMs = source.timeoutMs } = options;
-    const halfTime = runtime.now() + timeoutMs / 2;
-    if (await within(runtime, timeoutMs, earlier, signal)) {
+    const { signal } = options;
+    const deadline = deadlineOf(source, options);
+    const halfMs = deadline.leftMs / 2;
+    if (await deadline.wait(earlier, signal)) {
       // A call that has spent most of its time here must not blame the nodes.
-      const isLate = runtime.now() > halfTime;
+      const isLate = deadline.leftMs < halfMs;
       return call().catch((error) => {
         throw isLate && error?.code === 'TIMEOUT' ? new LogError('TIMEOUT', this.#lateText, error) : error;
       });

@@ -1,7 +1,7 @@
 /** Implements `group()`: an operator's calls to a consumer group. Only the full client has them. */
 
 import { InvalidAnswer } from '../errors.ts';
-import { confirmed, jsonHeaders, jsonType, type StreamSource, tooOld, write } from '../streams/calls.ts';
+import { confirmed, jsonType, keyFor, type StreamSource, tooOld, write } from '../streams/calls.ts';
 import { envelopeOf } from '../streams/envelope.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions, DeadLetter, Group, LetterChoice } from '../types.ts';
@@ -21,9 +21,10 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
     (action: string) =>
     async (options: LetterChoice = {}): Promise<void> => {
       const source = sourceNow();
-      const [headers, body] = [jsonHeaders(source), bodyOf(options)];
+      const body = bodyOf(options);
       return write(source, options, {
-        call: (tryMs) => ({ path: `${path}/${action}?timeout=${tryMs}`, headers, body }),
+        key: keyFor(source),
+        call: (tryMs) => ({ path: `${path}/${action}?timeout=${tryMs}`, headers: jsonType, body }),
         read: confirmed,
       });
     };

@@ -3,7 +3,8 @@
 import type { AnyEventObject, AnyMachineSnapshot } from 'xstate';
 import { Attempts } from '../connection/attempts.ts';
 import { LogError, withOutcome } from '../errors.ts';
-import { onAbort, whenAborted, within } from '../runtime/waiting.ts';
+import { deadlineOf } from '../runtime/deadline.ts';
+import { onAbort, whenAborted } from '../runtime/waiting.ts';
 import { readStream } from '../streams/reader.ts';
 import type { AppendOptions, Envelope, Replica } from '../types.ts';
 import { type Bounds, beforeWriting, notStarted } from './calls.ts';
@@ -67,9 +68,9 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
   ): Promise<AnyMachineSnapshot> {
     const instances = this.#instances;
     const stream = this.#stream;
-    const { signal, timeoutMs = 0 } = bounds();
+    const { signal } = bounds();
     const tries = new Attempts('write');
-    if (!(await within(instances.source.runtime, timeoutMs, turn, signal)))
+    if (!(await deadlineOf(instances.source, bounds()).wait(turn, signal)))
       throw signal?.aborted ? tries.aborted(signal.reason) : tries.late;
     this.#ended.signal.throwIfAborted();
     // A send has its own history, so that the replica's sees each message, and tells the subscribers.

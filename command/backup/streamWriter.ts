@@ -4,11 +4,10 @@
  * What the stream already has is compared instead of written, and every append expects the tail that the previous one left. Its timers
  * are set right after its messages, because they keep it from expiring.
  */
-import { randomUUID } from 'node:crypto';
 import { isJson } from '../../actors/protocol/streams/envelopes.ts';
 import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
 import type { ListedStream } from '../../client/node.ts';
-import { type Call, objectIn, pathOf } from '../../client/raw.ts';
+import { objectIn, pathOf } from '../../client/raw.ts';
 import {
   isMissing,
   isSchedule,
@@ -16,6 +15,7 @@ import {
   type SavedTimer,
   type StreamCalls,
   type StreamSettings,
+  type WriteCall,
   withUpgradeHint,
 } from '../shared/streamCalls.ts';
 import { haveSameLimits, type KeepLimits } from './savedFinish.ts';
@@ -182,7 +182,7 @@ export class StreamWriter {
   }
 
   /** Resolves with the stream's new tail. */
-  #send(call: Call): Promise<string> {
+  #send(call: WriteCall): Promise<string> {
     return this.#plan.calls.write(
       call,
       ({ headers }, text) => headers.get('Stream-Next-Offset') ?? objectIn(text).offsets?.[0],
@@ -207,8 +207,7 @@ export class StreamWriter {
       path: string,
       body: string | Uint8Array<ArrayBuffer>,
       headers: Record<string, string>,
-    ): Promise<string> =>
-      this.#send({ path, method: 'POST', body, headers: { ...headers, 'Idempotency-Key': randomUUID() } });
+    ): Promise<string> => this.#send({ path, method: 'POST', body, headers, isKeyed: true });
     const direct = { 'Content-Type': content_type, 'Stream-Expected-Offset': expected };
     const [first = ''] = values;
     // A JSON stream takes an array for a list of messages.

@@ -1,6 +1,5 @@
 /** The routes below `/v1/queues`, with the fields that a node sends. Before log format 8, all of them reject with FORMAT_TOO_OLD. */
 
-import { randomUUID } from 'node:crypto';
 import { elementsOf, membersOf, oneLine } from '../../actors/protocol/formats/json.ts';
 import { askLines, objectIn } from '../../client/raw.ts';
 import type { JobCount, JobFilterBody, JobPage, QueueJson } from '../../client/wire.ts';
@@ -39,9 +38,12 @@ export function stepOfAction(
   action: 'retry' | 'cancel',
   body: JobFilterBody,
 ): Promise<JobCount> {
-  const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID() };
-  return calls.write({ path: `/v1/queues/${queue}/${action}`, headers, body: JSON.stringify(body) }, (_, text) => {
-    const { count, cursor } = objectIn(text);
-    return Number.isInteger(count) && isCursor(cursor) ? { count, cursor } : undefined;
-  });
+  const headers = { 'Content-Type': 'application/json' };
+  return calls.write(
+    { path: `/v1/queues/${queue}/${action}`, isKeyed: true, headers, body: JSON.stringify(body) },
+    (_, text) => {
+      const { count, cursor } = objectIn(text);
+      return Number.isInteger(count) && isCursor(cursor) ? { count, cursor } : undefined;
+    },
+  );
 }

@@ -3,7 +3,6 @@
  *
  * All calls are one session, so they go to one log: the first answer names it, and nodes of any other log refuse.
  */
-import { randomUUID } from 'node:crypto';
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import type { Routing } from '../../actors/protocol/streams/rows.ts';
 import {
@@ -18,9 +17,11 @@ import {
   ask,
   askLines,
   type Call,
+  Deadline,
   deleteStream,
   groupPathOf,
   InvalidAnswer,
+  keyFor,
   listings,
   objectIn,
   onAbort,
@@ -107,6 +108,11 @@ export const isSchedule = ({ cron, every_ms }: Timing): boolean => cron !== unde
 export const jsonWithValue = (fields: object, value: string): string =>
   `${JSON.stringify({ ...fields, value: 0 }).slice(0, -2)}${value}}`;
 
+export interface WriteCall extends Call {
+  /** Whether it gets an idempotency key. */
+  readonly isKeyed?: boolean;
+}
+
 export class StreamCalls {
   readonly source: StreamSource;
   readonly #caller: Caller;
@@ -148,7 +154,7 @@ export class StreamCalls {
     const [{ nodes, memory, timeoutMs }, { signal }] = [this.source, this.#caller];
     const open = (query: string) =>
       nodes.ask({
-        ...{ memory, signal, until: Date.now() + timeoutMs, tries: new Attempts('read') },
+        ...{ memory, signal, deadline: new Deadline(this.source), tries: new Attempts('read') },
         call: (tryMs) => ({ path: `/v1/streams?${query}&timeout=${tryMs}` }),
         read: async (answer) => answer,
       });
@@ -187,9 +193,9 @@ export class StreamCalls {
   }
   /** Each of `appends` is the JSON text of one. Resolves with the new tails. */
   appendAll(appends: readonly string[]): Promise<string[]> {
-    const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID() };
+    const headers = { 'Content-Type': 'application/json' };
     return this.write(
-      { path: '/v1/append', headers, body: `{"appends":[${appends}]}` },
+      { path: '/v1/append', isKeyed: true, headers, body: `{"appends":[${appends}]}` },
       (_, text) => objectIn(text).offsets,
     );
   }
@@ -313,7 +319,7 @@ export class StreamCalls {
   get<T>(path: string, query: Readonly<Record<string, string>>, resultOf: (text: string) => T | undefined): Promise<T> {
     return this.#explained(
       ask(this.source, {
-        until: Date.now() + this.source.timeoutMs,
+        deadline: new Deadline(this.source),
         signal: this.#caller.signal,
         tries: new Attempts('read'),
         call: (tryMs) => ({ path: `${path}?${new URLSearchParams({ ...query, timeout: `${tryMs}` })}` }),
@@ -327,11 +333,13 @@ export class StreamCalls {
   }
 
   /** Makes a write that is safe to repeat. `resultOf` returns undefined for an answer that does not have the expected shape. */
-  write<T>(call: Call, resultOf: (response: Reply, text: string) => T | undefined): Promise<T> {
+  write<T>({ isKeyed, ...call }: WriteCall, resultOf: (response: Reply, text: string) => T | undefined): Promise<T> {
     const { timeoutMs } = this.source;
     return this.#explained(
       ask(this.source, {
-        until: Date.now() + timeoutMs,
+        // Only a write with a key may be repeated after a sleep.
+        deadline: new Deadline(this.source, isKeyed ? undefined : timeoutMs),
+        key: isKeyed ? keyFor(this.source) : undefined,
         firstTryMs: timeoutMs / 2,
         signal: this.#caller.signal,
         tries: new Attempts('write'),

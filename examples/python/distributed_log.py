@@ -50,6 +50,8 @@ ATTEMPT_SECONDS = 5
 CLAIM_SECONDS = 2
 # How often a waiting thread looks at its deadlines.
 TICK_SECONDS = 0.1
+# Nodes remember an idempotency key for ten minutes, and this file relies on half of that.
+KEY_SECONDS = 300
 
 
 # ------------------------------------------------------------------------------------------ errors
@@ -731,16 +733,28 @@ class _Nodes:
             raise QueueError("BODY_TOO_LARGE", f"{len(data)} bytes are more than the 4 MiB of a call")
         headers = {**self.headers, "Idempotency-Key": key} if key else self.headers
         deadline = time.monotonic() + (self.timeout if retry_for is None else retry_for)
+        has_spare_attempt = retry_for is None
+        # These use the wall clock, because the monotonic one may stand still while the machine sleeps.
+        key_ends_at = time.time() + KEY_SECONDS
+        due_at = math.inf
         while True:
+            if key and time.time() > max(due_at, key_ends_at):
+                # After a long sleep, a node that has forgotten any keys must refuse an unknown one.
+                headers = {**headers, "Key-Since": "0"}
             url = min(self.left_at, key=self.left_at.__getitem__)
             timeout_ms = math.ceil(1000 * (attempt if wait is None else wait))
             target = f"{self.path}{route}?{urlencode({**(query or {}), 'timeout': timeout_ms})}"
+            seconds = attempt + (wait or 0.5)
+            due_at = time.time() + seconds + 1
             try:
-                return self._send(url, method, target, data, headers, attempt + (wait or 0.5))
+                return self._send(url, method, target, data, headers, seconds)
             except Unavailable as error:
                 self._leave(url, str(error), time.monotonic())
                 if time.monotonic() >= deadline:
-                    raise
+                    # An attempt that ends this late has slept, and no node is to blame for that.
+                    if not (has_spare_attempt and time.time() > due_at):
+                        raise
+                    has_spare_attempt = False
                 if isinstance(error.__cause__, socket.timeout):  # The network may simply be slow.
                     attempt = min(1.5 * attempt, 30)
                 time.sleep(TICK_SECONDS)

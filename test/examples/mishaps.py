@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 
-from distributed_log import Queue, QueueError
+from distributed_log import Queue, QueueError, Unavailable
 
 queue = Queue(sys.argv[1])
 fork = multiprocessing.get_context("fork")
@@ -179,6 +179,32 @@ def exceptions():
         stored = queue.status(id)["attempts"][-1]["error"]
         assert stored["name"] == type(error).__name__ and "in handle" in stored["stack"], stored
         assert stored["cause"]["name"] == "KeyError", stored
+
+
+def sleeps():
+    """The machine sleeps for an hour while the answer to each attempt is on its way."""
+    send = queue._nodes._send
+    sent = []
+    real_time, real_monotonic = time.time, time.monotonic
+    time.time = lambda: real_time() + 3600 * min(len(sent), sleep_count)
+    time.monotonic = lambda: real_monotonic() + 3600 * min(len(sent), sleep_count)
+
+    def send_and_sleep(url, method, target, data, headers, timeout):
+        answer = send(url, method, target, data, headers, timeout)
+        sent.append(headers)
+        if len(sent) <= sleep_count:
+            raise Unavailable("NO_ANSWER", "timed out")
+        return answer
+
+    sleep_count = 0
+    queue.add("first")
+    queue._nodes._send = send_and_sleep
+    sleep_count = 1
+    assert queue.add("once").is_new
+    assert [headers.get("Key-Since") for headers in sent] == [None, "0"], sent
+    sent.clear()
+    sleep_count = 2
+    assert "NO_ANSWER" in error_of(queue.add, "twice") and len(sent) == 2, sent
 
 
 def crash():

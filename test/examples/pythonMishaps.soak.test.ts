@@ -45,7 +45,7 @@ const withPython = needs('python3') ? Python : Python.skip;
 
 withPython('loses no job, progress or order without saying so', () =>
   withRunningCluster({ env: longTimeouts }, async (cluster) => {
-    const scenarios = ['forks', 'timeouts', 'stuck', 'shutdown', 'threads', 'unstorable', 'exceptions'];
+    const scenarios = ['forks', 'timeouts', 'stuck', 'shutdown', 'threads', 'unstorable', 'exceptions', 'sleeps'];
     const endings = await Promise.allSettled([
       ...scenarios.map((scenario) => play(cluster, scenario)),
       readDeepValue(cluster),

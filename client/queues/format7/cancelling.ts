@@ -6,7 +6,7 @@
  */
 import { ownTimer } from '../../../actors/protocol/jobs/names.ts';
 import type { LogError } from '../../errors.ts';
-import { appendAll, confirmed, isOvertaken, jsonHeaders, write } from '../../streams/calls.ts';
+import { appendAll, confirmed, isOvertaken, jsonType, keyFor, write } from '../../streams/calls.ts';
 import type { CallOptions } from '../../types.ts';
 import type { JobLookup } from './lookup.ts';
 import type { JobRecord } from './records.ts';
@@ -48,10 +48,10 @@ async function tidy(job: JobLookup, record: JobRecord, tail: string, options: Ca
 /** A cancelled job must not hold up its sequence until its next try would have been due. */
 function endBackoff({ context }: JobLookup, stream: string, options: CallOptions): Promise<void> {
   const source = context.source();
-  const headers = jsonHeaders(source);
   const body = JSON.stringify({ stream });
   return write(source, options, {
-    call: (tryMs) => ({ path: `/v1/groups/${context.layout.name}/retry?timeout=${tryMs}`, headers, body }),
+    key: keyFor(source),
+    call: (tryMs) => ({ path: `/v1/groups/${context.layout.name}/retry?timeout=${tryMs}`, headers: jsonType, body }),
     read: confirmed,
   });
 }

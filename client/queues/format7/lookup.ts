@@ -17,9 +17,9 @@ export interface Standing {
 }
 
 export class JobLookup {
-  readonly context: QueueContext;
-  readonly id: string;
-  readonly stream: string;
+  declare readonly context: QueueContext;
+  declare readonly id: string;
+  declare readonly stream: string;
 
   constructor(context: QueueContext, id: string) {
     this.context = context;

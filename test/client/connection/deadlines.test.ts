@@ -3,7 +3,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connectIn } from '../../../client/full.ts';
-import { connect, LogError, type Tally } from '../../../client/index.ts';
+import { connect, type Log, LogError, type Tally } from '../../../client/index.ts';
 import { type Runtime, standardRuntime } from '../../../client/runtime/runtime.ts';
 import type { OpenSocket } from '../../../client/runtime/webSocket.ts';
 import { aSocket, connectWith } from '../connectWith.ts';
@@ -83,6 +83,21 @@ Ends('not before the time in Retry-After, which may be a date by a clock that di
     await connectIn({ ...standardRuntime, now: () => 1e6, setTimer }, () => '')(a, { fetch }).relation(1, 1);
     assert.is(waits[2], ms);
   }
+});
+
+Ends('after a sleep only if they have a timeout of their own or no key, or have been extended before', async () => {
+  const attemptsOf = async (call: (log: Log<string>) => Promise<unknown>): Promise<string> => {
+    let now = 1e12;
+    const { fetch, asked } = fakeNodes(() => {
+      now += 40_000;
+      return says(503, { code: 'OUTCOME_UNKNOWN', error: 'Unknown', outcome: 'unknown' });
+    });
+    const end = await endOf(call(connectIn({ ...standardRuntime, now: () => now }, () => '')(a, { fetch })));
+    return `${asked.length} ${end}`;
+  };
+  assert.is(await attemptsOf((log) => log.stream('s').append([1])), '2 OUTCOME_UNKNOWN unknown');
+  assert.is(await attemptsOf((log) => log.stream('s').append([1], { timeoutMs: 30_000 })), '1 OUTCOME_UNKNOWN unknown');
+  assert.is(await attemptsOf((log) => log.stream('s').truncate({ before: 'now' })), '1 OUTCOME_UNKNOWN unknown');
 });
 
 Ends('in the middle of a list', async () => {

@@ -1,6 +1,7 @@
 /** The faults of the library's simulation. Each returns what it did, and ends by itself. */
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
+import { drawNearLimit, leapBy } from '../leaps.ts';
 import type { LinkShape } from './link.ts';
 import type { Machine, World } from './machine.ts';
 import type { Plan, StrikeName } from './plan.ts';
@@ -108,6 +109,10 @@ export const strikes: Readonly<Record<StrikeName, (target: Target) => string | n
     cluster.pause(id);
     return () => cluster.resume(id);
   }),
+  leap: ({ nodes, random }) => {
+    const lamport = leapBy(nodes.cluster, drawNearLimit(random));
+    return lamport === null ? null : `the Lamport time leaps to ${lamport}`;
+  },
   nodeSlowDisk: diskFault(700, 10_000),
   nodeHungDisk: diskFault(7_000, 1_000),
   nodeCut: nodeFault('is cut off from its peers', ({ nodes: { cluster } }, id) => {

@@ -128,6 +128,11 @@ export class AppProcess {
     return this.host.process.alive;
   }
 
+  /** Begins `work` in this process. Whoever awaits the result goes on in this process too, until its next sleep. */
+  run<T>(work: () => Promise<T>): Promise<T> {
+    return this.host.sleep(0).then(work);
+  }
+
   /** Ends the process as kill -9 does. */
   kill(): void {
     const life = this.#journal.lifeOf(this.name);

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import type { Change } from '../../../actors/protocol/membership/changes.ts';
 import { type LoggedWrite, streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
 import type { Operation } from '../../../actors/protocol/streams/operations.ts';
 import type { CommitAdvanced } from '../../../actors/runtime/events.ts';
@@ -17,6 +18,8 @@ import { Host } from './scheduler.ts';
 export interface NodesWatch extends LeaseWatch {
   logged?(head: Operation): void;
   wrote?(write: LoggedWrite): void;
+  /** Called for each batch of the log's own messages. */
+  appended?(batch: Batch): void;
   /** Called after the last write of each batch. Readers see a batch as a whole. */
   committed?(): void;
   ended(id: NodeId, how: Ending): void;
@@ -97,8 +100,13 @@ export class Nodes {
   }
 
   /** Asks for this log format until a leader has agreed. */
-  async upgrade(format: number, host: Host): Promise<void> {
-    const order = { revision: null, change: { format } };
+  upgrade(format: number, host: Host): Promise<void> {
+    return this.order({ format }, host);
+  }
+
+  /** Asks for this change until a leader has made it. */
+  async order(change: Change, host: Host): Promise<void> {
+    const order = { revision: null, change };
     let isDone = false;
     const settle = ({ kind }: { readonly kind: string }): void => {
       isDone ||= kind === 'done';
@@ -156,6 +164,7 @@ export class Nodes {
   #committed(batch: Batch): void {
     if (batch.endIndex <= this.#commit) return;
     this.#commit = batch.endIndex;
+    if (batch.type === 'data') this.#watch.appended?.(batch);
     for (const write of batch.type === 'streams' ? streamWritesOf(batch.copy()) : []) {
       const { tag, steps } = write;
       this.#watch.wrote?.(write);

@@ -19,7 +19,7 @@ const commonStrikeNames = [
 ] as const;
 /** These need seconds to be found out, so fewer runs have them. */
 const diskStrikeNames = ['nodeSlowDisk', 'nodeHungDisk'] as const;
-export const strikeNames = [...commonStrikeNames, ...diskStrikeNames] as const;
+export const strikeNames = [...commonStrikeNames, ...diskStrikeNames, 'leap'] as const;
 export type StrikeName = (typeof strikeNames)[number];
 
 /** These are properties of the links, the jobs and the operator. */
@@ -45,12 +45,18 @@ export const embeddedFaultNames = [
 ] as const;
 export type EmbeddedFaultName = (typeof embeddedFaultNames)[number];
 
+/** A run that has any of these takes place in the world of long absences (absences.ts). */
+export const absenceFaultNames = ['idleHours', 'machineSleep'] as const;
+export type AbsenceFaultName = (typeof absenceFaultNames)[number];
+
 export const libraryFaultNames = [
   ...strikeNames,
   ...conditionNames,
+  'highLamport',
   ...batchFaultNames,
   ...takeFaultNames,
   ...embeddedFaultNames,
+  ...absenceFaultNames,
 ] as const;
 export type LibraryFaultName = (typeof libraryFaultNames)[number];
 
@@ -105,9 +111,11 @@ export interface Plan {
 export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultName[]): Plan {
   const count = random.pick([0, 1, 1, 2, 2, 3, 4, 6, 10]);
   const disks = random.fork('disks');
+  const leaps = random.fork('leaps');
   const drawn = [
     ...random.shuffle([...commonStrikeNames, ...conditionNames]).slice(0, count),
     ...diskStrikeNames.filter(() => count > 0 && disks.chance(0.1)),
+    ...(['highLamport', 'leap'] as const).filter(() => leaps.chance(0.15)),
   ];
   const plan: Plan = {
     faults: wanted ?? drawn,
@@ -141,6 +149,7 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
   const embedded = random.fork('embedded');
   if (embedded.chance(0.15))
     return { ...plan, faults: embedded.shuffle(embeddedFaultNames).slice(0, embedded.pick([2, 3, 5, 10])) };
+  if (random.fork('absences').chance(0.06)) return { ...plan, faults: absenceFaultNames };
   if (!plan.hasQueue)
     return { ...plan, faults: [...drawn, ...takeFaultNames.filter(() => plan.hasShop && random.chance(0.6))] };
   // Most of a queue's promises are about workers that end, so it meets those more often.
@@ -151,6 +160,9 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
 
 export const embeddedFaultsOf = ({ faults }: Plan): EmbeddedFaultName[] =>
   embeddedFaultNames.filter((name) => faults.includes(name));
+
+export const absenceFaultsOf = ({ faults }: Plan): AbsenceFaultName[] =>
+  absenceFaultNames.filter((name) => faults.includes(name));
 
 const onlyQueue = { hasReplicas: false, hasWorkflows: false, hasGeneratedWorkflows: false, hasLimits: false };
 

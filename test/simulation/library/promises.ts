@@ -55,6 +55,9 @@ export const promises = {
   L49: "on an embedded node, a lease that nobody reports, such as an outside worker's, runs out as it does in a cluster",
   L50: 'a lease whose answer has died with an embedded node is given back without a crash, and no other lease is',
   L51: "users see a worker's name without the id of its opening",
+  L52: "a write with the library's own key succeeds however long its session was idle, also if it must be retried",
+  L53: 'a call without a timeout of its own succeeds although its machine has slept, unless the nodes have forgotten its key meanwhile',
+  L54: 'no absence doubles a write, or makes its outcome untrue',
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -149,6 +152,9 @@ export const noCounts = {
   leasesUnreported: 0,
   leasesAbandoned: 0,
   namesShown: 0,
+  /** The calls that followed hours of idleness or met a sleep, and those of them that were allowed to fail. */
+  callsAfterAbsence: 0,
+  failuresAfterAbsence: 0,
 };
 export type Counts = typeof noCounts;
 

@@ -7,7 +7,7 @@
  *   healing  No more faults strike, and all workers get the newest code. All work must finish.
  *   checks   An observer reads what was written. Then every process closes its client.
  *
- * Some seeds run the embedded world instead (embedded/run.ts).
+ * Some seeds run the embedded world instead (embedded/run.ts), or that of long absences (absences.ts).
  *
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
@@ -17,6 +17,8 @@ import type { DeadLetter } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
+import { drawNearLimit } from '../leaps.ts';
+import { AbsenceRun } from './absences.ts';
 import { AimedFaults, type AimedTarget } from './aimedFaults.ts';
 import { batchKindOf } from './batches.ts';
 import { EmbeddedRun } from './embedded/run.ts';
@@ -33,6 +35,7 @@ import { Nodes } from './nodes.ts';
 import { type Library, loadOldLibrary } from './oldLibrary.ts';
 import { Operator } from './operator.ts';
 import {
+  absenceFaultsOf,
   drawPlan,
   embeddedFaultsOf,
   type LibraryFaultName,
@@ -70,6 +73,7 @@ export function runLibrary(options: LibraryOptions): Promise<LibraryResult> {
   const root = new SeededRandom(`library ${options.seed}`);
   const drawn = drawPlan(root.fork('plan'), options.faults);
   const plan = options.adjust?.(drawn) ?? drawn;
+  if (absenceFaultsOf(plan).length > 0) return new AbsenceRun(options, plan, root).run();
   return new (embeddedFaultsOf(plan).length > 0 ? EmbeddedRun : Run)(options, plan, root).run();
 }
 
@@ -213,6 +217,8 @@ class Run implements Application, Target, AimedTarget {
   async #play(observer: AppProcess): Promise<void> {
     const { plan, jobs, journal } = this;
     await observer.host.sleep(startMs);
+    if (plan.faults.includes('highLamport'))
+      await this.nodes.order({ first_offset: drawNearLimit(this.#root.fork('first Lamport time')) }, observer.host);
     await observer.log.appendAll([catalogue]);
     if (plan.hasJointWrites) await this.#jointWrites.prepare(observer);
     const operator = new Operator(observer, jobs, journal);

@@ -37,6 +37,8 @@ export class Host {
   readonly process: SimulatedProcess;
   /** The delays of the timers that have neither fired nor been cancelled. */
   readonly timers = new Set<{ readonly ms: number }>();
+  /** How far its wall clock has jumped. */
+  wallAheadMs = 0;
 
   constructor(process: SimulatedProcess) {
     this.process = process;
@@ -50,7 +52,7 @@ export class Host {
     this.#later(0, work);
   }
 
-  readonly now = (): number => beginningMs + Math.floor(this.monotonicNow());
+  readonly now = (): number => beginningMs + this.wallAheadMs + Math.floor(this.monotonicNow());
   readonly monotonicNow = (): number => this.process.clock.now();
 
   /** Like Node's timers, this takes at least a millisecond. */

@@ -54,6 +54,7 @@ export class LibraryTotals {
         `${n('leasesUnanswered')} without an answer; ${n('namesShown')} names of workers shown`,
       `not renewed  ${n('leasesKept')} leases kept (${n('leasesKeptInVain')} to the end); run out as usual: ${n('leasesOfOutsider')} of outside workers, ` +
         `${n('leasesUnreported')} unreported, ${n('leasesAbandoned')} abandoned`,
+      `absences     ${n('callsAfterAbsence')} calls after idle hours or during a sleep, of which ${n('failuresAfterAbsence')} had a reason to fail`,
       `rare runs    ${n('queueLateReplays')} after a cleanup (${n('queueRenamedReplays')} with a reused id), ${n('queueOldRuns')} with the library of 0.10.0`,
       `faults       ${faults.join(', ') || 'none'}`,
     ];

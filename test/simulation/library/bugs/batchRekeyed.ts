@@ -8,6 +8,7 @@ export const ask: typeof real.ask = (source, question) =>
     ...question,
     call: (tryMs) => {
       const call = question.call(tryMs);
-      return call.path.includes('-many?') ? { ...call, headers: real.jsonHeaders(source) } : call;
+      if (question.key && call.path.includes('-many?')) question.key.name = source.nodes.newKey();
+      return call;
     },
   });

@@ -61,6 +61,15 @@ export const libraryBugs: readonly LibraryBug[] = [
     settings: { leaseMs: 15_000 },
   },
   {
+    name: 'a write goes without Key-Since however old its key is',
+    file: 'keysStayYoung',
+    replaces: 'client/limits',
+    breaks: 'L54',
+    measured: 6,
+    plan: { faults: ['machineSleep'] },
+    settings: {},
+  },
+  {
     name: 'a socket that cannot carry a call is tried for ever',
     file: 'neverFallsBack',
     replaces: 'client/connection/sockets',

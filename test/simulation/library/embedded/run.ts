@@ -23,6 +23,8 @@ import { type Folder, idPrefix, nodeId, Opening, type Stage } from './opening.ts
 
 /** The work has begun by then. */
 const startMs = 1_500;
+/** This outlasts the timeout of the calls in flight. */
+const longSleepMs = 40_000;
 const loopbackMs = 0.1;
 /** This is in the answer to a write that has taken a lease. */
 const takenText = '"taken":[{';
@@ -272,7 +274,8 @@ export class EmbeddedRun implements Folder {
       return `${victim.id} is frozen for ${ms} ms`;
     },
     sleep: () => {
-      const ms = this.#drawPause();
+      const ms = this.#random.chance(0.2) ? longSleepMs : this.#drawPause();
+      this.#pausesEndAt = Math.max(this.#pausesEndAt, this.journal.now + ms);
       for (const opening of this.openings.values()) opening.freeze(ms);
       this.#outsider?.pause(ms);
       return `all sleep for ${ms} ms`;

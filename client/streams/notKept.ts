@@ -1,0 +1,17 @@
+/** Tells `notice` of streams that a write wanted to keep, but that exist without that setting. Only the full client has this. */
+import type { Nodes } from '../connection/nodes.ts';
+
+/** How many streams a client remembers, so that it does not name them again. */
+const maxNoticed = 1_000;
+const ofClient = /* @__PURE__ */ new WeakMap<Nodes, Set<string>>();
+
+export function noticeNotKept(nodes: Nodes, streams: readonly string[] = []): void {
+  for (const stream of streams) {
+    const noticed = ofClient.get(nodes) ?? new Set();
+    if (noticed.has(stream)) continue;
+    if (noticed.size === maxNoticed) noticed.clear();
+    ofClient.set(nodes, noticed.add(stream));
+    const text = `${stream} was created without keep, so retention can remove its messages; copy them to a kept stream`;
+    nodes.notice(text, new Error(text));
+  }
+}
