@@ -6,6 +6,8 @@
 const turnMs = 10;
 /** The most iterations of the event loop by which a turn may be postponed. */
 const roundsMax = 50;
+const restFromMs = 2 * turnMs;
+const restMsMax = 500;
 
 export class Turns {
   /** The deferred work, in call order. */
@@ -14,6 +16,16 @@ export class Turns {
   #endsAt: number | null = null;
   #givesWay = false;
   #roundsGiven = 0;
+  #beganAt = 0;
+  readonly #rests: boolean;
+
+  /**
+   * With `rests`, a turn that has overrun is followed by a pause of the same length. Creating a segment takes a hundred iterations
+   * of the event loop, so a leader would take its disk for stuck if all of them were long.
+   */
+  constructor({ rests = false } = {}) {
+    this.#rests = rests;
+  }
 
   /** Runs `work` now. If this turn is used up, it defers the work and returns a promise for its completion. */
   run(work: () => void): Promise<void> | undefined {
@@ -56,11 +68,18 @@ export class Turns {
   #isOver(): boolean {
     const now = performance.now();
     if (this.#endsAt === null) {
+      this.#beganAt = now;
       this.#endsAt = now + turnMs;
-      setImmediate(this.#next);
+      setImmediate(this.#rests ? this.#rest : this.#next);
     }
     return now >= this.#endsAt;
   }
+
+  readonly #rest = (): void => {
+    const tookMs = performance.now() - this.#beganAt;
+    if (this.#later.size > 0 && tookMs >= restFromMs) setTimeout(this.#next, Math.min(tookMs, restMsMax));
+    else this.#next();
+  };
 
   readonly #next = (): void => {
     const givesWay = this.#givesWay && this.#later.size > 0 && this.#roundsGiven < roundsMax;

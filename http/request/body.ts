@@ -35,7 +35,7 @@ const parsedBytesPerMs = 50 * 1024;
 /** The memory and time for bodies that no route has got yet. Later they are passed to the node, which has its own limits. */
 export class BodyBudget {
   readonly maxBytes: number;
-  readonly turns = new Turns();
+  readonly turns = new Turns({ rests: true });
   heldBytes = 0;
   /** One callback for each incomplete body, which refuses that body. */
   readonly refusals = new Set<(refusal: HttpError) => void>();
@@ -152,7 +152,7 @@ function readBytes(
       if (isTooSlow()) return finish(tooSlow());
       if (length > body.length) body = grown(body, Math.min(maxBytes, Math.max(length, 2 * at, growthBytesMin)));
       chunk.copy(body, at);
-      if (length > largeBodyBytes && length !== Number(declared)) giveWay(req, room.turns);
+      if (length > largeBodyBytes && length !== Number(declared)) giveWay(req, length, room.turns);
     };
     /** Waits for the part of the body that did not arrive with the headers. */
     const waitOn = (): void => {
@@ -175,9 +175,15 @@ function readBytes(
   });
 }
 
-/** If this turn is used up, stops reading until a later one. */
-function giveWay(req: IncomingMessage, turns: Turns): void {
-  if (turns.run(() => req.resume())) req.pause();
+const copiedBytesPerMs = 1024 * 1024;
+
+/** If this turn is used up, stops reading until a later one. Only a few bodies resume together, because all may double at once. */
+function giveWay(req: IncomingMessage, length: number, turns: Turns): void {
+  const isDeferred = turns.run(() => {
+    if (req.isPaused()) turns.spend(length / copiedBytesPerMs);
+    req.resume();
+  });
+  if (isDeferred) req.pause();
 }
 
 const growthBytesMin = 16 * 1024;

@@ -8,6 +8,7 @@ import { BodyBudget, discardRest, readBody } from '../../../http/request/body.ts
 import { requestError } from '../../support/faultyFacade.ts';
 import { httpSuite, jsonOf } from '../../support/httpWorld.ts';
 import { StreamClient } from '../../support/streamClient.ts';
+import { blockEventLoop } from '../../support/waiting.ts';
 
 const Large = httpSuite('large bodies');
 
@@ -60,6 +61,20 @@ Large('are not read any further once the turn is used up, nor discarded all at o
   assert.equal([wanted.isPaused(), refused.isPaused()], [true, true]);
   assert.is(((await reading) as Buffer).length, 2 * mebibyte);
   while (!refused.readableEnded) await nextIteration();
+});
+
+Large('leave the event loop to others after a turn that has overrun', async () => {
+  const { turns } = new BodyBudget(mebibyte);
+  const { setTimeout: real } = globalThis;
+  const rests: number[] = [];
+  globalThis.setTimeout = ((work: () => void, ms: number) => real(work, rests.push(ms))) as typeof setTimeout;
+  try {
+    turns.run(() => blockEventLoop(40));
+    await turns.run(() => {});
+  } finally {
+    globalThis.setTimeout = real;
+  }
+  assert.ok(rests.some((ms) => ms >= 30));
 });
 
 Large('are refused unparsed by a node that has no room for them', async ({ url, node }) => {
