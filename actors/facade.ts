@@ -88,6 +88,7 @@ export type RequestErrorCode =
   | 'TOO_MANY_KEYS'
   | 'OVERLOADED'
   | 'DISK_FULL'
+  | 'DAMAGED'
   | 'NOT_LINEARIZABLE'
   | 'IDENTITY_LOST'
   | 'FORMAT_TOO_OLD'

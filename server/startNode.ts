@@ -23,7 +23,7 @@ import { openStore } from '../storage/archive/open.ts';
 import { explainDiskError } from '../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../storage/fileDisk.ts';
 import { fileSystemAt } from '../storage/fileSystem.ts';
-import { holdFolder } from '../storage/lock/heldFolder.ts';
+import { type CompanionFile, holdFolder } from '../storage/lock/heldFolder.ts';
 import { logInMemory } from '../storage/memoryDisk.ts';
 import type { RefusedHandshake } from '../transport/refusals.ts';
 import { WebSocketLinks } from '../transport/webSocketLinks.ts';
@@ -77,8 +77,7 @@ export interface StartOptions {
   readonly leaseHolders?: LeaseHolders;
   /** How long the node waits for its clients when it stops. */
   readonly draining?: { readonly leaveMs: number; readonly stopGraceMs: number } | undefined;
-  /** Called once this process has the folder's lock. */
-  readonly onLocked?: () => void;
+  readonly companion?: CompanionFile;
 }
 
 /**
@@ -89,7 +88,7 @@ export async function startNode(
   config: Config,
   logger: Logger,
   on: NodeListeners,
-  { clock = realClock, hasPeerPort = true, leaseHolders, draining, onLocked }: StartOptions = {},
+  { clock = realClock, hasPeerPort = true, leaseHolders, draining, companion }: StartOptions = {},
 ): Promise<StartedNode> {
   const closers: (() => unknown)[] = [];
   /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
@@ -153,7 +152,7 @@ export async function startNode(
         makeFolder(dataDir);
         return holdFolder(dataDir, {
           log: logger,
-          onLocked,
+          companion,
           // A program may delete the folder of a node that it has not stopped. That one fails only if it writes again.
           onLost: ({ kind, message }) => (kind !== 'deleted' || !hasPeerPort) && failed(message),
           survivesDeletion: config.memory,

@@ -16,6 +16,8 @@ export interface Fence {
   rename(from: string, to: string, done: Done): void;
   unlink(name: string, done: Done): void;
   truncate(name: string, bytes: number, done: Done): void;
+  /** Replaces the file with a copy, so that writes to it no longer reach its other names. */
+  unshare(name: string, done: Done): void;
   /** Puts the path that the user knows into the error. */
   restate(error: NodeJS.ErrnoException): NodeJS.ErrnoException;
 }
@@ -35,5 +37,6 @@ export const noFence = (path: string): Fence => ({
   rename: (from, to, done) => rename(join(path, from), join(path, to), done),
   unlink: (name, done) => unlink(join(path, name), done),
   truncate: (name, bytes, done) => truncate(join(path, name), bytes, done),
+  unshare: (_, done) => done(null),
   restate: (error) => error,
 });

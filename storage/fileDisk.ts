@@ -10,7 +10,6 @@
  * - Running out of space or quota is 'full'. Any unexpected error is 'failed', which is fatal (R-D2). That error names the file
  *   and tells the operator what to do (diskErrors.ts).
  * - Every change passes the folder's fence, so a process that has lost the folder fails and harms nothing (fence.ts).
- * - `close` waits for the operations in flight on that file.
  * - The names that `list` returns are durable. A kill -9 may have come between a rename and the fsync of the folder. The next
  *   process would see that name and write to the file, but a write syncs only the file, so a power cut could lose all of it.
  */
@@ -23,120 +22,23 @@ import {
   fsync,
   ftruncate,
   mkdirSync,
-  read,
   readdir,
+  type Stats,
   statfs,
   unlink,
   writev,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import type { Disk, DiskCallback, DiskError, DiskFile, DiskOutcome } from '../actors/ports.ts';
-import { explainDiskError, kindOf } from './diskErrors.ts';
+import type { Disk, DiskCallback, DiskFile } from '../actors/ports.ts';
+import { type Failure, failure, report, success } from './diskOutcomes.ts';
 import { type Done, type Fence, noFence, unfinishedName } from './fence.ts';
 import { cannotSync, type FileSystem, fileSystemAt, spaceOf, syncNames } from './fileSystem.ts';
+import { OpenFile } from './openFile.ts';
 import { open } from './retryingOpen.ts';
 import { SpareFiles } from './spareFiles.ts';
 
 const pieceBytes = 1024 * 1024;
 const zeros = Buffer.alloc(pieceBytes);
-/** The most buffers that Linux accepts in one writev call. */
-const partsMax = 1024;
-
-type Failure = { readonly ok: false; readonly error: DiskError };
-
-function failure(error: NodeJS.ErrnoException, name?: string, folder?: string): Failure {
-  const kind = kindOf(error);
-  const words = kind === 'failed' ? explainDiskError(error, folder) : error.message;
-  return { ok: false, error: { kind, message: name === undefined ? words : `${name}: ${words}` } };
-}
-const success = { ok: true, value: undefined } as const;
-
-/** Adapts a node:fs callback that has no result to a DiskCallback. */
-const report =
-  (done: DiskCallback, name?: string) =>
-  (error: NodeJS.ErrnoException | null): void =>
-    done(error ? failure(error, name) : success);
-
-class OpenFile implements DiskFile {
-  readonly name: string;
-  readonly bytes: number;
-  readonly #fd: number;
-  readonly #hasSyncFlag: boolean;
-  readonly #fence: Fence;
-  readonly #closed: () => void;
-  #underWay = 0;
-  #closing = false;
-
-  constructor(name: string, bytes: number, fd: number, hasSyncFlag: boolean, fence: Fence, closed: () => void) {
-    this.name = name;
-    this.bytes = bytes;
-    this.#fd = fd;
-    this.#hasSyncFlag = hasSyncFlag;
-    this.#fence = fence;
-    this.#closed = closed;
-  }
-
-  read(offset: number, length: number, done: DiskCallback<Buffer>): void {
-    // Avoid the shared buffer pool, because a reader may keep a view of this buffer.
-    const bytes = Buffer.allocUnsafeSlow(length);
-    const finish = this.#begin(done);
-    const next = (at: number): void => {
-      read(this.#fd, bytes, at, length - at, offset + at, (error, count) => {
-        if (error) finish(failure(error, this.name));
-        else if (count === 0 || at + count === length) finish({ ok: true, value: bytes.subarray(0, at + count) });
-        else next(at + count);
-      });
-    };
-    next(0);
-  }
-
-  write(offset: number, parts: readonly Uint8Array[], done: DiskCallback): void {
-    // An empty write syncs whatever an earlier process left in the page cache.
-    const act = (written: Done): void =>
-      parts.length === 0 ? fdatasync(this.#fd, written) : this.#writeAll(offset, parts, written);
-    this.#fence.write(this.#fd, act, report(this.#begin(done), this.name));
-  }
-
-  close(): void {
-    this.#closing = true;
-    if (this.#underWay === 0) this.#letGo();
-  }
-  #letGo(): void {
-    this.#closed();
-    closeFile(this.#fd, () => {});
-  }
-
-  #writeAll(offset: number, parts: readonly Uint8Array[], done: Done): void {
-    const now = parts.length > partsMax ? parts.slice(0, partsMax) : parts;
-    writev(this.#fd, now, offset, (error, written) => {
-      if (error) return done(error);
-      const left = partsAfter(parts, written);
-      if (left.length > 0) this.#writeAll(offset + written, left, done);
-      else if (this.#hasSyncFlag) done(null);
-      else fdatasync(this.#fd, done);
-    });
-  }
-
-  /** Counts an operation in flight, so that `close` can wait for it. */
-  #begin<T>(done: DiskCallback<T>): DiskCallback<T> {
-    this.#underWay++;
-    return (outcome: DiskOutcome<T>) => {
-      this.#underWay--;
-      if (this.#closing && this.#underWay === 0) this.#letGo();
-      done(outcome);
-    };
-  }
-}
-
-/** The parts that remain after the first `written` bytes have been written. */
-function partsAfter(parts: readonly Uint8Array[], written: number): readonly Uint8Array[] {
-  let left = written;
-  for (const [i, part] of parts.entries()) {
-    if (left < part.length) return [part.subarray(left), ...parts.slice(i + 1)];
-    left -= part.length;
-  }
-  return [];
-}
 
 /**
  * Creates the folder if it does not exist. Always makes its name durable, because an earlier process may have been killed between
@@ -205,19 +107,32 @@ export function fileDisk(
     (error) =>
       error ? done(failure(error)) : syncFolder(done);
 
-  const openFile = (name: string, done: DiskCallback<DiskFile>): void => {
+  const openDescriptor = (name: string, done: DiskCallback<{ fd: number; stats: Stats }>): void => {
     open(path(name), fileFlags, onShortage, (error, fd) => {
       if (error) return done(failureAt(error));
       fstat(fd, (unknown, stats) => {
         // If the folder is still ours now, this is not a file of its next holder.
         const fault = unknown ?? fence.check(fd);
         if (fault) return closeFile(fd, () => done(failure(fault, name)));
-        const file = new OpenFile(name, stats.size, fd, hasSyncFlag, fence, () => inUse.delete(file));
-        inUse.add(file);
-        done({ ok: true, value: file });
+        done({ ok: true, value: { fd, stats } });
       });
     });
   };
+  const openFile = (name: string, done: DiskCallback<DiskFile>): void =>
+    openDescriptor(name, (opened) => {
+      if (!opened.ok) return done(opened);
+      const { fd, stats } = opened.value;
+      const openCopy = (copied: DiskCallback<{ fd: number }>): void =>
+        fence.unshare(name, (error) => (error ? copied(failure(error, name)) : openDescriptor(name, copied)));
+      const file = new OpenFile(name, stats.size, fd, {
+        hasSyncFlag,
+        fence,
+        openCopy: stats.nlink > 1 ? openCopy : undefined,
+        closed: () => inUse.delete(file),
+      });
+      inUse.add(file);
+      done({ ok: true, value: file });
+    });
 
   /** Fills the file with zeros from `at` up to `bytes`, syncing after each piece. */
   const fill = (fd: number, at: number, bytes: number, done: DiskCallback): void => {

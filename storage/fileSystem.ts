@@ -6,7 +6,7 @@
  *   Windows    an fdatasync after each write: Node has no such flag there
  *   9p, FUSE   an fdatasync after each write: they leave it to the host whether the flag is honoured
  */
-import { closeSync, fsyncSync, openSync, statfsSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, rmSync, statfsSync, statSync } from 'node:fs';
 
 export interface FileSystem {
   /** If true, files are opened with O_DSYNC. Otherwise an fdatasync follows each write. */
@@ -75,4 +75,9 @@ export function syncNames(folder: string): void {
   } catch (error) {
     if (!cannotSync(error as NodeJS.ErrnoException)) throw error;
   }
+}
+
+/** Call this before overwriting a file. If it has a second name, it also belongs to a snapshot that was made of hard links. */
+export function unlinkIfShared(path: string): void {
+  if ((statSync(path, { throwIfNoEntry: false })?.nlink ?? 0) > 1) rmSync(path, { force: true });
 }

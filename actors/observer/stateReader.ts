@@ -78,6 +78,12 @@ const starting: RequestError = {
 /** A lagging voter serves what it has, but a learner that is still catching up would show a misleadingly empty log. */
 const copying: RequestError = { ...starting, detail: 'this node is a learner: it copies the log and does not vote' };
 const leftBehind: RequestError = { ...starting, detail: 'the cluster was rescued without this node: see /health' };
+const damaged: RequestError = {
+  kind: errorKind,
+  code: 'DAMAGED',
+  outcome: 'not_done',
+  detail: 'the log of this node is damaged, and no other voter could keep this write',
+};
 const stopped: RequestError = {
   kind: errorKind,
   code: 'STOPPING',
@@ -162,6 +168,11 @@ export class StateReader {
     if (!isBehind) return null;
     const isRefused = formation && refusedLately(formation.context).some(({ cause }) => cause === 'rescuedThere');
     return { ...(isRefused ? leftBehind : copying), code: why === 'IDENTITY_LOST' ? why : 'STARTING' };
+  }
+  /** Like `refusal`, for writes. The only voter must not acknowledge what its next start would set aside (R-D3). */
+  get writeRefusal(): RequestError | null {
+    const isDoomed = this.inside('writer')?.keepsDamage && this.log?.configurations.newest.ids.length === 1;
+    return this.refusal ?? (isDoomed ? damaged : null);
   }
   get metrics(): MetricsReading {
     return this.inside('metrics')?.read() ?? noMetrics;

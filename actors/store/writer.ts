@@ -96,6 +96,9 @@ export class Writer {
   get lowestLamport(): Lamport {
     return this.#input.queue.segments.lowestLamport;
   }
+  get keepsDamage(): boolean {
+    return this.#input.queue.segments.surveys.keepsDamage;
+  }
   get damageFound(): boolean {
     return this.#input.queue.segments.surveys.damageFound;
   }

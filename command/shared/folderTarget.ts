@@ -99,7 +99,8 @@ function checkMayOpen({ dir, mayCreate }: Wanted): void {
       `There is no log in ${dir}. Give --dir the folder that the program passes to openLog().`,
     );
   const user = process.getuid?.();
-  if (user !== undefined && existsSync(dir) && statSync(dir).uid !== user)
+  // Root gives its files to the folder's owner.
+  if (user !== undefined && user !== 0 && existsSync(dir) && statSync(dir).uid !== user)
     throw new ExitError(
       'failed',
       `No program has ${dir} open, and the folder belongs to another user, who could not use the files that this command would create.\n` +

@@ -91,6 +91,11 @@ export const errors = {
     hint: 'Run distributed-log status or read /health for the command that makes room. Writes then resume automatically.',
     retryAfterMs: 10_000,
   },
+  DAMAGED: {
+    status: 503,
+    error: 'Log damaged',
+    hint: 'Put the damaged file back if you can, and restart the node. Otherwise see /health for what to do.',
+  },
   NOT_LINEARIZABLE: {
     status: 503,
     error: 'Read not linearizable',

@@ -181,6 +181,7 @@ export const appendStream = call({
     'LOG_NOT_CAUGHT_UP',
     'NO_LEADER',
     'DISK_FULL',
+    'DAMAGED',
     'IDENTITY_LOST',
     'STOPPING',
     'STARTING',

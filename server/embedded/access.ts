@@ -5,6 +5,7 @@
  */
 import { closeSync, constants, fchmodSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { unlinkIfShared } from '../../storage/fileSystem.ts';
 import { giveToFolderOwner } from '../../storage/folderOwner.ts';
 
 /** Whom the node lets in: the threads of its process, or all processes that say `shared`. These wait for the end of a command. */
@@ -42,6 +43,7 @@ const ownerOnly = 0o600;
 const fileBytes = 512;
 
 export function writeAccess(dir: string, access: Access | Starting): void {
+  unlinkIfShared(accessFileIn(dir));
   const fd = openSync(accessFileIn(dir), constants.O_WRONLY | constants.O_CREAT, ownerOnly);
   try {
     restrict(fd);

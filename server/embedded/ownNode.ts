@@ -1,12 +1,13 @@
 /** Starts the node of a folder in the current thread. It is the only voter of its cluster, and has no port for peers. */
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { FolderLocked, thisProcess } from '../../storage/lock/lock.ts';
 import { messageOf } from '../messageOf.ts';
 import { type StartedNode, startNode } from '../startNode.ts';
 import { untilLeading, untilWritable } from '../writable.ts';
-import { type Access, type Starting, writeAccess } from './access.ts';
+import { type Access, accessFileIn, type Starting, writeAccess } from './access.ts';
 import { endLeasesOfOldHost } from './hostWorkers.ts';
 import type { LeaseKeeper } from './leaseKeeper.ts';
 import { configOf, type Place } from './nodeConfig.ts';
@@ -38,11 +39,12 @@ export async function startOwnNode(
   const { dir, port, sharing } = place;
   const token = port === undefined ? randomBytes(24).toString('base64url') : undefined;
   const starting = { host: thisProcess, sharing, ...ids };
+  let announced: Access | Starting = starting;
   const options = {
     hasPeerPort: false,
     leaseHolders: keeper,
     draining: sharing === 'processes' ? briefDraining : undefined,
-    onLocked: () => writeAccess(dir, starting),
+    companion: { write: () => writeAccess(dir, announced), isMissing: () => !existsSync(accessFileIn(dir)) },
   };
   const config = configOf(place, token);
   const node = await startNode(config, warningsOf(place.dir), { failed }, options);
@@ -54,6 +56,7 @@ export async function startOwnNode(
     const holders = await keeper.start(node.facade.streams);
     for (const opening of stopping) if (!holders.has(opening)) withdrawStop(dir, opening);
     const access = { ...starting, url: `http://127.0.0.1:${node.port}`, token, logId: node.facade.logId() };
+    announced = access;
     writeAccess(dir, access);
     return { access, stop: node.stop, abandon: node.abandon };
   } catch (error) {

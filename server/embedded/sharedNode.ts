@@ -5,7 +5,8 @@
  * They find each other through `globalThis`, which outlives a hot reload and is the same for every copy of this release.
  */
 import { existsSync, mkdirSync, realpathSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
+import { identityName } from '../../actors/protocol/formats/fileNames.ts';
 import type { Keep } from '../../actors/protocol/membership/changes.ts';
 import { release } from '../../client/copies.ts';
 import { type LeaseHost, nodeRuntime } from '../../client/host.ts';
@@ -15,7 +16,7 @@ import { messageOf } from '../messageOf.ts';
 import { packageFile } from '../packageFile.ts';
 import { problemsOnStderr } from '../problemsOnStderr.ts';
 import { Thread } from '../thread/thread.ts';
-import { type Access, accessFileIn, servesPort } from './access.ts';
+import { type Access, servesPort } from './access.ts';
 import { LeaseReports } from './leaseReports.ts';
 import type { Place } from './nodeConfig.ts';
 import type { News } from './opening.ts';
@@ -101,7 +102,7 @@ export class SharedNode {
     if (!this.#access) return;
     const { dir } = this.#place;
     const isReplaced = this.#access.folder !== undefined && this.#access.folder !== folderIdOf(dir);
-    if (isReplaced || !existsSync(accessFileIn(dir))) this.#fail(new Error(folderGone));
+    if (isReplaced || !existsSync(join(dir, identityName))) this.#fail(new Error(folderGone));
   }
 
   async enter(member: Member): Promise<void> {

@@ -81,7 +81,7 @@ export class Anchor {
 
   /** Resolves with whether a holder has answered. Silence does not prove that none exists, because it may be paused. */
   async knock(): Promise<boolean> {
-    if (!this.#isKnocked()) {
+    if (!this.isKnocked) {
       await sleep(courtesyMs);
       try {
         futimesSync(this.fd, knockTime, knockTime);
@@ -89,7 +89,7 @@ export class Anchor {
         return false; // Only the file's owner may set its time.
       }
       // Some shared folders ignore the request.
-      if (!this.#isKnocked()) return this.#isAnsweredWithin(answerMs, this.#stat().mtimeMs);
+      if (!this.isKnocked) return this.#isAnsweredWithin(answerMs, this.#stat().mtimeMs);
     }
     return this.#isAnsweredWithin(answerMs, BigInt(knockTime * 1000));
   }
@@ -104,10 +104,10 @@ export class Anchor {
 
   answerKnock(): void {
     const now = new Date();
-    if (this.#isKnocked()) futimes(this.fd, now, now, () => {});
+    if (this.isKnocked) futimes(this.fd, now, now, () => {});
   }
 
-  #isKnocked(): boolean {
+  get isKnocked(): boolean {
     return this.#stat().mtimeMs === BigInt(knockTime * 1000);
   }
   #stat(): BigIntStats {

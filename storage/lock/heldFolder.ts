@@ -24,10 +24,15 @@ import { type FolderLock, FolderLocked, type FreeLock, inUse } from './lock.ts';
 import { replaceWritableFiles } from './takeover.ts';
 import { anchorNames, FolderLost, type NamedAnchor, Tenure } from './tenure.ts';
 
+/** A file that tells other processes more about the holder. It is written as soon as the lock is taken, and again if it is deleted. */
+export interface CompanionFile {
+  write(): void;
+  isMissing(): boolean;
+}
+
 export interface HoldOptions {
   readonly log?: LogLines;
-  /** Called once the lock is taken. A takeover may then need a few more seconds. */
-  readonly onLocked?: (() => void) | undefined;
+  readonly companion?: CompanionFile | undefined;
   /** Called once if the folder is lost, so that an idle holder finds out too. */
   onLost?(loss: FolderLost): void;
   /** Whether the log is kept in memory, so that deleting the folder loses nothing. */
@@ -102,6 +107,7 @@ export class HeldFolder {
   readonly #options: HoldOptions;
   #timer: NodeJS.Timeout | undefined;
   #hasMoved = false;
+  #wasAnyGone = false;
   #released: Promise<void> | undefined;
 
   constructor(
@@ -133,7 +139,7 @@ export class HeldFolder {
     const fault = this.#tenure.checkNames();
     if (fault) throw fault;
     last?.anchor.file.stamp();
-    this.#options.onLocked?.();
+    this.#options.companion?.write();
     if (last && last.state !== 'ended') await this.#takeOver(last);
     else await this.#tenure.sweep(true);
     this.#tenure.mark();
@@ -187,8 +193,15 @@ export class HeldFolder {
   /** The lock comes first, so that a process that gets our answer also finds out who we are. */
   async #stayVisible(): Promise<void> {
     try {
-      if (this.#hasMoved || this.#lock.state(this.#place.path) !== 'removed') return;
-      await this.#lock.renew();
+      if (this.#hasMoved) return;
+      const isLockGone = this.#lock.state(this.#place.path) === 'removed';
+      const isAnyGone = isLockGone || this.#options.companion?.isMissing() === true;
+      // A new file would make `rm -r` fail, so we wait for the next look, unless somebody is knocking.
+      const isDue = this.#wasAnyGone || this.#tenure.anchor?.file.isKnocked;
+      this.#wasAnyGone = isAnyGone;
+      if (!isAnyGone || !isDue) return;
+      this.#options.companion?.write();
+      if (isLockGone) await this.#lock.renew();
       this.#tenure.mark();
     } finally {
       if (!this.#released) this.#tenure.anchor?.file.answerKnock();

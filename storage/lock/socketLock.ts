@@ -184,6 +184,8 @@ function listen(path: string): Promise<Server> {
 
 /** Connects to a lock socket. Resolves with what its holder has said, or with undefined if that is gone. */
 function ask(folder: string, name: string): Promise<string | undefined> {
+  // Connecting to a marker can fail in many ways, such as on a read-only file system.
+  if (isMarker(join(folder, name))) return Promise.resolve(undefined);
   const paths = new SocketPaths(folder);
   return new Promise<string | undefined>((resolved, rejected) => {
     const socket = createConnection(paths.of(name));
@@ -201,7 +203,7 @@ function ask(folder: string, name: string): Promise<string | undefined> {
       // ENOENT means that the holder of a higher generation has removed it. The next round finds that generation.
       if (['ECONNREFUSED', 'ENOENT', 'ENOTSOCK'].includes(error.code ?? '')) resolved(undefined);
       if (error.code !== 'EACCES') return;
-      // Whoever owns a marker has released the lock.
+      // The lock may have been released meanwhile.
       if (isMarker(join(folder, name))) return resolved(undefined);
       const reason = explainDiskError(Object.assign(error, { path: join(folder, name) }), folder);
       rejected(

@@ -12,9 +12,11 @@ import { mkdir, rename, rm, rmdir, truncate, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identityName, stagedIdentityName } from '../../actors/protocol/formats/fileNames.ts';
 import { type Done, type Fence, unfinishedName, unfinishedPrefix } from '../fence.ts';
+import { syncNames } from '../fileSystem.ts';
 import { giveToFolderOwner } from '../folderOwner.ts';
 import { isSpare } from '../spareFiles.ts';
 import { Anchor } from './anchor.ts';
+import { copyFile } from './fileCopy.ts';
 import type { FolderPlace, FolderTraits } from './folderPlace.ts';
 import { placeMark } from './holderMark.ts';
 import type { FolderLock } from './lock.ts';
@@ -28,11 +30,11 @@ export interface NamedAnchor {
 
 const explanations = {
   deleted: (folder: string) =>
-    `the log cannot be written: its folder has been deleted while it was open (${folder}). A new start there has no data: ` +
-    'let the node copy the log from its peers, or restore a backup',
+    `the log cannot be written: its folder has been deleted while it was open (${folder}), or at least its file \`identity\` has. ` +
+    'A new start there has no data: let the node copy the log from its peers, or restore a backup',
   taken: (folder: string) =>
-    `another process has taken over the folder ${folder} while this one was paused or out of its sight, or has replaced its files. ` +
-    'That process has every write that this one has acknowledged. Let only one of them use the folder',
+    `another process has taken over the folder ${folder} while this one was paused or out of its sight, or its files have been replaced. ` +
+    'Let only one process use a folder, and stop it before you restore files there',
   moved: (folder: string) =>
     `the folder ${folder} has been moved while the log was open. Move it back, or start the node with its new path`,
   closed: (folder: string) => `the folder ${folder} has been closed`,
@@ -166,7 +168,7 @@ export class Tenure implements Fence {
   }
 
   rename(from: string, to: string, done: Done): void {
-    this.#settle(this.replace(from, to), done);
+    this.#settle(this.#replace(from, to), done);
   }
   unlink(name: string, done: Done): void {
     this.#settle(
@@ -180,6 +182,12 @@ export class Tenure implements Fence {
       done,
     );
   }
+  unshare(name: string, done: Done): void {
+    this.#settle(
+      this.replaceWithCopy(name).then(() => syncNames(this.path)),
+      done,
+    );
+  }
   /** Leaves the promise's context, so that an exception in `done` is an uncaught one. */
   #settle(work: Promise<void>, done: Done): void {
     work.then(
@@ -188,8 +196,19 @@ export class Tenure implements Fence {
     );
   }
 
+  /** The caller must sync the folder. */
+  async replaceWithCopy(name: string): Promise<void> {
+    const copy = unfinishedName(name);
+    try {
+      await copyFile(join(this.path, name), join(this.path, copy));
+      await this.#replace(copy, name);
+    } finally {
+      await rm(join(this.path, copy), { force: true });
+    }
+  }
+
   /** Renames a file. If that gives it the name of an anchor, it becomes ours. */
-  async replace(from: string, to: string): Promise<void> {
+  async #replace(from: string, to: string): Promise<void> {
     if (from.startsWith(unfinishedPrefix)) giveToFolderOwner(join(this.path, from));
     if (!anchorNames.includes(to)) return this.#withTicket((folder) => rename(`${folder}/${from}`, `${folder}/${to}`));
     await this.#withTicket(async (folder) => this.#moveAnchor(`${folder}/${from}`, folder, to));

@@ -157,6 +157,21 @@ Rot('and lost files are reported while the node goes on writing (R-D3)', () => {
   }
 });
 
+Rot('makes the only voter refuse the writes that its next start would set aside (R-D3)', () => {
+  const scenario = Scenario.up({ voters: [1], segmentBytes: 8192, tailBytes: 4096 });
+  const { cluster } = scenario;
+  for (let i = 0; i < 40; i++) {
+    const told = scenario.writeText(1, [`entry ${i} ${'x'.repeat(600)}`]);
+    cluster.runUntil(() => told.answer !== null, 5000);
+  }
+  scenario.run(20_000);
+  cluster.disk(1).wipe(oldest);
+  assert.is(scenario.written(1).kind, 'done');
+  scenario.waitFor(() => cluster.node(1).facade.status().damageFound, 15_000, 'nobody notices');
+  const { code, outcome } = Object(cluster.node(1).facade.writeRefusal());
+  assert.equal([code, outcome], ['DAMAGED', 'not_done']);
+});
+
 Rot('never looks like the end of the log: a read that hits it stops the node (R-D3)', () => {
   const scenario = rotten(3);
   const { cluster } = scenario;

@@ -166,6 +166,16 @@ test('a write to a segment that was deleted or replaced fails', async ({ hold, p
   assert.match(error, /segment-1: this file in .* has been deleted or replaced while it was open/);
 });
 
+test('a write fails if the file has been overwritten since the last one', async ({ hold, path }) => {
+  const { disk } = await hold();
+  const file = await ask<DiskFile>((done) => disk.open('segment-1', done));
+  await ask<void>((done) => file.write(0, [Buffer.from('first')], done));
+  writeFileSync(path('segment-1'), Buffer.alloc(fileBytes));
+  const error = await errorOf(ask<void>((done) => file.write(5, [Buffer.from('second')], done)));
+  file.close();
+  assert.match(error, 'segment-1: the file has been overwritten while it was open');
+});
+
 test('a holder follows its folder when that is moved, and says so', async ({ hold, dir, parent, events, textOf }) => {
   const { disk } = await hold();
   const moved = join(parent, 'old');
@@ -181,16 +191,19 @@ test('a holder follows its folder when that is moved, and says so', async ({ hol
 
 test('a snapshot of hard links keeps its contents', async ({ hold, path, parent, textOf }) => {
   const { held, disk: first } = await hold();
-  for (const name of ['segment-3', 'segment-4']) await createIn(first, name);
-  const names = ['identity', 'segment-1', 'segment-4'];
+  for (const name of ['segment-3', 'segment-4', 'segment-5']) await createIn(first, name);
+  const names = ['identity', 'segment-1', 'segment-2', 'segment-5'];
   for (const name of names) await write(first, name, 'old');
   await held.release();
   for (const name of names) linkSync(path(name), join(parent, name));
 
   const { disk } = await hold();
   await ask<void>((done) => disk.remove('segment-1', done));
-  await createIn(disk, 'segment-5');
-  for (const name of ['identity', 'segment-4', 'segment-5']) await write(disk, name, 'new');
+  await createIn(disk, 'segment-6');
+  for (const name of ['identity', 'segment-2', 'segment-5', 'segment-6']) {
+    await write(disk, name, 'new');
+    assert.is(textOf(name), 'new');
+  }
   for (const name of names) assert.is(textOf(name, parent), 'old', name);
 });
 

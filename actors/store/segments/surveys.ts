@@ -17,8 +17,8 @@ export interface SurveyedLog {
 }
 
 export class Surveys {
-  /** Damage was found after the start. */
-  damageFound = false;
+  /** The newest segment in which damage was found after the start, or 0. */
+  #damaged = 0;
   readonly #disk: Disk;
   readonly #summaries: Summaries | null;
   readonly #streams: StreamStore;
@@ -33,6 +33,14 @@ export class Surveys {
     this.#summaries = summaries;
     this.#streams = streams;
     this.#log = log;
+  }
+
+  get damageFound(): boolean {
+    return this.#damaged > 0;
+  }
+  /** Whether the next start would find that damage, and set aside everything after it. */
+  get keepsDamage(): boolean {
+    return this.#damaged > 0 && !this.#log.isTrimmed(this.#damaged);
   }
 
   /** Notes the segments whose summaries startup has read in their place. */
@@ -87,7 +95,7 @@ export class Surveys {
 
   /** Deletes the summary of a damaged segment, so that the next startup reads the segment itself. */
   distrust(segment: number, done: () => void): void {
-    this.damageFound = true;
+    this.#damaged = Math.max(this.#damaged, segment);
     if (this.#summaries) this.#summaries.remove(segment, done);
     else done();
   }

@@ -49,6 +49,7 @@ const ofWrites: readonly ErrorCode[] = [
   'KEY_REUSED',
   'TOO_MANY_KEYS',
   'DISK_FULL',
+  'DAMAGED',
 ];
 /** Errors for paths and methods that are not part of the API. */
 export const ofNoCall: readonly ErrorCode[] = ['NOT_FOUND', 'METHOD_NOT_ALLOWED'];

@@ -21,6 +21,10 @@ export const reasons: readonly Reason[] = [
       'No correct program has two writers. The tests of `openLog` check that copies of open and closed folders still open, and that the release can open a folder again.',
   },
   {
+    lines: ['after it had found damage', 'a copy that was made of hard links'],
+    reason: 'Both lost acknowledged data. The simulator checks that a damaged node with peers goes on, and heals.',
+  },
+  {
     lines: ['gives its new files to the owner'],
     reason:
       'Root can still use those files. The tests of `openLog` check that a root that may not change owners still runs.',

@@ -1,6 +1,6 @@
 /** Two programs want one folder, and the lock alone cannot keep them apart (R106). */
 import { once } from 'node:events';
-import { chmodSync, chownSync, cpSync, lstatSync, readdirSync, renameSync } from 'node:fs';
+import { chmodSync, chownSync, cpSync, lstatSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -93,11 +93,12 @@ overlayTest('a program gives way to one of 0.12.0 that cannot see its lock', asy
   await rivals.checkLog();
 });
 
-heavy(test)('a second program still shares a folder whose lock files were deleted', async (rivals) => {
+test('a second program still shares a folder whose lock and `access` were deleted', async (rivals) => {
   const shared = { env: { SHARED: '1' } };
   const owner = rivals.start(shared);
   await owner.append();
   rivals.deleteLock();
+  rmSync(join(rivals.dir, 'access'));
   assert.match(await rivals.start(shared).append(), /^ack 2 /);
   assert.match(await owner.append(), /^ack 3 /);
 });
@@ -146,6 +147,17 @@ rootTest("root gives the files that it creates to the folder's owner", async ({ 
   await crashed.end('SIGKILL');
   assert.equal(
     strangers().filter((name) => name.startsWith('.lock')),
+    [],
+  );
+});
+
+rootTest('a command of root opens a closed folder of another user', async ({ dir }) => {
+  chownSync(dir, 65_534, 65_534);
+  await (await openLog({ dir })).close();
+  const { code, err } = await run(['http://127.0.0.1:1'], ['jobs', 'q', '--add', '1', '--dir', dir]);
+  assert.is(code, 0, err);
+  assert.equal(
+    readdirSync(dir).filter((name) => lstatSync(join(dir, name)).uid === 0),
     [],
   );
 });
