@@ -26,7 +26,13 @@ export function waitForChore(
   });
 }
 
-/** Waits for the dead letters of these streams. */
+function stillDying(streams: StreamsFacade, group: GroupId, candidates: readonly StreamId[]): StreamId[] {
+  const view = streams.view();
+  const dying = view.kind === 'view' ? view.table.groups.get(group)?.dying : undefined;
+  return candidates.filter((stream) => dying?.has(stream));
+}
+
+/** Waits up to a second for the dead letters of these streams. It suits only a call whose answer is also right without them. */
 export function waitForLetters(
   streams: StreamsFacade,
   group: GroupId,
@@ -35,26 +41,44 @@ export function waitForLetters(
 ): Promise<void> | undefined {
   let left = [...dying];
   return waitForChore(streams, timeoutMs, () => {
-    const view = streams.view();
-    const now = view.kind === 'view' ? view.table.groups.get(group)?.dying : undefined;
-    left = left.filter((stream) => now?.has(stream));
+    left = stillDying(streams, group, left);
     return left.length === 0;
   });
 }
 
-/** A call on all dead letters waits for those of the deaths so far, for as long as the leader keeps writing them. */
-export async function waitForAllLetters(streams: StreamsFacade, { row, dying }: Group): Promise<void> {
+/**
+ * Waits for the letters of all deaths so far, because a call that goes through the letters would otherwise miss those jobs.
+ * Resolves with an error if the leader has written none of them for `timeoutMs`.
+ *
+ * Full disks end the wait without an error, because an operator may have to list and discard the other letters to make room.
+ */
+export async function waitForAllLetters(
+  node: Pick<NodeFacade, 'streams' | 'writeRefusal'>,
+  { row, dying }: Group,
+  timeoutMs: number,
+): Promise<HttpError | undefined> {
   let left = [...dying];
-  for (let before = Number.POSITIVE_INFINITY; left.length > 0 && left.length < before; ) {
-    before = left.length;
-    await waitForLetters(streams, row.id, left, maxWaitMs);
-    left = left.filter((stream) => dying.has(stream));
+  let stalledMs = 0;
+  while (left.length > 0) {
+    if (stalledMs >= timeoutMs)
+      return new HttpError('LOG_NOT_CAUGHT_UP', `${left.length} dead letters have not been committed yet`, {
+        hint: 'The leader is still recording the latest deaths. Try again in a moment.',
+      });
+    const before = left.length;
+    await waitForLetters(node.streams, row.id, left, timeoutMs - stalledMs);
+    left = stillDying(node.streams, row.id, left);
+    if (left.length < before) stalledMs = 0;
+    else if (areDisksFull(node)) break;
+    else stalledMs += maxWaitMs;
   }
+  return undefined;
 }
 
-/** Such a call is incomplete if full disks keep the leader from writing some letters. */
+const areDisksFull = (node: Pick<NodeFacade, 'writeRefusal'>): boolean => node.writeRefusal()?.code === 'DISK_FULL';
+
+/** A call on all dead letters is incomplete if full disks keep the leader from writing some letters. */
 export function unwrittenLettersError(node: NodeFacade, { dying }: Pick<Group, 'dying'>): HttpError | undefined {
-  if (dying.size === 0 || node.writeRefusal()?.code !== 'DISK_FULL') return undefined;
+  if (dying.size === 0 || !areDisksFull(node)) return undefined;
   const detail = `${dying.size} more dead letters are waiting for room, so repeat this call once there is some`;
   return new HttpError('DISK_FULL', detail, undefined, { outcome: 'unknown' });
 }

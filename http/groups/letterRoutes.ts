@@ -80,7 +80,8 @@ async function takeLetters(
   const group = orThrow(await groupFor(edge, ctx, name, { timeoutMs, linearizable: true }));
   const streams = streamsWithArchiveWait(edge);
   const isAll = choice.stream === null && choice.letters === null;
-  await (isAll ? waitForAllLetters(streams, group) : waitForLetters(streams, group.row.id, group.dying, timeoutMs));
+  if (choice.letters === null) orThrow(await waitForAllLetters(edge.node, group, timeoutMs));
+  else await waitForLetters(streams, group.row.id, group.dying, timeoutMs);
   const view = streams.view();
   if (isError(view)) throw refusalOf(view);
   const replaysJobs = replays && keepsJobs(group);

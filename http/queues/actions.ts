@@ -19,7 +19,7 @@ import { type WriteNeeds, write } from '../streams/calls.ts';
 import { firstMessageAt } from '../streams/replies.ts';
 import { viewAt } from '../streams/views.ts';
 import { activeQueue } from './access.ts';
-import { choose } from './choosing.ts';
+import { choose, includesDead } from './choosing.ts';
 import { cursorText, type Filter, parseCursor } from './filter.ts';
 import { beginStep } from './pacing.ts';
 import { streamsFor } from './reads.ts';
@@ -74,7 +74,7 @@ async function actOnJobs(
     // A later step needs only the jobs that were there when the call began.
     const view = orThrow(await viewAt(edge.node, { timeoutMs, linearizable: !cursor, lamportTime: cursor?.upTo ?? 0 }));
     const known = queueNamed(view.table, name);
-    if (known && !cursor && state === 'dead') await waitForAllLetters(streams, known);
+    if (known && !cursor && includesDead(filter)) orThrow(await waitForAllLetters(edge.node, known, timeoutMs));
     const queue = await activeQueue(edge, name, view, timeoutMs);
     cursor ??= { upTo: queue.view.commit, after: [0, 0] };
     const rest = beginStep(queue.view.table, queue.group);

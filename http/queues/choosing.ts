@@ -32,7 +32,8 @@ export interface Chosen {
 }
 
 /** Only an explicit state discards letters. */
-const includesDead = ({ action, state }: Filter): boolean => state === 'dead' || (state === null && action === 'retry');
+export const includesDead = ({ action, state }: Filter): boolean =>
+  state === 'dead' || (state === null && action === 'retry');
 
 /** Without `trustsRecords`, every letter is sent whole, so that a cleanup cannot make the step fail. */
 export async function choose(

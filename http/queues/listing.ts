@@ -17,11 +17,11 @@ import { nextAfter, rangeBelow } from '../../actors/protocol/streams/streamMap.t
 import type { AnswerTurn } from '../answer/answerTurn.ts';
 import { invalid, orThrow } from '../answer/errors.ts';
 import * as api from '../api/jobs.ts';
+import { waitForAllLetters } from '../groups/deaths.ts';
 import { deadRowOf, openCountOf } from '../groups/letters.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
 import { pieceBytes, StreamReader } from '../streams/reader.ts';
-import { activeQueue } from './access.ts';
-import type { Queue } from './calls.ts';
+import { type Queue, readyQueue } from './calls.ts';
 import { deadJobJson, jobJson } from './jobJson.ts';
 import {
   type Cursor,
@@ -84,8 +84,13 @@ async function pageStartOf(
   const { queue: name, state } = listing;
   const given = query.cursor === undefined ? undefined : parseCursor(listing, query.cursor);
   const found = await queueToRead(edge, ctx, name, query);
-  // The jobs that have died by now must get their letters first.
-  const queue = api.includesDead(listing) ? await activeQueue(edge, name, found.view, query.timeout) : found;
+  // The first page decides at which letter the listing ends, so the jobs that have died by now must get theirs first.
+  if (!given && api.includesDead(listing)) {
+    const error = await waitForAllLetters(edge.node, found.group, query.timeout);
+    // A listing of all states finds a job without a letter among the records.
+    if (error && state === 'dead') throw error;
+  }
+  const queue = orThrow(readyQueue(edge, name));
   const { format, commit } = queue.view;
   const began = format >= formatOfListingEnds ? ([commit, lastLetterOf(queue)] as const) : undefined;
   const cursor =

@@ -3,6 +3,11 @@ import type { Reason } from './change.ts';
 
 export const reasons: readonly Reason[] = [
   {
+    lines: ['could miss one that had just died'],
+    reason:
+      'These calls could already fail with that code, and now do so only if no letter is committed for a whole timeout. A test checks that they still go on while the disks are full.',
+  },
+  {
     lines: ['had been idle while the log was trimmed', 'after their machine had slept'],
     reason:
       "Only wrong failures are gone. The library's simulation checks that no write is doubled, and that a call with a timeout of its own still ends by it.",
