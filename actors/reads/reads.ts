@@ -186,7 +186,8 @@ export class Sessions {
 
   #ask(waiting: Waiting): void {
     const { clock } = this.#input;
-    waiting.askAgainAt = clock.now() + askAgainMs * 2 ** waiting.attempts++;
+    // Refusals count as attempts too, so the delay could outgrow what a timer can hold.
+    waiting.askAgainAt = clock.now() + Math.min(askAgainMs * 2 ** waiting.attempts++, waiting.request.timeoutMs);
     this.#wake.by(waiting.askAgainAt);
     if (this.#leader === null) return;
     tell(this.#scope, 'pipeline', { type: 'readIndex.wanted', nonce: waiting.nonce, leader: this.#leader });
