@@ -23,7 +23,7 @@ import { openStore } from '../storage/archive/open.ts';
 import { explainDiskError } from '../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../storage/fileDisk.ts';
 import { fileSystemAt } from '../storage/fileSystem.ts';
-import { type CompanionFile, holdFolder } from '../storage/lock/heldFolder.ts';
+import { holdFolder } from '../storage/lock/heldFolder.ts';
 import { logInMemory } from '../storage/memoryDisk.ts';
 import type { RefusedHandshake } from '../transport/refusals.ts';
 import { WebSocketLinks } from '../transport/webSocketLinks.ts';
@@ -77,7 +77,8 @@ export interface StartOptions {
   readonly leaseHolders?: LeaseHolders;
   /** How long the node waits for its clients when it stops. */
   readonly draining?: { readonly leaveMs: number; readonly stopGraceMs: number } | undefined;
-  readonly companion?: CompanionFile;
+  /** A file that tells other processes about this node. It is written once the folder is locked, and again if it is deleted. */
+  readonly companion?: { write(): void; isMissing(): boolean };
 }
 
 /**

@@ -25,7 +25,7 @@ import { replaceWritableFiles } from './takeover.ts';
 import { anchorNames, FolderLost, type NamedAnchor, Tenure } from './tenure.ts';
 
 /** A file that tells other processes more about the holder. It is written as soon as the lock is taken, and again if it is deleted. */
-export interface CompanionFile {
+interface CompanionFile {
   write(): void;
   isMissing(): boolean;
 }
