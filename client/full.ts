@@ -3,6 +3,7 @@
 import { type Connect, connectBy } from './connect.ts';
 import type { Reach } from './connection/nodes.ts';
 import { serverTransport, type Transport } from './connection/request.ts';
+import { newUnreached } from './connection/unreachedNodes.ts';
 import { type WorkerListener, workerListenerKey } from './copies.ts';
 import { untilIdle } from './idle.ts';
 import { addBatches } from './queues/addBatches.ts';
@@ -54,6 +55,7 @@ export const connectIn = (
   connectBy({
     runtime,
     transport: send ? sendingWith(send) : serverTransport,
+    newUnreached,
     ...reach,
     Set: TurnoverSet,
     full: {

@@ -6,6 +6,7 @@
 import { Nodes } from './connection/nodes.ts';
 import { serverTransport, type Transport } from './connection/request.ts';
 import { SessionPosition } from './connection/sessionPosition.ts';
+import { newUnreached } from './connection/unreachedNodes.ts';
 import { standardRuntime as runtime } from './runtime/runtime.ts';
 import type { StreamSource } from './streams/calls.ts';
 import type { Options } from './types.ts';
@@ -71,7 +72,7 @@ const rawTransport = ({ isStale, touches, parse }: RawOptions): Transport => ({
 /** A session for the calls to streams and groups. It is never closed, so each call needs a signal. */
 export const rawSource = (urls: readonly string[], options: RawOptions): StreamSource => ({
   runtime,
-  nodes: new Nodes(urls, options, { runtime, transport: rawTransport(options) }),
+  nodes: new Nodes(urls, options, { runtime, transport: rawTransport(options), newUnreached }),
   memory: new SessionPosition(options.bookmark),
   timeoutMs: options.timeoutMs,
   closing: new AbortController().signal,

@@ -40,6 +40,7 @@ import type { Call, Reply, Transport } from './request.ts';
 import { SessionPosition } from './sessionPosition.ts';
 import { SickNodes } from './sickNodes.ts';
 import { type Cancel, SocketBroken, type Sockets } from './sockets.ts';
+import type { UnreachedNodes } from './unreachedNodes.ts';
 import type { WriteKey } from './writeKey.ts';
 
 export interface RetriedCall<R, Res = Response> {
@@ -91,8 +92,6 @@ interface Node {
   /** The round trip of the initial health check, or -1 if the node was the leader and about as near as any. */
   distanceMs: number;
   readonly failedAt: number[];
-  /** The last attempt that could not connect, and its monotonic time. */
-  unreached?: { readonly at: number; readonly failure: Failure };
 }
 
 /** What a client's platform decides about its requests. */
@@ -106,13 +105,12 @@ export interface Reach {
   readonly locate?: (url: string, mustAnswer?: true) => string;
   /** The node has no peers, and no network or proxy lies on the way to it. So a quiet connection needs no checks. */
   readonly isEmbedded?: boolean;
+  /** Creates the client's memory of the nodes that it could not connect to. */
+  readonly newUnreached?: (runtime: Runtime) => UnreachedNodes;
 }
 
 /** This is more than a first request's timing varies, and less than lies between two regions. */
 const leaderWaitMs = 20;
-/** After this many rounds, a call does not try a node that another has just failed to reach. So hundreds of calls cost little in an outage. */
-const roundsAlone = 4;
-const unreachedMs = 100;
 export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 
 export class Nodes {
@@ -126,6 +124,7 @@ export class Nodes {
   readonly #nodes: readonly Node[];
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #sick: SickNodes;
+  readonly #unreached: UnreachedNodes | undefined;
   readonly #transport: Transport;
   readonly #locate: NonNullable<Reach['locate']>;
   readonly #closed = new Stop();
@@ -139,7 +138,7 @@ export class Nodes {
   constructor(
     urls: readonly string[],
     options: Options,
-    { runtime, transport, locate = (url) => url, isEmbedded }: Reach,
+    { runtime, transport, locate = (url) => url, isEmbedded, newUnreached }: Reach,
     sockets?: Sockets,
   ) {
     this.runtime = runtime;
@@ -150,6 +149,7 @@ export class Nodes {
     this.urls = [...new Set(urls.map(baseOf))];
     this.#nodes = this.urls.map((url) => ({ url, distanceMs: Infinity, failedAt: [] }));
     this.#sick = new SickNodes(runtime, this.urls);
+    this.#unreached = newUnreached?.(runtime);
     this.#checkedAt = runtime.monotonicNow();
     if (urls.length === 0) throw new TypeError('connect needs the URL of a node');
     this.options = options;
@@ -187,7 +187,7 @@ export class Nodes {
       if (leftMs <= (tries.areMade ? shortestTryMs : 1)) throw tries.late;
       const tryMs = Math.min((question.firstTryMs ?? firstTryMs) * 2 ** round, 0.9 * leftMs, maxWaitMs);
       tries.begin();
-      const known = round >= roundsAlone ? this.#justUnreached(node) : undefined;
+      const known = this.#unreached?.failureAt(node.url, round);
       const result = known ?? (await this.#try(node, question, deadline, Math.ceil(tryMs), maySocket));
       if ('value' in result) return result.value;
       const { error, retry } = result;
@@ -220,10 +220,6 @@ export class Nodes {
       tried.clear();
       waitMs = 0;
     }
-  }
-
-  #justUnreached({ unreached }: Node): Failure | undefined {
-    return unreached && this.runtime.monotonicNow() < unreached.at + unreachedMs ? unreached.failure : undefined;
   }
 
   /** Picks the node for a connection that does not go through `ask`, such as a WebSocket. */
@@ -409,8 +405,7 @@ export class Nodes {
       const whyLate =
         wakeTimeOf(this.runtime) > beganAt ? 'this program was suspended' : `no answer within ${tryMs} ms`;
       const failure = failureOfThrow(error, isAccepted, isLate ? whyLate : undefined, this.#transport.neverSent);
-      if (failure.error.code === 'UNREACHABLE' && failure.error.outcome === 'not_done')
-        node.unreached = { at: this.runtime.monotonicNow(), failure };
+      this.#unreached?.note(node.url, failure);
       return failure;
     } finally {
       cancelTimer();
