@@ -6,7 +6,6 @@
 import { InvalidAnswer } from '../errors.ts';
 import { foregroundSocketIdleMs, frameLength, handshakeWaitMs, socketIdleMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { soon } from '../runtime/soon.ts';
 import { setPatientTimer } from '../runtime/waiting.ts';
 import type { Socket } from '../runtime/webSocket.ts';
 import { type Settle, SocketRecord, type SocketRequest } from './socketRecord.ts';
@@ -124,7 +123,7 @@ export class CallSocket {
   }
 
   #flushSoon(): void {
-    if (!this.#isDue) soon(this.#flush);
+    if (!this.#isDue) this.#runtime.soon(this.#flush);
     this.#isDue = true;
   }
 

@@ -2,7 +2,7 @@
  * The library's one port. Time, randomness and connections enter only through it, so the simulator can run the real library from
  * a seed. No other file of the client may use the globals that `standardRuntime` wraps.
  */
-import { isNode, soon } from './soon.ts';
+import { processOfNode, soon } from './soon.ts';
 import { type OpenSocket, openWebSocket } from './webSocket.ts';
 
 /** Each process has one runtime, which all its clients share. */
@@ -13,6 +13,8 @@ export interface Runtime {
   monotonicNow(): number;
   /** Calls back once after `ms`. Returns the function that cancels the timer. A background timer keeps no program alive. */
   setTimer(ms: number, callback: () => void, isBackground?: boolean): () => void;
+  /** Calls back at the end of the current tick, so that the calls of one tick can share a frame. */
+  soon(callback: () => void): void;
   /** Calls back once the event loop has read all that has arrived. Where a platform cannot tell, that is the end of the tick. */
   afterTurn(callback: () => void): void;
   /** Returns a number in [0, 1) with 32 random bits. Idempotency keys are made of these, so they must be unpredictable. */
@@ -35,7 +37,10 @@ export function bufferedRandom(): number {
   return (randomWords[--wordsLeft] as number) / 2 ** 32;
 }
 
-/** A page has no batches, so its bundle needs no better `afterTurn` than this. */
+/** `queueMicrotask` is taken now, because a test may fake it later. */
+const inMicrotask = queueMicrotask.bind(globalThis);
+
+/** A page has neither `nextTick` nor `setImmediate`, so its bundle leaves out the search for them. */
 export const pageRuntime: Runtime = {
   now: () => Date.now(),
   monotonicNow: () => performance.now(),
@@ -44,7 +49,8 @@ export const pageRuntime: Runtime = {
     if (isBackground) Object(timer).unref?.();
     return () => clearTimeout(timer);
   },
-  afterTurn: (callback) => soon(callback),
+  soon: inMicrotask,
+  afterTurn: inMicrotask,
   random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
   fetch: (url, init) => fetch(url, init),
   openSocket: openWebSocket,
@@ -54,8 +60,8 @@ export const pageRuntime: Runtime = {
 
 /** `setImmediate` is taken now, because a test may fake it later. */
 function withTurnsOfNode(runtime: Runtime): Runtime {
-  const atEndOfTurn: typeof soon = (isNode && Reflect.get(globalThis, 'setImmediate')) || soon;
-  return { ...runtime, afterTurn: (callback) => atEndOfTurn(callback) };
+  const atEndOfTurn: typeof soon = (processOfNode() && Reflect.get(globalThis, 'setImmediate')) || soon;
+  return { ...runtime, soon: (callback) => soon(callback), afterTurn: (callback) => atEndOfTurn(callback) };
 }
 export const standardRuntime: Runtime = /* @__PURE__ */ withTurnsOfNode(pageRuntime);
 

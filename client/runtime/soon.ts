@@ -3,10 +3,14 @@ interface Process {
   readonly versions?: { readonly node?: string };
   nextTick(run: () => void): void;
 }
-const { process: host } = globalThis as { readonly process?: Process };
 
 /** Other runtimes may only imitate `process`: in the Edge runtime of Next.js, `nextTick` exists but throws. Those name no version of Node. */
-export const isNode = !!host?.versions?.node;
+export function processOfNode(): Process | undefined {
+  const { process: host } = globalThis as { readonly process?: Process };
+  return host?.versions?.node ? host : undefined;
+}
+
+const findSoon = (): ((run: () => void) => void) => processOfNode()?.nextTick ?? queueMicrotask;
 
 /** On Node, this waits until all promises of the tick have run. */
-export const soon: (run: () => void) => void = isNode && host ? host.nextTick : queueMicrotask;
+export const soon: (run: () => void) => void = /* @__PURE__ */ findSoon();

@@ -6,6 +6,7 @@ import { LogError } from '../../../client/errors.ts';
 import { connectIn } from '../../../client/full.ts';
 import { socketOpener } from '../../../client/runtime/nodeSocket.ts';
 import type { Runtime } from '../../../client/runtime/runtime.ts';
+import { soon } from '../../../client/runtime/soon.ts';
 import type { Log } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
@@ -107,6 +108,7 @@ export class AppProcess {
       now: this.host.now,
       monotonicNow: this.host.monotonicNow,
       setTimer: this.host.setTimer,
+      soon,
       afterTurn: (callback) => void this.host.setTimer(0, callback),
       random: () => dice.next(),
       warn: (text) => journal.tell(`${name} prints: ${text}`),
