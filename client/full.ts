@@ -6,17 +6,13 @@ import { serverTransport, type Transport } from './connection/request.ts';
 import { newUnreached } from './connection/unreachedNodes.ts';
 import { type WorkerListener, workerListenerKey } from './copies.ts';
 import { untilIdle } from './idle.ts';
-import { addBatches } from './queues/addBatches.ts';
-import { rethrowFor } from './queues/failures.ts';
+import { queueExtras } from './queues/extras.ts';
 import { listSchedules } from './queues/schedules.ts';
-import { noteWait } from './queues/waits.ts';
-import { queueWarnings } from './queues/warnings.ts';
 import { workOnQueue } from './queues/worker.ts';
 import type { Runtime } from './runtime/runtime.ts';
 import { TurnoverSet } from './runtime/turnoverSet.ts';
 import { lifetime } from './streams/lifetime.ts';
 import { listings } from './streams/listings.ts';
-import { noticeNotKept } from './streams/notKept.ts';
 import { warnOfSchedules } from './streams/scheduleWarnings.ts';
 import { noteTaken } from './streams/shortcuts.ts';
 import { consume, drainWorkers, startWorkersAs } from './workers/consumers.ts';
@@ -65,12 +61,8 @@ export const connectIn = (
       workOnQueue,
       warnOfSchedules,
       listSchedules,
-      queueWarnings,
-      rethrowFor,
-      addBatches,
-      noticeNotKept,
+      queueExtras,
       noteTaken,
-      noteWait,
       drain: drainWorkers,
       idle: untilIdle,
       consume,

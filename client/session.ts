@@ -10,13 +10,10 @@ import { Stream, type StreamParts } from './messages/appendFrom.ts';
 import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
-import type { addBatches } from './queues/addBatches.ts';
 import { appendInOrder } from './queues/adding.ts';
-import type { rethrowFor } from './queues/failures.ts';
+import type { QueueExtras } from './queues/extras.ts';
 import { queueOf } from './queues/queue.ts';
 import type { listSchedules } from './queues/schedules.ts';
-import type { noteWait } from './queues/waits.ts';
-import type { queueWarnings } from './queues/warnings.ts';
 import type { workOnQueue } from './queues/worker.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
@@ -24,7 +21,6 @@ import { StreamReplica } from './state/replica.ts';
 import { cancelTimer, deleteStream, tracked, truncateStream } from './streams/calls.ts';
 import type { lifetime } from './streams/lifetime.ts';
 import type { listings } from './streams/listings.ts';
-import type { noticeNotKept } from './streams/notKept.ts';
 import { readStream } from './streams/reader.ts';
 import type { warnOfSchedules } from './streams/scheduleWarnings.ts';
 import type { noteTaken } from './streams/shortcuts.ts';
@@ -79,12 +75,8 @@ export interface Platform extends Reach {
       readonly workOnQueue: typeof workOnQueue;
       readonly listSchedules: typeof listSchedules;
       readonly warnOfSchedules: typeof warnOfSchedules;
-      readonly queueWarnings: typeof queueWarnings;
-      readonly rethrowFor: typeof rethrowFor;
-      readonly addBatches: typeof addBatches;
-      readonly noticeNotKept: typeof noticeNotKept;
+      readonly queueExtras: QueueExtras;
       readonly noteTaken: typeof noteTaken;
-      readonly noteWait: typeof noteWait;
     };
 }
 
@@ -157,7 +149,7 @@ class ClientSession<T> implements Session<T> {
     return queueOf(
       () => this.#source(),
       () => this.#full(),
-      this.#shared.full,
+      this.#shared.full?.queueExtras,
       name,
       options,
     );

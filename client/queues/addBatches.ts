@@ -56,10 +56,8 @@ const minFirstBatch = 16;
 const ofClient = /* @__PURE__ */ new WeakMap<Nodes, ClientBatches>();
 const { encode } = json();
 
-export const addBatches = { add, sendOpen };
-
 /** Like `addOne`, but a plain job joins a batch if it can. */
-function add(
+export function add(
   source: StreamSource,
   job: PreparedJob,
   options: CallOptions,
@@ -92,7 +90,7 @@ function join(
 }
 
 /** Call it before jobs are added in another way, so that those do not overtake the earlier ones. */
-function sendOpen({ nodes }: StreamSource): void {
+export function sendOpen({ nodes }: StreamSource): void {
   for (const batcher of ofClient.get(nodes)?.batchers.values() ?? []) batcher.close();
 }
 

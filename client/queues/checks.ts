@@ -6,18 +6,10 @@ import type { StandardSchema, Validation } from './types.ts';
 
 export const callOptions: readonly string[] = ['signal', 'timeoutMs'];
 
-export function checkOptions(
-  call: string,
-  options: object,
-  known: readonly string[],
-  ourNames: Readonly<Record<string, string>> = {},
-): void {
+export function checkOptions(call: string, options: object, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) throw new TypeError(`the options of ${call} must be an object`);
-  for (const name in options) {
-    if (known.includes(name)) continue;
-    const advice = Object.hasOwn(ourNames, name) ? `use ${ourNames[name]}` : `it has ${known.join(', ')}`;
-    throw new TypeError(`${call} has no option "${name}"; ${advice}`);
-  }
+  for (const name in options)
+    if (!known.includes(name)) throw new TypeError(`${call} has no option "${name}"; it has ${known.join(', ')}`);
 }
 
 export function checkKey(what: string, key: unknown): asserts key is string {

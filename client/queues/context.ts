@@ -1,16 +1,25 @@
+import type { CallOptions } from '../types.ts';
 import type { WorkerSource } from '../workers/plan.ts';
 import type { Schema } from './checks.ts';
+import type { Ending } from './ending.ts';
 import type { Layout } from './layout.ts';
 import type { OwnJobs } from './ownJobs.ts';
-import type { noteWait } from './waits.ts';
+import type { Job } from './types.ts';
 
 /** What every part of a queue needs: the names of its streams, and the client that reaches them. */
 export interface QueueContext {
   readonly layout: Layout;
   /** Throws once the client is closed. */
-  source(): WorkerSource & { readonly full?: { readonly noteWait: typeof noteWait } };
+  source(): WorkerSource;
   /** For the `catch` of a call. It words the error in terms of jobs. The entry point for browsers leaves it out. */
   rethrow?: ((error: unknown) => never) | undefined;
+  /** Replaces the plain wait for a job's outcome where the process can have workers (waits.ts). */
+  readonly waitAmongWorkers?: (
+    context: QueueContext,
+    job: Job<unknown>,
+    options: CallOptions,
+    consistency: 'session' | 'linearizable',
+  ) => Promise<Ending>;
   /** It is set once the handle has had a worker. */
   ownJobs?: OwnJobs;
 }
@@ -21,8 +30,9 @@ export interface QueueSettings {
   readonly keep_finished: { readonly seconds?: number; readonly count?: number };
 }
 
+/** Only the full client fills in these fields (extras.ts). */
 export interface WorkerContext extends QueueContext {
-  readonly schema: Schema | undefined;
+  readonly schema?: Schema | undefined;
   /** It is undefined unless the application has set it. */
-  readonly keepFinished: { readonly seconds: number; readonly count: number } | undefined;
+  readonly keepFinished?: { readonly seconds: number; readonly count: number } | undefined;
 }

@@ -3,11 +3,11 @@ import type { Nodes } from '../connection/nodes.ts';
 import { firstTryMs } from '../limits.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';
 import { askLines } from '../streams/lines.ts';
+import { warnUser } from '../streams/warning.ts';
 import type { CallOptions } from '../types.ts';
 import type { QueueBody } from '../wire.ts';
 import type { QueueContext, QueueSettings, WorkerContext } from './context.ts';
 import { askQueue } from './requests.ts';
-import type { queueWarnings } from './warnings.ts';
 
 /** After a failure, a producer tries again this much later. The cluster may have been upgraded by then. */
 const repeatAfterMs = 10_000;
@@ -36,13 +36,13 @@ export async function declareIfUsed(context: QueueContext, options: CallOptions)
 
 /**
  * Runs a producer's write. A client's first one declares the queue at the same time. The write neither waits for that nor depends on
- * it, because the nodes also take over the jobs that were added earlier. If it is too early to check the cleanup, a later write repeats this.
+ * it, because the nodes also take over the jobs that were added earlier. If `declare` resolves with false, a later write repeats this.
  */
 export function whileDeclaring<R>(
   context: WorkerContext,
   options: CallOptions,
   write: () => Promise<R>,
-  warnings: typeof queueWarnings | undefined,
+  declare: (context: WorkerContext, bounds: CallOptions) => Promise<unknown> = declareQueue,
 ): Promise<R> {
   const source = context.source();
   const { nodes, runtime, timeoutMs } = source;
@@ -56,17 +56,20 @@ export function whileDeclaring<R>(
     signal: options.signal,
     timeoutMs: Math.min(options.timeoutMs ?? timeoutMs, firstTryMs),
   });
-  const declaring = declareQueue(context, bounds)
-    .then((queue) => !warnings || warnings.checkCleanup(context, queue, bounds))
-    .then(
-      (isSettled) => isSettled && times.set(name, Infinity),
-      (error) => {
-        // The write goes ahead, because its jobs can still run once the name or a group is free.
-        if (error.code !== 'GROUP_DIFFERS' && error.code !== 'GROUP_LIMIT') return;
-        times.set(name, Infinity);
-        warnings?.warnOfRefusal(source, name, error);
-      },
-    );
+  const declaring = declare(context, bounds).then(
+    (isSettled) => isSettled && times.set(name, Infinity),
+    (error) => {
+      // The write goes ahead, because its jobs can still run once the name or a group is free.
+      if (error.code !== 'GROUP_DIFFERS' && error.code !== 'GROUP_LIMIT') return;
+      times.set(name, Infinity);
+      // A worker may have room for a queue that a producer has none for.
+      const warning =
+        error.code === 'GROUP_LIMIT'
+          ? `the jobs of the queue ${name} must wait: ${error.message}. ${error.hint}`
+          : `no worker can run the jobs of the queue ${name}: ${error.message}`;
+      warnUser(source, warning);
+    },
+  );
   lastDeclarations.set(nodes, declaring);
   // The program may end as soon as its call has.
   return write().then((result) => declaring.then(() => result));

@@ -1,14 +1,12 @@
 /** Warns a producer of options that do not have the effect that it expects. Only the full client has this. */
 
 import { keyOf, queueNameOf } from '../../actors/protocol/jobs/names.ts';
-import type { LogError } from '../errors.ts';
 import { lacksRight, type StreamSource } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import { warnOfSchedules } from '../streams/scheduleWarnings.ts';
 import { warnUser } from '../streams/warning.ts';
 import type { Append, CallOptions } from '../types.ts';
 import type { CountedQueue } from '../wire.ts';
-import { bullNames } from './bullNames.ts';
 import type { QueueSettings, WorkerContext } from './context.ts';
 import { askQueue } from './requests.ts';
 
@@ -19,7 +17,11 @@ const lookupMs = 1_000;
  * Only workers store `keepFinished`. A producer that sets it alone would rely on ids and results that are deleted earlier than it thinks.
  * Resolves with false if it is too early to tell, because the queue's first worker may still bring the setting.
  */
-async function checkCleanup(context: WorkerContext, queue: QueueSettings, options: CallOptions): Promise<boolean> {
+export async function checkCleanup(
+  context: WorkerContext,
+  queue: QueueSettings,
+  options: CallOptions,
+): Promise<boolean> {
   const wanted = context.keepFinished;
   const { seconds = Infinity, count = Infinity } = queue.keep_finished;
   if (context.ownJobs || !wanted || (wanted.seconds <= seconds && wanted.count <= count)) return true;
@@ -38,7 +40,7 @@ async function checkCleanup(context: WorkerContext, queue: QueueSettings, option
 }
 
 /** Call this after a schedule was set. It never rejects. */
-async function checkSchedule(source: StreamSource, append: Append, options: CallOptions): Promise<void> {
+export async function checkSchedule(source: StreamSource, append: Append, options: CallOptions): Promise<void> {
   const title = `the schedule ${JSON.stringify(keyOf(append.stream))} of the queue ${queueNameOf(append.stream)}`;
   await warnOfSchedules(source, [append], options, title);
   if (append.tenant !== undefined) return;
@@ -53,15 +55,3 @@ async function checkSchedule(source: StreamSource, append: Append, options: Call
       `${title} keeps its tenant ${JSON.stringify(tenant)}. To run it without one, end it, and set it under another name`,
     );
 }
-
-/** Call this if a producer could not declare its queue, because of another group or the limit on groups. */
-function warnOfRefusal(source: StreamSource, name: string, { code, message, hint }: LogError): void {
-  // A worker may have room for a queue that a producer has none for.
-  const warning =
-    code === 'GROUP_LIMIT'
-      ? `the jobs of the queue ${name} must wait: ${message}. ${hint}`
-      : `no worker can run the jobs of the queue ${name}: ${message}`;
-  warnUser(source, warning);
-}
-
-export const queueWarnings = { warnOfRefusal, checkCleanup, checkSchedule, bullNames };

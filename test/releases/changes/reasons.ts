@@ -17,10 +17,6 @@ export const reasons: readonly Reason[] = [
     reason: 'Only wrong results change. The tests of slots check that a job just within the limit is stored as before.',
   },
   {
-    lines: ['the client for browsers no longer warns'],
-    reason: 'The two warnings were texts for people. The calls that caused them have the same results as before.',
-  },
-  {
     lines: ['Two processes could write to one folder', 'when its folder is moved or replaced'],
     reason:
       'No correct program has two writers. The tests of `openLog` check that copies of open and closed folders still open, and that the release can open a folder again.',

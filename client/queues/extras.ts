@@ -1,0 +1,26 @@
+/** What the full client adds to a queue's calls. They work without it too, as they do in browsers. */
+import { defaultKeep } from '../../actors/protocol/jobs/names.ts';
+import type { CallOptions } from '../types.ts';
+import { add, sendOpen } from './addBatches.ts';
+import { checkWithBullNames } from './bullNames.ts';
+import type { QueueContext, WorkerContext } from './context.ts';
+import { declareQueue } from './declaring.ts';
+import { rethrowFor } from './failures.ts';
+import type { QueueOptions } from './types.ts';
+import { waitAmongWorkers } from './waits.ts';
+import { checkCleanup, checkSchedule } from './warnings.ts';
+
+/** Adds what workers and warnings need, and the wording of errors. The options have been checked. */
+function extend(context: QueueContext, { schema, keepFinished = {} }: QueueOptions<unknown, unknown>): WorkerContext {
+  const { seconds = defaultKeep.keepSeconds, count = defaultKeep.keepStreams } = keepFinished;
+  const isSet = (keepFinished.seconds ?? keepFinished.count) !== undefined;
+  const rethrow = rethrowFor(context.layout.name);
+  return { ...context, rethrow, waitAmongWorkers, schema, keepFinished: isSet ? { seconds, count } : undefined };
+}
+
+/** Declares a producer's queue. Resolves with false if it is too early to check the cleanup. */
+const declare = (context: WorkerContext, options: CallOptions): Promise<boolean> =>
+  declareQueue(context, options).then((queue) => checkCleanup(context, queue, options));
+
+export const queueExtras = { check: checkWithBullNames, extend, declare, add, sendOpen, checkSchedule };
+export type QueueExtras = typeof queueExtras;
