@@ -49,7 +49,7 @@ export async function holdFolder(folder: string, options: HoldOptions = {}): Pro
     const lock = await lockFolder(folder, async (free) => {
       last?.anchor.file.close();
       last = findLastHolder(place, traits, free);
-      if (last?.state === 'unknown' && (await last.anchor.file.knock())) throw await refusalBy(place.given);
+      if (last?.state === 'unknown' && (await last.anchor.file.knock())) throw new KnockAnswered();
     });
     held = new HeldFolder(place, lock, traits, last?.anchor, options);
     await held.begin(last);
@@ -59,9 +59,12 @@ export async function holdFolder(folder: string, options: HoldOptions = {}): Pro
     last?.anchor.file.close();
     if (held) await held.release();
     else place.close();
-    throw fault;
+    // Until now, this process may have held a file lock itself.
+    throw error instanceof KnockAnswered ? await refusalBy(place.given) : fault;
   }
 }
+
+class KnockAnswered extends Error {}
 
 interface LastHolder {
   readonly anchor: NamedAnchor;

@@ -45,13 +45,13 @@ interface OwnSocket {
 /** `folder` is an absolute path. If `mayTake` rejects, the lock stays as it is. */
 export async function lockBySocket(folder: string, mayTake?: (free: FreeLock) => Promise<void>): Promise<FolderLock> {
   for (let round = 0; round < rounds; round++) {
-    const highest = generations(folder).at(-1) ?? 0;
+    const highest = highestGeneration(folder);
     const path = join(folder, prefix + highest);
     const free = { view: viewOf(path), wasReleased: isMarker(path) };
     const said = highest > 0 ? await ask(folder, prefix + highest) : undefined;
     if (said !== undefined) throw inUse(folder, holderOf(said));
-    // What we have learnt is about another socket, or none, if the name has changed hands meanwhile.
-    if (viewOf(path) !== free.view) continue;
+    // What we have learnt is out of date if the name has changed hands meanwhile, or if another process was faster.
+    if (viewOf(path) !== free.view || highestGeneration(folder) !== highest) continue;
     await mayTake?.(free);
     const socket = await takeGeneration(folder, highest + 1);
     if (socket) return new SocketLock(folder, socket);
@@ -61,8 +61,8 @@ export async function lockBySocket(folder: string, mayTake?: (free: FreeLock) =>
 
 /** Resolves with what the holder has said, or with undefined if there is none. */
 export async function askSocket(folder: string): Promise<string | undefined> {
-  const highest = generations(folder).at(-1);
-  return highest === undefined ? undefined : ask(folder, prefix + highest);
+  const highest = highestGeneration(folder);
+  return highest === 0 ? undefined : ask(folder, prefix + highest);
 }
 
 class SocketLock implements FolderLock {
@@ -83,7 +83,7 @@ class SocketLock implements FolderLock {
     const stats = lstatSync(join(folder, this.#socket.name), { throwIfNoEntry: false });
     if (stats && isSameFile(stats, this.#socket.stats)) return 'held';
     try {
-      return generations(folder).length > 0 ? 'taken' : 'removed';
+      return highestGeneration(folder) > 0 ? 'taken' : 'removed';
     } catch {
       return 'removed';
     }
@@ -124,11 +124,11 @@ class SocketLock implements FolderLock {
 const isSameFile = (now: Stats, before: Stats): boolean =>
   (now.ino === before.ino || now.mtimeMs === before.mtimeMs) && (now.nlink > 0 || before.nlink === 0);
 
-const generations = (folder: string): number[] =>
+/** Returns 0 if there is none. */
+const highestGeneration = (folder: string): number =>
   readdirSync(folder)
     .filter((name) => /^\.lock-\d+$/.test(name))
-    .map((name) => Number(name.slice(prefix.length)))
-    .sort((a, b) => a - b);
+    .reduce((highest, name) => Math.max(highest, Number(name.slice(prefix.length))), 0);
 
 /** Resolves with undefined if another process was faster. */
 async function takeGeneration(folder: string, generation: number): Promise<OwnSocket | undefined> {
@@ -141,7 +141,7 @@ async function takeGeneration(folder: string, generation: number): Promise<OwnSo
     server = await listen(paths.of(own));
     giveToFolderOwner(join(folder, own));
     linkSync(join(folder, own), join(folder, name));
-    if (generations(folder).at(-1) === generation) {
+    if (highestGeneration(folder) === generation) {
       removeOthers(folder, generation);
       socket = { server, name, stats: lstatSync(join(folder, name)), view: viewOf(join(folder, name)) };
     } else rmSync(join(folder, name), { force: true });

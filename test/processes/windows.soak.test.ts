@@ -1,5 +1,5 @@
 /** `npm start` on Windows, under wine. Acknowledged messages must survive killing all nodes. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -30,6 +30,9 @@ OnWindows('npm start elects a leader and serves requests, even after a kill, and
     await second.says(/is in use by another process \(pid \d+ on /);
     windows.kill();
 
+    // Without its mark, this folder must be taken over with copies.
+    const data = join(windows.folder, 'data', `${port}`);
+    for (const name of readdirSync(data)) if (name.startsWith('.lock-mark-')) rmSync(join(data, name));
     const again = windows.npmStart(...options);
     await again.says(/ready in/);
     assert.match((await call(port, '/messages?consistency=linearizable')).body.toString(), '"content":"kept"');
@@ -37,6 +40,7 @@ OnWindows('npm start elects a leader and serves requests, even after a kill, and
     again.close();
     const log = join(windows.folder, 'logs', `node_${port}.log`);
     await untilTrue('the end of a node', () => readFileSync(log, 'utf8').includes('"event":"node_stopped"'));
+    assert.match(readFileSync(log, 'utf8'), '"event":"folder_taken_over"');
   } finally {
     windows.end();
   }

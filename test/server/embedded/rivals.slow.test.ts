@@ -46,7 +46,8 @@ overlayTest('a program and a command on the host are refused while a container h
   const { start, dir, checkLog } = rivals;
   const owner = start({ view: 'overlay' });
   await owner.append();
-  assert.match(await start({ env: { SHARED: '1' } }).append(), /FOLDER_IN_USE: .*through another mount/);
+  const program = start({ platform: 'darwin', env: { SHARED: '1' } });
+  assert.match(await program.append(), /FOLDER_IN_USE: .*through another mount/);
   // With `--dir`, the command does not use this address, at which nothing listens.
   const { code, err } = await run(
     ['http://127.0.0.1:1'],

@@ -30,7 +30,7 @@ class Sharer {
     this.ended = once(this.child, 'close');
   }
 
-  /** Only a node keeps the folder's identity file open. This asks the kernel, and not the code under test. */
+  /** Only a node keeps a segment open. This asks the kernel, and not the code under test. */
   get hasNode(): boolean {
     const folder = `/proc/${this.child.pid}/fd`;
     const orNothing = <T>(look: () => T): T | undefined => {
@@ -41,7 +41,7 @@ class Sharer {
       }
     };
     const targets = orNothing(() => readdirSync(folder))?.map((fd) => orNothing(() => readlinkSync(`${folder}/${fd}`)));
-    return targets?.includes(`${this.#dir}/identity`) ?? false;
+    return targets?.some((target) => target?.startsWith(`${this.#dir}/segment-`)) ?? false;
   }
 
   leave(signal: NodeJS.Signals): void {
