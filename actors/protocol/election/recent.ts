@@ -25,8 +25,10 @@ export class RecentWrites {
   /** It is null if there were too few writes, or if they were so close together that one hiccup could explain them. */
   medianMs(now: number): number | null {
     const samples = this.#samples;
-    const keepMs = (): number => (samples.length > writes.leastCount ? writes.windowMs : writes.expireMs);
-    while (samples[0] && now - samples[0].at > keepMs()) samples.shift();
+    // A very slow disk needs longer than the usual expiry to finish enough writes.
+    const keepMs = ({ ms }: Sample): number =>
+      samples.length > writes.leastCount ? writes.windowMs : Math.max(writes.expireMs, 2 * writes.leastCount * ms);
+    while (samples[0] && now - samples[0].at > keepMs(samples[0])) samples.shift();
     const spanMs = (samples.at(-1)?.at ?? 0) - (samples[0]?.at ?? 0);
     const hasEnough = samples.length >= writes.leastCount && (this.#wasKnown || spanMs >= writes.leastSpanMs);
     this.#wasKnown = hasEnough;

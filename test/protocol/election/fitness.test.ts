@@ -92,6 +92,14 @@ Fitness('a few slow writes in a row make no median, and the samples expire (R100
   assert.is(writes.medianMs(33_000), null);
 });
 
+Fitness('writes that take longer than that expiry still make a median (R110)', () => {
+  const writes = new RecentWrites();
+  for (let count = 1; count <= 5; count++) {
+    writes.add(40_000, count * 40_000);
+    assert.is(writes.medianMs(count * 40_000), count < 5 ? null : 40_000);
+  }
+});
+
 Fitness('one failure costs no rest, and each further one doubles it, up to an hour (R100)', () => {
   const rests = [1, 2, 3, 9, 2000].map((count) => restMsAfter(count, stableMs));
   assert.equal(rests, [0, 30_000, 60_000, hour, hour]);
