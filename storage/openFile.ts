@@ -1,12 +1,12 @@
 /**
  * An open file of the real disk (fileDisk.ts).
  *
- * - Before each write, it looks whether its last one is still there. Somebody may have copied a backup over the file, and the next start
+ * - If the file's time has changed since its last write, it looks whether that write is still there. Somebody may have copied a backup over the file, and the next start
  *   would then set aside everything that is written after that.
  * - A file that has a second name also belongs to a snapshot that was made of hard links. The first write replaces it with a copy.
  * - `close` waits for the operations in flight.
  */
-import { close, fdatasync, read, readSync, writev } from 'node:fs';
+import { close, fdatasync, fstatSync, read, writev } from 'node:fs';
 import type { DiskCallback, DiskFile, DiskOutcome } from '../actors/ports.ts';
 import { failure, report } from './diskOutcomes.ts';
 import type { Done, Fence } from './fence.ts';
@@ -30,8 +30,8 @@ export class OpenFile implements DiskFile {
   readonly #options: OpenFileOptions;
   readonly #firstFd: number;
   #fd: number;
-  /** The start of the last write. */
-  #sample: { readonly offset: number; readonly bytes: Buffer } | undefined;
+  /** The start of the last write, and the file's time after it. */
+  #sample: { readonly offset: number; readonly bytes: Buffer; readonly mtimeMs: number } | undefined;
   #underWay = 0;
   #closing = false;
 
@@ -70,30 +70,32 @@ export class OpenFile implements DiskFile {
 
   #write(offset: number, parts: readonly Uint8Array[], done: DiskCallback): void {
     const act = (written: Done): void => {
-      const fault = this.#checkLastWrite();
-      if (fault) return void setImmediate(written, fault);
       // An empty write syncs whatever an earlier process left in the page cache.
       if (parts[0] === undefined) return fdatasync(this.#fd, written);
-      const sample = { offset, bytes: Buffer.from(parts[0].subarray(0, sampleBytes)) };
+      const bytes = Buffer.from(parts[0].subarray(0, sampleBytes));
       this.#writeAll(offset, parts, (error) => {
-        this.#sample = error ? undefined : sample;
+        this.#sample = error ? undefined : { offset, bytes, mtimeMs: this.#mtimeMs() };
         written(error);
       });
     };
-    this.#options.fence.write(this.#fd, act, report(done, this.name));
+    const write = (): void => this.#options.fence.write(this.#fd, act, report(done, this.name));
+    const sample = this.#sample;
+    if (!sample || sample.mtimeMs === this.#mtimeMs()) return write();
+    this.read(sample.offset, sample.bytes.length, (found) => {
+      if (!found.ok) return done(found);
+      if (found.value.equals(sample.bytes)) return write();
+      const message = 'the file has been overwritten while it was open. Stop a process before you restore its files';
+      done(failure(new Error(message), this.name));
+    });
   }
 
-  /** It does not go through the thread pool, because those bytes are nearly always in the page cache. */
-  #checkLastWrite(): Error | null {
-    if (!this.#sample) return null;
-    const { offset, bytes } = this.#sample;
-    const found = Buffer.allocUnsafe(bytes.length);
+  /** If it is unknown, it equals no other time. */
+  #mtimeMs(): number {
     try {
-      if (readSync(this.#fd, found, 0, found.length, offset) === found.length && found.equals(bytes)) return null;
-    } catch (error) {
-      return error as Error;
+      return fstatSync(this.#fd).mtimeMs;
+    } catch {
+      return Number.NaN;
     }
-    return new Error('the file has been overwritten while it was open. Stop a process before you restore its files');
   }
 
   close(): void {

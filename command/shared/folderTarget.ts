@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { identityName } from '../../actors/protocol/formats/fileNames.ts';
 import { LogError } from '../../client/node.ts';
 import { type Access, isReady, readAccess } from '../../server/embedded/access.ts';
-import { type Owner, ownerOf } from '../../server/embedded/owner.ts';
+import { type Owner, ownerOf, silentOwner } from '../../server/embedded/owner.ts';
 import { folderAt, SharedNode } from '../../server/embedded/sharedNode.ts';
 import { writeVisibly } from '../../server/program/visible.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
@@ -65,13 +65,18 @@ async function reach(wanted: Wanted): Promise<Reached> {
     } catch (error) {
       if (!(error instanceof LogError)) throw error;
       if (error.code !== 'FOLDER_IN_USE') throw new ExitError('failed', error.message);
-      if (performance.now() <= giveUpAt) continue;
-      // If the lock looks free, the holder uses another mount, and the error says so.
-      throw (await ownerOf(dir))
-        ? new ExitError('noLeader', silentHolder(dir))
-        : new ExitError('failed', error.message);
+      if (performance.now() > giveUpAt) throw await refusalFor(dir, error);
     }
   }
+}
+
+async function refusalFor(dir: string, error: LogError): Promise<ExitError> {
+  const owner = await ownerOf(dir);
+  // If the lock looks free, the holder uses another mount, and the error says so.
+  if (!owner) return new ExitError('failed', error.message);
+  if (owner.id !== undefined) return new ExitError('noLeader', silentHolder(dir));
+  const { message, hint } = silentOwner(dir, owner.who);
+  return new ExitError('noLeader', `Another process holds ${dir}: ${message}. ${hint}`);
 }
 
 const silentHolder = (dir: string): string =>

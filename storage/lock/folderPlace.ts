@@ -51,7 +51,12 @@ export class FolderPlace {
   }
   /** Where the folder is now, as far as that is known. */
   get current(): string {
-    return this.followsMoves && this.hasMoved ? readlinkSync(this.path) : this.given;
+    return this.newPath ?? this.given;
+  }
+  /** The path to which the folder has been moved. A folder that a mount hides, or whose volume was unmounted, has none. */
+  get newPath(): string | undefined {
+    const path = this.followsMoves && this.hasMoved ? readlinkSync(this.path) : undefined;
+    return path !== undefined && idOf(path) === this.#id ? path : undefined;
   }
 
   /** Finds out by trying them on a new file. */

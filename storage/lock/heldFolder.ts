@@ -102,6 +102,20 @@ async function refusalBy(folder: string): Promise<FolderLocked> {
   );
 }
 
+function describeMove({ given, followsMoves, newPath }: FolderPlace): string {
+  const others = `Whoever opens ${given} from now on gets another log`;
+  if (followsMoves && newPath === undefined)
+    return (
+      `a volume has been mounted or unmounted at ${given} while its log was open. This process goes on writing to the folder that it ` +
+      `opened, to which no path leads any more. ${others}. Stop this process, and start it once the right volume is mounted`
+    );
+  const where = newPath === undefined ? 'until it needs a new file' : `now at ${newPath}`;
+  return (
+    `the folder ${given} has been moved or replaced while its log was open. This process goes on with the log that it opened, ` +
+    `${where}. ${others}. Move the folder back, or restart this process`
+  );
+}
+
 export class HeldFolder {
   readonly #place: FolderPlace;
   readonly #lock: FolderLock;
@@ -212,15 +226,11 @@ export class HeldFolder {
   }
 
   #reportMove(): void {
-    const { given, hasMoved, followsMoves, current } = this.#place;
-    const isNews = hasMoved && !this.#hasMoved;
+    const { hasMoved } = this.#place;
+    // A log in memory does not miss a folder that was deleted.
+    if (hasMoved && !this.#hasMoved && !this.#options.survivesDeletion)
+      this.#options.log?.write('warn', 'folder_moved', describeMove(this.#place));
     this.#hasMoved = hasMoved;
-    if (!isNews) return;
-    const where = followsMoves ? `now at ${current}` : 'until it needs a new file';
-    const message =
-      `the folder ${given} has been moved or replaced while its log was open. This process goes on with the log that it opened, ${where}. ` +
-      `Whoever opens ${given} from now on gets another log. Move the folder back, or restart this process`;
-    this.#options.log?.write('warn', 'folder_moved', message);
   }
 
   /** Call this before ending a thread that could not release the folder. */

@@ -7,7 +7,7 @@
  *   goes through a *ticket*: an empty folder that is created before the check, as in `ticket/../name`. The next holder first stamps
  *   the anchor, and then deletes all tickets. So either the check fails, or the path does, or the change precedes that holder's start.
  */
-import { fstatSync, readdirSync, renameSync, statSync } from 'node:fs';
+import { fstatSync, lstatSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { mkdir, rename, rm, rmdir, truncate, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identityName, stagedIdentityName } from '../../actors/protocol/formats/fileNames.ts';
@@ -196,8 +196,9 @@ export class Tenure implements Fence {
     );
   }
 
-  /** The caller must sync the folder. */
+  /** The caller must sync the folder. A symbolic link stays, because a copy in its place would fork the log that it leads to. */
   async replaceWithCopy(name: string): Promise<void> {
+    if (lstatSync(join(this.path, name)).isSymbolicLink()) return;
     const copy = unfinishedName(name);
     try {
       await copyFile(join(this.path, name), join(this.path, copy));

@@ -9,6 +9,8 @@ import {
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -170,7 +172,9 @@ test('a write fails if the file has been overwritten since the last one', async 
   const { disk } = await hold();
   const file = await ask<DiskFile>((done) => disk.open('segment-1', done));
   await ask<void>((done) => file.write(0, [Buffer.from('first')], done));
+  // Like `cp -a`, this also restores the file's time.
   writeFileSync(path('segment-1'), Buffer.alloc(fileBytes));
+  utimesSync(path('segment-1'), 1e9, 1e9);
   const error = await errorOf(ask<void>((done) => file.write(5, [Buffer.from('second')], done)));
   file.close();
   assert.match(error, 'segment-1: the file has been overwritten while it was open');
@@ -187,6 +191,13 @@ test('a holder follows its folder when that is moved, and says so', async ({ hol
   await untilTrue('the warning', () => events.includes('folder_moved'));
   assert.equal([textOf('segment-3', moved), readdirSync(dir)], ['kept', []]);
   assert.match(await errorOf(write(disk, 'missing', '')), `'${moved}/missing'`);
+});
+
+test('a takeover writes through a symbolic link', async ({ hold, path, parent, textOf }) => {
+  renameSync(path('segment-2'), join(parent, 'segment-2'));
+  symlinkSync(join(parent, 'segment-2'), path('segment-2'));
+  await write((await hold()).disk, 'segment-2', 'kept');
+  assert.is(textOf('segment-2', parent), 'kept');
 });
 
 test('a snapshot of hard links keeps its contents', async ({ hold, path, parent, textOf }) => {

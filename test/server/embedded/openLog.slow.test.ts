@@ -1,13 +1,13 @@
 /** Opening, sharing and closing a log in this process, and the commands that reach it with `--dir`. */
 import { once } from 'node:events';
 import {
+  appendFileSync,
   cpSync,
   existsSync,
   lstatSync,
   mkdirSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -142,29 +142,21 @@ test('bad options are named, and nothing is created', async ({ dir, parent }) =>
   );
 });
 
-heavy(test)(
-  'a node that fails rejects the calls, and the folder can be opened again',
-  async ({ open, dir, parent }) => {
-    const log = await open({ notice: () => {} });
-    const worker = log.queue('q').work(() => {});
-    const job = await log.queue('idle').add(1);
-    const waiting = [job.result(), all(log.follow()), all(log.stream('jobs/*').follow()), worker.done].map(failureOf);
-    let acknowledged = (await log.append('early')).id;
-    // The node fails when it notices that the folder has another name, which is at its next segment at the latest.
-    renameSync(dir, join(parent, 'moved'));
-    const failure = await failureOf(
-      (async () => {
-        while (acknowledged < 500) acknowledged = (await log.append('x'.repeat(1_000_000))).id;
-      })(),
-    );
-    const later = await failureOf(log.append('late'));
-    const codes = [failure, later, ...(await Promise.all(waiting))].map(({ code }) => code);
-    assert.equal([...new Set(codes)], ['NODE_FAILED']);
-    assert.is(later.outcome, 'not_done');
-    renameSync(join(parent, 'moved'), dir);
-    assert.is((await (await open()).get(acknowledged))?.id, acknowledged);
-  },
-);
+heavy(test)('a node that fails rejects the calls, and the folder can be opened again', async ({ open, dir }) => {
+  const log = await open({ notice: () => {} });
+  const worker = log.queue('q').work(() => {});
+  const job = await log.queue('idle').add(1);
+  const waiting = [job.result(), all(log.follow()), all(log.stream('jobs/*').follow()), worker.done].map(failureOf);
+  const acknowledged = (await log.append('early')).id;
+  // A new length of this file tells the node that it has lost the folder.
+  appendFileSync(join(dir, 'identity'), Buffer.alloc(1));
+  const failure = await failureOf(log.append('refused'));
+  const later = await failureOf(log.append('late'));
+  const codes = [failure, later, ...(await Promise.all(waiting))].map(({ code }) => code);
+  assert.equal([...new Set(codes)], ['NODE_FAILED']);
+  assert.is(later.outcome, 'not_done');
+  assert.is((await (await open()).get(acknowledged))?.id, acknowledged);
+});
 
 heavy(test)(
   'no write is acknowledged into a deleted folder, and the next opening starts afresh',

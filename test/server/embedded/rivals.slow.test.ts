@@ -130,6 +130,14 @@ test('an opening does not join a node whose folder has been swapped', async ({ d
   assert.is(id, 1);
 });
 
+test('a command names an owner that is stopped', async ({ start, dir }) => {
+  const owner = start();
+  await owner.append();
+  owner.child.kill('SIGSTOP');
+  const { code, err } = await run(['http://127.0.0.1:1'], ['status', '--dir', dir, '--timeout', '0.1']);
+  assert.equal([code, err.includes(`(pid ${owner.child.pid}) does not answer, because it is stopped`)], [3, true], err);
+});
+
 rootTest("root gives the files that it creates to the folder's owner", async ({ start, dir, parent }) => {
   const service = 65_534;
   chmodSync(parent, 0o755);
