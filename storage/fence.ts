@@ -10,8 +10,8 @@ export interface Fence {
   readonly path: string;
   /** Returns an error if the folder is lost, or if this open file is no longer in it. */
   check(fd?: number): Error | null;
-  /** Runs a write to this open file. It succeeds only if the file is still the log's when it has finished. */
-  write(fd: number, act: (done: Done) => void, done: Done): void;
+  /** Runs a write to an open file. It succeeds only if the folder is still ours when it has finished. */
+  write(act: (done: Done) => void, done: Done): void;
   /** These three have no effect once the folder is lost, however late they reach the disk. */
   rename(from: string, to: string, done: Done): void;
   unlink(name: string, done: Done): void;
@@ -33,7 +33,7 @@ export const unfinishedName = (purpose: string): string =>
 export const noFence = (path: string): Fence => ({
   path,
   check: () => null,
-  write: (_, act, done) => act(done),
+  write: (act, done) => act(done),
   rename: (from, to, done) => rename(join(path, from), join(path, to), done),
   unlink: (name, done) => unlink(join(path, name), done),
   truncate: (name, bytes, done) => truncate(join(path, name), bytes, done),

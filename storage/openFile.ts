@@ -1,20 +1,22 @@
 /**
  * An open file of the real disk (fileDisk.ts).
  *
- * - If the file's time has changed since its last write, it looks whether that write is still there. Somebody may have copied a backup over the file, and the next start
- *   would then set aside everything that is written after that.
+ * - Before a write, it makes sure that the file still has a name and still holds the last write. Somebody may have deleted it or copied a
+ *   backup over it, and everything that is written after that would be lost too.
  * - A file that has a second name also belongs to a snapshot that was made of hard links. The first write replaces it with a copy.
  * - `close` waits for the operations in flight.
  */
-import { close, fdatasync, fstatSync, read, writev } from 'node:fs';
+import { close, fdatasync, read, writev } from 'node:fs';
 import type { DiskCallback, DiskFile, DiskOutcome } from '../actors/ports.ts';
-import { failure, report } from './diskOutcomes.ts';
+import { failure, report, success } from './diskOutcomes.ts';
 import type { Done, Fence } from './fence.ts';
 
 /** The most buffers that Linux accepts in one writev call. */
 const partsMax = 1024;
 /** Every record has its checksum within this many bytes of its start. */
 const sampleBytes = 32;
+/** Since Linux 6.13, a look at a file's attributes makes its next write update them, which would slow down each write of a busy log. */
+const inspectEveryMs = 50;
 
 export interface OpenFileOptions {
   readonly hasSyncFlag: boolean;
@@ -30,8 +32,9 @@ export class OpenFile implements DiskFile {
   readonly #options: OpenFileOptions;
   readonly #firstFd: number;
   #fd: number;
-  /** The start of the last write, and the file's time after it. */
-  #sample: { readonly offset: number; readonly bytes: Buffer; readonly mtimeMs: number } | undefined;
+  /** The start of the last write. */
+  #sample: { readonly offset: number; readonly bytes: Buffer } | undefined;
+  #inspectedAt = Number.NEGATIVE_INFINITY;
   #underWay = 0;
   #closing = false;
 
@@ -72,30 +75,28 @@ export class OpenFile implements DiskFile {
     const act = (written: Done): void => {
       // An empty write syncs whatever an earlier process left in the page cache.
       if (parts[0] === undefined) return fdatasync(this.#fd, written);
-      const bytes = Buffer.from(parts[0].subarray(0, sampleBytes));
+      const sample = { offset, bytes: Buffer.from(parts[0].subarray(0, sampleBytes)) };
       this.#writeAll(offset, parts, (error) => {
-        this.#sample = error ? undefined : { offset, bytes, mtimeMs: this.#mtimeMs() };
+        this.#sample = error ? undefined : sample;
         written(error);
       });
     };
-    const write = (): void => this.#options.fence.write(this.#fd, act, report(done, this.name));
-    const sample = this.#sample;
-    if (!sample || sample.mtimeMs === this.#mtimeMs()) return write();
-    this.read(sample.offset, sample.bytes.length, (found) => {
-      if (!found.ok) return done(found);
-      if (found.value.equals(sample.bytes)) return write();
-      const message = 'the file has been overwritten while it was open. Stop a process before you restore its files';
-      done(failure(new Error(message), this.name));
-    });
+    const write = (): void => this.#options.fence.write(act, report(done, this.name));
+    if (performance.now() - this.#inspectedAt < inspectEveryMs) write();
+    else this.#inspect((inspected) => (inspected.ok ? write() : done(inspected)));
   }
 
-  /** If it is unknown, it equals no other time. */
-  #mtimeMs(): number {
-    try {
-      return fstatSync(this.#fd).mtimeMs;
-    } catch {
-      return Number.NaN;
-    }
+  #inspect(done: DiskCallback): void {
+    this.#inspectedAt = performance.now();
+    const fault = this.#options.fence.check(this.#fd);
+    if (fault) return void setImmediate(done, failure(fault, this.name));
+    const sample = this.#sample;
+    if (!sample) return done(success);
+    this.read(sample.offset, sample.bytes.length, (found) => {
+      if (!found.ok) return done(found);
+      const message = 'the file has been overwritten while it was open. Stop a process before you restore its files';
+      done(found.value.equals(sample.bytes) ? success : failure(new Error(message), this.name));
+    });
   }
 
   close(): void {

@@ -2,7 +2,7 @@
  * The fence of a process that holds a folder (R106). Every change to the log's files passes through it, and it knows whether the
  * folder is still this process's own.
  *
- * - A write succeeds only if, after it has finished, the anchor still has our stamp and both files still have a name.
+ * - A write succeeds only if, after it has finished, the anchor still has our stamp and a name.
  * - A change of names cannot be checked afterwards, and a process can be paused between a check and its next call. So the change
  *   goes through a *ticket*: an empty folder that is created before the check, as in `ticket/../name`. The next holder first stamps
  *   the anchor, and then deletes all tickets. So either the check fails, or the path does, or the change precedes that holder's start.
@@ -156,12 +156,12 @@ export class Tenure implements Fence {
 
   // ----------------------------------------------------------------------------------------------------- Changing
 
-  write(fd: number, act: (done: Done) => void, done: Done): void {
+  write(act: (done: Done) => void, done: Done): void {
     const fault = performance.now() - this.#checkedAt < freshMs ? this.#loss : this.check();
     if (fault) return void setImmediate(done, fault);
     this.#writes++;
     act((error) => {
-      const outcome = this.check(fd) ?? error;
+      const outcome = this.check() ?? error;
       if (--this.#writes === 0) this.#onIdle?.();
       done(outcome);
     });

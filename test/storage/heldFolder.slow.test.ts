@@ -10,7 +10,6 @@ import {
   rmSync,
   statSync,
   symlinkSync,
-  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,7 +21,7 @@ import type { Disk, DiskFile } from '../../actors/ports.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';
 import { type HeldFolder, type HoldOptions, holdFolder } from '../../storage/lock/heldFolder.ts';
 import { captureOutput, type ScriptProcess } from '../support/clusterScript.ts';
-import { untilTrue } from '../support/waiting.ts';
+import { pause, untilTrue } from '../support/waiting.ts';
 import { ask, fileBytes } from './asking.ts';
 
 const Held = suite('a held folder');
@@ -172,9 +171,8 @@ test('a write fails if the file has been overwritten since the last one', async 
   const { disk } = await hold();
   const file = await ask<DiskFile>((done) => disk.open('segment-1', done));
   await ask<void>((done) => file.write(0, [Buffer.from('first')], done));
-  // Like `cp -a`, this also restores the file's time.
   writeFileSync(path('segment-1'), Buffer.alloc(fileBytes));
-  utimesSync(path('segment-1'), 1e9, 1e9);
+  await pause(100); // A busy file is not inspected before every write.
   const error = await errorOf(ask<void>((done) => file.write(5, [Buffer.from('second')], done)));
   file.close();
   assert.match(error, 'segment-1: the file has been overwritten while it was open');
