@@ -30,8 +30,11 @@ export async function lockFolder(folder: string, mayTake?: MayTake): Promise<Fol
   const full = resolve(folder);
   // On Windows, Node treats a socket path as a named pipe, which does not live in a folder.
   if (process.platform === 'win32') return lockByFile(full, mayTake);
+  // A process on Windows may have had the folder since the last socket was released, because it leaves that marker alone.
+  const mayTakeSocket: MayTake = async (free) =>
+    mayTake?.({ ...free, wasReleased: free.wasReleased && !existsSync(join(full, lockFileName)) });
   try {
-    return await (locksOnOpen() ? lockByBoth : lockBySocket)(full, mayTake);
+    return await (locksOnOpen() ? lockByBoth : lockBySocket)(full, mayTakeSocket);
   } catch (error) {
     if (isUnsupported(error) && ['listen', 'link'].includes(Object(error).syscall)) return lockByFile(full, mayTake);
     throw error;

@@ -150,6 +150,14 @@ test('a stale copy of the lock files proves nothing', async ({ hold, lateHolder,
   assert.equal(events, ['folder_taken_over']);
 });
 
+test('a released socket proves nothing in a folder that Windows uses too', async ({ hold, path, events }) => {
+  await (await hold()).held.release();
+  writeFileSync(path('.lock'), '');
+  events.length = 0;
+  await hold();
+  assert.equal(events, ['folder_taken_over']);
+});
+
 test('an idle holder learns that its folder was deleted', async ({ hold, dir }) => {
   const losses: string[] = [];
   await hold({ onLost: ({ kind }) => losses.push(kind) });

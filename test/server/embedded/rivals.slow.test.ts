@@ -1,6 +1,6 @@
 /** Two programs want one folder, and the lock alone cannot keep them apart (R106). */
 import { once } from 'node:events';
-import { chmodSync, chownSync, cpSync, lstatSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, cpSync, lstatSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -128,6 +128,26 @@ test('an opening does not join a node whose folder has been swapped', async ({ d
   const { id } = await second.append('first in the restored one');
   await Promise.all([first.close(), second.close()]);
   assert.is(id, 1);
+});
+
+overlayTest('without room for the copies, only the folder of an earlier release opens', async (rivals) => {
+  const { start, dir, parent } = rivals;
+  const small = join(parent, 'small');
+  mkdirSync(small);
+  const copy = `mount -t tmpfs -o size=800k tmpfs ${small} && cp ${dir}/* ${small} && exec "$@"`;
+  const onFullDisk = {
+    launcher: ['unshare', '--mount', '--map-root-user', 'sh', '-c', copy, 'sh'],
+    env: { FOLDER: small },
+  };
+  const crash = async (isOld: boolean): Promise<void> => {
+    const owner = start({ isOld });
+    await owner.append();
+    await owner.end('SIGKILL');
+  };
+  await crash(true);
+  await start(onFullDisk).says(/^open$/m);
+  await crash(false);
+  assert.match(await start(onFullDisk).append(), /NODE_FAILED: .*must be copied, but the disk is full/);
 });
 
 test('a command names an owner that is stopped', async ({ start, dir }) => {
