@@ -7,7 +7,7 @@
  *   goes through a *ticket*: an empty folder that is created before the check, as in `ticket/../name`. The next holder first stamps
  *   the anchor, and then deletes all tickets. So either the check fails, or the path does, or the change precedes that holder's start.
  */
-import { fstatSync, lstatSync, readdirSync, renameSync, statSync } from 'node:fs';
+import { existsSync, fstatSync, lstatSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { mkdir, rename, rm, rmdir, truncate, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identityName, stagedIdentityName } from '../../actors/protocol/formats/fileNames.ts';
@@ -112,6 +112,9 @@ export class Tenure implements Fence {
 
   #findLoss(): FolderLost | undefined {
     const state = this.#anchor?.file.state();
+    // In a new folder, there is no stamp yet by which two processes that start at once could tell.
+    if (state === undefined && this.#isReachable() && anchorNames.some((name) => existsSync(join(this.path, name))))
+      return this.#lost('taken');
     if (state === 'stamped') return this.#lost('taken');
     if (state === 'unlinked' && this.#traits.countsLinks) return this.#lossOfAnchor();
     // An earlier release leaves the anchor as it is, but it takes the lock before it reads anything.
@@ -125,9 +128,9 @@ export class Tenure implements Fence {
 
   #findWrongName(): Error | null {
     if (!this.#isReachable()) return this.#lost('moved');
+    if (!this.#anchor) return null;
     const named = this.#namedAnchor();
-    const isOurs = this.#anchor ? named !== undefined && this.#isAnchor(named) : named === undefined;
-    if (!isOurs) this.#loss ??= this.#lossOfAnchor();
+    if (named === undefined || !this.#isAnchor(named)) this.#loss ??= this.#lossOfAnchor();
     return this.#loss ?? null;
   }
 

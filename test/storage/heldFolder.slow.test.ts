@@ -158,6 +158,13 @@ test('a released socket proves nothing in a folder that Windows uses too', async
   assert.equal(events, ['folder_taken_over']);
 });
 
+test('the holder of a new folder does not use a log that another process has begun there', async ({ hold, path }) => {
+  rmSync(path('identity'));
+  const { disk } = await hold();
+  writeFileSync(path('identity'), Buffer.alloc(8192));
+  assert.match(await errorOf(write(disk, 'identity', 'second')), 'another process has taken over the folder');
+});
+
 test('an idle holder learns that its folder was deleted', async ({ hold, dir }) => {
   const losses: string[] = [];
   await hold({ onLost: ({ kind }) => losses.push(kind) });
