@@ -221,16 +221,18 @@ export class Tenure implements Fence {
   }
 
   #moveAnchor(from: string, folder: string, name: string): void {
-    const file = new Anchor(from);
+    let file: Anchor | undefined;
     try {
+      file = new Anchor(from);
       file.stamp();
       // Windows refuses to replace a file that is open.
       this.#anchor?.file.close();
       renameSync(from, `${folder}/${name}`);
     } catch (error) {
-      file.close();
+      file?.close();
       // Only the next holder deletes a ticket.
-      if (this.#anchor) this.#loss ??= this.#lost(Object(error).code === 'ENOENT' ? 'taken' : 'closed');
+      if (Object(error).code === 'ENOENT') this.#loss ??= this.#lost('taken');
+      else if (this.#anchor) this.#loss ??= this.#lost('closed');
       throw error;
     }
     this.#anchor = { name, file };
