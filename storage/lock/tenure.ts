@@ -7,7 +7,7 @@
  *   goes through a *ticket*: an empty folder that is created before the check, as in `ticket/../name`. The next holder first stamps
  *   the anchor, and then deletes all tickets. So either the check fails, or the path does, or the change precedes that holder's start.
  */
-import { existsSync, fstatSync, lstatSync, readdirSync, renameSync, statSync } from 'node:fs';
+import { fstatSync, lstatSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { mkdir, rename, rm, rmdir, truncate, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identityName, stagedIdentityName } from '../../actors/protocol/formats/fileNames.ts';
@@ -113,8 +113,7 @@ export class Tenure implements Fence {
   #findLoss(): FolderLost | undefined {
     const state = this.#anchor?.file.state();
     // In a new folder, there is no stamp yet by which two processes that start at once could tell.
-    if (state === undefined && this.#isReachable() && anchorNames.some((name) => existsSync(join(this.path, name))))
-      return this.#lost('taken');
+    if (state === undefined && this.#isReachable() && this.#listsAnchor()) return this.#lost('taken');
     if (state === 'stamped') return this.#lost('taken');
     if (state === 'unlinked' && this.#traits.countsLinks) return this.#lossOfAnchor();
     // An earlier release leaves the anchor as it is, but it takes the lock before it reads anything.
@@ -137,6 +136,10 @@ export class Tenure implements Fence {
   #lossOfAnchor(): FolderLost | undefined {
     if (this.#isReachable() && this.#namedAnchor() !== undefined) return this.#lost('taken');
     return this.#survivesDeletion ? undefined : this.#lost('deleted');
+  }
+  /** An overlay mount remembers that a name was missing, but its listings are current. */
+  #listsAnchor(): boolean {
+    return readdirSync(this.path).some((name) => anchorNames.includes(name));
   }
   /** The inode number of the file that has the anchor's name. */
   #namedAnchor(): bigint | undefined {
