@@ -36,6 +36,7 @@
 import { type ActorRefFrom, assign, createActor, enqueueActions, setup, stopChild } from 'xstate-pinned';
 import { archive } from './archive/archive.ts';
 import { clock } from './clock.ts';
+import { streamLimits, streamSizes } from './database/schema/limits.ts';
 import { election } from './election/election.ts';
 import type { NodeFacade } from './facade.ts';
 import { gateway } from './ingress/gateway.ts';
@@ -74,7 +75,6 @@ import type { KeyMemory } from './protocol/dedup/keyTable.ts';
 import { defaultTiming } from './protocol/election/timing.ts';
 import type { NodeId } from './protocol/epoch.ts';
 import { hasJoined } from './protocol/formats/identityRecord.ts';
-import { streamLimits, streamSizes } from './protocol/streams/limits.ts';
 import { sessions } from './reads/reads.ts';
 import { pipeline } from './replication/pipeline.ts';
 import { replicator } from './replication/replicator.ts';

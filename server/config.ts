@@ -9,8 +9,9 @@
  *
  * A configuration is only returned if every value is in range and the values are consistent with each other.
  */
+
+import { type StreamLimits, streamLimits } from '../actors/database/schema/limits.ts';
 import { defaultTiming, type TimingConfig } from '../actors/protocol/election/timing.ts';
-import { type StreamLimits, streamLimits } from '../actors/protocol/streams/limits.ts';
 import type { TokenFor } from '../http/auth/rights.ts';
 import { defaultLimits } from '../http/limits.ts';
 import {

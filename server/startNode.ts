@@ -10,11 +10,11 @@
 import { randomInt } from 'node:crypto';
 import { accessSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
+import { streamSizes } from '../actors/database/schema/limits.ts';
 import type { NodeFacade } from '../actors/facade.ts';
 import { createNode } from '../actors/node.ts';
 import { inspectActors } from '../actors/observer/inspection.ts';
 import type { Clock, LeaseHolders } from '../actors/ports.ts';
-import { streamSizes } from '../actors/protocol/streams/limits.ts';
 import type { AgreedClock } from '../actors/runtime/agreedClock.ts';
 import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { historyResponder } from '../diagnosis/incidents/recalled.ts';

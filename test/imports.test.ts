@@ -41,13 +41,14 @@ const library = [
   ...['host', 'copies', 'raw', 'stored', 'types', 'wire', 'workflows/inspection'].map((name) => `client/${name}.ts`),
 ];
 /** The one module that the nodes, the library and the dashboard share. */
-const jobNames = 'actors/protocol/jobs/names.ts';
-const jobWording = 'actors/protocol/jobs/wording.ts';
-const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', 'actors/protocol/'];
+const jobNames = 'actors/database/schema/jobNames.ts';
+const jobWording = 'actors/database/schema/jobWording.ts';
+const pure = ['actors/protocol/', 'actors/database/'];
+const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', ...pure];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
   ...['http/api/', 'http/auth/rights.ts'],
-  ...['actors/status.ts', 'actors/observation.ts', 'actors/protocol/'],
+  ...['actors/status.ts', 'actors/observation.ts', ...pure],
   ...['http/live/protocol.ts', 'diagnosis/incidents/view.ts'],
 ];
 /** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
@@ -76,19 +77,19 @@ const fromOutside = ['scripts/', 'server/', 'command/', 'client/'];
 const rules: readonly Rule[] = [
   { of: jobNames, may: [] },
   { of: jobWording, may: [jobNames] },
-  { of: 'actors/protocol/dedup/keys.ts', may: ['actors/protocol/', 'node:crypto'] }, // For hashing, never for randomness.
-  { of: 'actors/protocol/streams/schedules.ts', may: ['actors/protocol/', 'croner'] }, // It is given the time, and sets no timer.
-  { of: 'actors/protocol/', may: ['actors/protocol/', 'node:buffer', 'node:zlib'] },
-  { of: 'actors/ports.ts', may: ['actors/protocol/'] },
-  { of: 'actors/status.ts', may: ['actors/protocol/'] },
-  { of: 'actors/observation.ts', may: ['actors/protocol/', 'actors/status.ts'] },
-  { of: 'actors/facade.ts', may: ['actors/protocol/', 'actors/status.ts', 'actors/observation.ts'] },
+  { of: 'actors/protocol/dedup/keys.ts', may: [...pure, 'node:crypto'] }, // For hashing, never for randomness.
+  { of: 'actors/database/decide/streams/schedules.ts', may: [...pure, 'croner'] }, // It is given the time, and sets no timer.
+  ...pure.map((of) => ({ of, may: [...pure, 'node:buffer', 'node:zlib'] })),
+  { of: 'actors/ports.ts', may: [...pure] },
+  { of: 'actors/status.ts', may: [...pure] },
+  { of: 'actors/observation.ts', may: [...pure, 'actors/status.ts'] },
+  { of: 'actors/facade.ts', may: [...pure, 'actors/status.ts', 'actors/observation.ts'] },
   ...branches.map((branch) => ({ of: branch, may: [branch, ...belowBranches] })),
   { of: 'actors/runtime/', may: belowBranches },
   { of: 'actors/', may: ['actors/', 'xstate-pinned', 'node:buffer', 'node:zlib'] },
-  { of: 'transport/', may: ['transport/', 'actors/ports.ts', 'actors/protocol/', 'node:', 'ws'] },
+  { of: 'transport/', may: ['transport/', 'actors/ports.ts', ...pure, 'node:', 'ws'] },
   { of: 'storage/archive/s3.ts', may: ['storage/archive/', 'aws4fetch'] },
-  { of: 'storage/', may: ['storage/', 'actors/ports.ts', 'actors/protocol/', 'node:'] },
+  { of: 'storage/', may: ['storage/', 'actors/ports.ts', ...pure, 'node:'] },
   { of: 'diagnosis/', may: ['diagnosis/', ...edge, 'node:timers/promises', 'node:zlib'] },
   // The declarations do no I/O and know no handler, so that the clients can take their types from them.
   {
@@ -161,28 +162,35 @@ function importsOfInternals(file: string, source: string): string[] {
     .map((name) => `${file} must not import ${name}. Use one of ${library.join(', ')}.`);
 }
 
-const inStreams = (...names: string[]): string[] => names.map((name) => `actors/protocol/streams/${name}.ts`);
-const slots = 'actors/protocol/slots/';
+const inDatabase = (...names: string[]): string[] => names.map((name) => `actors/database/${name}.ts`);
+const slots = [
+  'actors/database/table/slots/',
+  ...inDatabase('schema/slotOperations', 'schema/shorthand', 'schema/slotShape', 'table/slotChanges'),
+];
+const streamTable = inDatabase('table/streams/streamMap', 'table/streams/draftStreams', 'table/table');
+const logReaders = inDatabase('schema/operations', 'schema/loggedWrites', 'reading/segmentIndex', 'reading/entries');
+const followUps = 'actors/replication/leader/streams/followUps.ts';
 /**
  * How the table stores streams, and how the log holds their operations, are secrets of a few modules (R96, R97). All others read
  * streams through `StreamMap`, leases through `Group`, and logged operations through `LoggedWrite.steps`, and so cannot miss a slot.
  */
 const secrets: readonly { readonly of: string; readonly knownTo: readonly string[] }[] = [
+  { of: 'actors/database/schema/slotOperations.ts', knownTo: [...slots, ...logReaders, ...inDatabase('table/table')] },
   {
-    of: `${slots}operations.ts`,
-    knownTo: [slots, ...inStreams('operations', 'loggedWrites', 'segmentIndex', 'entries', 'table')],
+    of: 'actors/database/schema/shorthand.ts',
+    knownTo: [...slots, ...inDatabase('schema/loggedWrites', 'table/table'), followUps],
   },
-  {
-    of: `${slots}shorthand.ts`,
-    knownTo: [slots, ...inStreams('loggedWrites', 'table'), 'actors/replication/leader/followUps.ts'],
-  },
-  { of: slots, knownTo: [slots, ...inStreams('storedStreams', 'draftStreams', 'streamMap', 'table', 'image')] },
-  { of: 'actors/protocol/streams/storedStreams.ts', knownTo: inStreams('streamMap', 'draftStreams', 'table') },
-  { of: 'actors/protocol/streams/cachedRows.ts', knownTo: inStreams('storedStreams') },
+  ...slots.map((of) => ({
+    of,
+    knownTo: [...slots, ...streamTable, ...inDatabase('table/streams/storedStreams', 'table/image')],
+  })),
+  { of: 'actors/database/table/streams/storedStreams.ts', knownTo: streamTable },
+  { of: 'actors/database/table/streams/cachedRows.ts', knownTo: inDatabase('table/streams/storedStreams') },
 ];
 const readersOfShorthand = [
-  ...inStreams('operations', 'logged', 'loggedWrites', 'segmentIndex', 'entries'),
-  ...['actors/protocol/formats/batch.ts', 'actors/protocol/formats/write.ts', 'actors/replication/leader/followUps.ts'],
+  ...logReaders,
+  ...inDatabase('table/committed'),
+  ...['actors/protocol/formats/batch.ts', 'actors/protocol/formats/write.ts', followUps],
 ];
 
 function leaksOfSecrets(file: string, source: string): string[] {
@@ -329,9 +337,10 @@ Arrows('keep slots and shorthand to the table and the readers of the log', () =>
     sources.flatMap(({ file, text }) => leaksOfSecrets(file, text)),
     [],
   );
-  const planted = "import { Slots } from '../actors/protocol/slots/slots.ts';\nconst [first] = write.storedSteps;";
+  const planted =
+    "import { Slots } from '../actors/database/table/slots/slots.ts';\nconst [first] = write.storedSteps;";
   assert.equal(leaksOfSecrets('http/x.ts', planted), [
-    'http/x.ts must not import actors/protocol/slots/slots.ts',
+    'http/x.ts must not import actors/database/table/slots/slots.ts',
     'http/x.ts must not use storedSteps',
   ]);
 });

@@ -9,8 +9,9 @@
  * - A callback never runs inside the `setTimeout` call that set it, or after `clearTimeout`.
  * - If a callback throws, its timer is consumed, the clock stays usable, and the error reaches the caller that advanced time.
  */
+
+import { Heap } from '../actors/database/collections/heap.ts';
 import type { Clock } from '../actors/ports.ts';
-import { Heap } from '../actors/protocol/heap.ts';
 
 interface Timer {
   readonly dueAt: number;

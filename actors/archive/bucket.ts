@@ -1,4 +1,6 @@
 /** The archive's objects in an object store. Every method throws an `ArchiveError` if the store fails or an object is bad. */
+
+import { chunkAfter, decodeBlock, decodeHead, type Head, headEndOf } from '../database/reading/archiveObject.ts';
 import type { ObjectStore, StoreCallback, StoreOutcome } from '../ports.ts';
 import {
   type ChunkName,
@@ -9,7 +11,6 @@ import {
   parseChunkName,
   parseDeltaName,
 } from '../protocol/archive/names.ts';
-import { chunkAfter, decodeBlock, decodeHead, type Head, headEndOf } from '../protocol/archive/object.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { ArchiveError, type Task, wait } from './tasks.ts';
 

@@ -1,6 +1,7 @@
 /** Finds and reads archived batches, across timelines (R66). It returns what was asked for or throws, and never skips (R67). */
+
+import type { Block, Head } from '../database/reading/archiveObject.ts';
 import { type ChunkName, nameOfChunk } from '../protocol/archive/names.ts';
-import type { Block, Head } from '../protocol/archive/object.ts';
 import type { ArchiveState, Start, Timeline } from '../protocol/archive/state.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { type Bucket, batchesIn } from './bucket.ts';

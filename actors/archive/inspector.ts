@@ -6,8 +6,9 @@
  * - A loss stops all trims until the chunks are back. Uploads go on.
  * - An outage proves no loss, and must not fill the disks. The uploader reports it.
  */
+
+import type { Boundary } from '../database/reading/archiveObject.ts';
 import { nameOfChunk } from '../protocol/archive/names.ts';
-import type { Boundary } from '../protocol/archive/object.ts';
 import { covers, type TrimTarget } from '../protocol/archive/state.ts';
 import type { Index } from '../protocol/epoch.ts';
 import { lastWhere } from './catalog.ts';

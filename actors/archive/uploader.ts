@@ -8,13 +8,14 @@
  * - Nothing is overwritten, and one object is in flight at a time.
  * - After a chunk that someone else wrote, we continue from its end, not from ours. That is why leaders need no fencing.
  */
+
+import { type Boundary, boundaryBefore, chunkAfter, joins, ObjectBuilder } from '../database/reading/archiveObject.ts';
+import { closingSeconds } from '../database/schema/erasures.ts';
 import { type ChunkName, nameOfChunk, nameOfDelta, probeOf } from '../protocol/archive/names.ts';
-import { type Boundary, boundaryBefore, chunkAfter, joins, ObjectBuilder } from '../protocol/archive/object.ts';
 import type { ArchiveSizes } from '../protocol/archive/sizes.ts';
 import { covers, type Timeline, type TrimTarget } from '../protocol/archive/state.ts';
 import type { Index } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
-import { closingSeconds } from '../protocol/streams/erasures.ts';
 import type { Bucket } from './bucket.ts';
 import type { Catalog } from './catalog.ts';
 import type { LocalLog } from './localLog.ts';

@@ -13,6 +13,8 @@
  * - A claim that waits at the leader (R80) is no load: it counts neither for a linger nor for the window.
  */
 
+import { formatOfStreams } from '../database/schema/limits.ts';
+import type { LoggedWrite } from '../database/table/committed.ts';
 import { type Appended, type AppendRequest, isError, type RequestError, type RunRequest } from '../facade.ts';
 import type { Clock, WallClock } from '../ports.ts';
 import { formatOfRuns } from '../protocol/dedup/keys.ts';
@@ -28,8 +30,6 @@ import {
 } from '../protocol/formats/write.ts';
 import { invariant } from '../protocol/logicalLog.ts';
 import { SortedNumberMap } from '../protocol/numbered.ts';
-import { formatOfStreams } from '../protocol/streams/limits.ts';
-import type { LoggedWrite } from '../protocol/streams/logged.ts';
 import type { CommitAdvanced, ConnectionKey, IngressEvent } from '../runtime/events.ts';
 import { absurdToken } from '../runtime/lamportToken.ts';
 import { send } from '../runtime/post.ts';

@@ -6,6 +6,7 @@
 import type { SnapshotFrom } from 'xstate-pinned';
 import type { Archive } from '../archive/archive.ts';
 import type { LamportClock } from '../clock.ts';
+import { oldestErasuresFrom } from '../database/schema/erasures.ts';
 import type { election } from '../election/election.ts';
 import { errorKind, type MetricsReading, type RequestError } from '../facade.ts';
 import type { Ingress } from '../ingress/ingress.ts';
@@ -22,7 +23,6 @@ import { formatOf } from '../protocol/formats/frames.ts';
 import type { LogicalLog } from '../protocol/logicalLog.ts';
 import { newestFormat, type Voter } from '../protocol/membership/configuration.ts';
 import { originalClusterId } from '../protocol/membership/rescue.ts';
-import { oldestErasuresFrom } from '../protocol/streams/erasures.ts';
 import type { Sessions } from '../reads/reads.ts';
 import { Leading } from '../replication/leader/leading.ts';
 import type { Pipeline } from '../replication/pipeline.ts';

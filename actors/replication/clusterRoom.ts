@@ -1,9 +1,10 @@
 /** How much the log can still grow on a majority of the voters, and how much of that is spoken for (R38, streams/space.ts). */
+
+import { lastRoomOf, reserveOf, type TableSize, workingRoomOf } from '../database/table/space.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import type { DiskSpace } from '../protocol/formats/frames.ts';
 import { minRetainedBytesOf, minRetention } from '../protocol/membership/changes.ts';
 import type { Configuration } from '../protocol/membership/configuration.ts';
-import { lastRoomOf, reserveOf, type TableSize, workingRoomOf } from '../protocol/streams/space.ts';
 
 const smallDiskBytes = 2 ** 30;
 

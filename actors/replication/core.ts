@@ -6,6 +6,10 @@
  * - The commit index never decreases. Other actors are notified of each committed batch once, in order (R11).
  */
 
+import { closingSeconds } from '../database/schema/erasures.ts';
+import type { StreamLimits, StreamSizes } from '../database/schema/limits.ts';
+import { CommittedStreams, hasClockReading } from '../database/table/committed.ts';
+import { LeaseAges } from '../database/table/groups/leaseAges.ts';
 import type { Clock, Failpoints, LeaseHolders, RandomSource } from '../ports.ts';
 import { type ArchiveState, clusterOfTimeline, newestTimeline, type Timeline } from '../protocol/archive/state.ts';
 import { KeyAge } from '../protocol/dedup/keyAge.ts';
@@ -14,7 +18,6 @@ import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { type About, type DiskSpace, type Frame, formatOf, type Hello } from '../protocol/formats/frames.ts';
-import { LeaseAges } from '../protocol/groups/leaseAges.ts';
 import { invariant, type LogicalLog } from '../protocol/logicalLog.ts';
 import type { Candidate } from '../protocol/membership/changes.ts';
 import {
@@ -25,9 +28,6 @@ import {
   newestFormat,
   type Voter,
 } from '../protocol/membership/configuration.ts';
-import { closingSeconds } from '../protocol/streams/erasures.ts';
-import type { StreamLimits, StreamSizes } from '../protocol/streams/limits.ts';
-import { CommittedStreams, hasClockReading } from '../protocol/streams/logged.ts';
 import type { AgreedClock } from '../runtime/agreedClock.ts';
 import type { LogFacts } from '../runtime/archiveEvents.ts';
 import type { Recovered } from '../runtime/events.ts';

@@ -6,8 +6,8 @@
  * The result is the only voter of a new cluster. Its ids and Lamport times leap beyond those of every timeline of the same log.
  */
 import { ArchiveError, attempt, type Task, wait } from '../archive/tasks.ts';
+import type { Boundary } from '../database/reading/archiveObject.ts';
 import type { Disk, RandomSource } from '../ports.ts';
-import type { Boundary } from '../protocol/archive/object.ts';
 import { clusterOfTimeline, formatOfArchives } from '../protocol/archive/state.ts';
 import { type NodeId, start as origin, samePosition } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';

@@ -6,8 +6,8 @@
  * continue another history. So every join is checked, and the chain that reaches furthest wins.
  */
 import { ArchiveError, type Task } from '../archive/tasks.ts';
+import type { Boundary } from '../database/reading/archiveObject.ts';
 import { type DeltaName, nameOfDelta } from '../protocol/archive/names.ts';
-import type { Boundary } from '../protocol/archive/object.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { orDamage, type Source } from './timelines.ts';
 

@@ -6,8 +6,15 @@
 import { corrupt } from '../archive/bucket.ts';
 import { lastWhere } from '../archive/catalog.ts';
 import { ArchiveError, attempt, type Task } from '../archive/tasks.ts';
+import {
+  type Block,
+  type Boundary,
+  boundaryAfter,
+  decodeBlock,
+  type Head,
+  joins,
+} from '../database/reading/archiveObject.ts';
 import { type ChunkName, nameOfChunk } from '../protocol/archive/names.ts';
-import { type Block, type Boundary, boundaryAfter, decodeBlock, type Head, joins } from '../protocol/archive/object.ts';
 import type { Index, Position } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { missingBefore, noTail, type Tail, tailAfter } from './tail.ts';

@@ -4,6 +4,10 @@
  * A frame from a peer reaches its actor as `<kind>.received`. See `deliveredTo` in post.ts.
  */
 
+import type { StreamRange } from '../database/reading/reading.ts';
+import type { StreamChunk } from '../database/schema/chunks.ts';
+import type { StreamId } from '../database/schema/rows.ts';
+import type { CommittedStreams, LoggedWrite } from '../database/table/committed.ts';
 import type {
   Appended,
   AppendRequest,
@@ -39,10 +43,6 @@ import type { Identity } from '../protocol/formats/identityRecord.ts';
 import type { RecoveredLog } from '../protocol/logicalLog.ts';
 import type { Order } from '../protocol/membership/changes.ts';
 import type { Configuration, Founding, Incarnation } from '../protocol/membership/configuration.ts';
-import type { StreamChunk } from '../protocol/streams/chunks.ts';
-import type { CommittedStreams, LoggedWrite } from '../protocol/streams/logged.ts';
-import type { StreamRange } from '../protocol/streams/reading.ts';
-import type { StreamId } from '../protocol/streams/rows.ts';
 import type { DuplicateNode } from '../status.ts';
 import type { ArchiveEvent, FromArchive } from './archiveEvents.ts';
 

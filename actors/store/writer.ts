@@ -20,9 +20,9 @@
  *   to replace it.
  */
 
+import type { TableSize } from '../database/table/space.ts';
 import type { Clock, Failpoints, LogLines } from '../ports.ts';
 import type { Index, Lamport } from '../protocol/epoch.ts';
-import type { TableSize } from '../protocol/streams/space.ts';
 import type { ReadReply, TableReport, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';

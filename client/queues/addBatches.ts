@@ -6,7 +6,7 @@
  * - A job that is invalid, or that its token may not add, is left out by the nodes. It then goes alone, which finds the reason.
  * - A caller who aborts cannot take its job out of a batch that has been sent, so its outcome is unknown.
  */
-import { queueNameOf } from '../../actors/protocol/jobs/names.ts';
+import { queueNameOf } from '../../actors/database/schema/jobNames.ts';
 import { json } from '../codec.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { Nodes } from '../connection/nodes.ts';

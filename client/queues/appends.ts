@@ -1,5 +1,5 @@
 /** Builds the appends that add a job or set a schedule. Pure. */
-import { ownTimer } from '../../actors/protocol/jobs/names.ts';
+import { ownTimer } from '../../actors/database/schema/jobNames.ts';
 import { byteLength } from '../messages/write.ts';
 import type { Append, Due, Schedule } from '../types.ts';
 import { checkedHeaders, checkKey } from './checks.ts';

@@ -1,5 +1,5 @@
 /** What the full client adds to a queue's calls. They work without it too, as they do in browsers. */
-import { defaultKeep } from '../../actors/protocol/jobs/names.ts';
+import { defaultKeep } from '../../actors/database/schema/jobNames.ts';
 import type { CallOptions } from '../types.ts';
 import { add, sendOpen } from './addBatches.ts';
 import { checkWithBullNames } from './bullNames.ts';

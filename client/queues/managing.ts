@@ -1,6 +1,6 @@
 /** Implements the calls to a queue as a whole: counting, listing, pausing, and acting on many jobs. They need log format 8. */
 
-import { jobStates } from '../../actors/protocol/jobs/names.ts';
+import { jobStates } from '../../actors/database/schema/jobNames.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';

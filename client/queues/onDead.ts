@@ -2,7 +2,7 @@
  * Calls `onDead` for each of a queue's dead letters. The nodes write those, also after a crash. The workers that have the callback share
  * a consumer group on them, so one of those workers hears of each death, even if it starts much later.
  */
-import { deathsGroupOf, folderOf, keyOf } from '../../actors/protocol/jobs/names.ts';
+import { deathsGroupOf, folderOf, keyOf } from '../../actors/database/schema/jobNames.ts';
 import type { DeadLetter, Delivery } from '../types.ts';
 import type { AttemptJson } from '../wire.ts';
 import type { GroupWork, LeaseControl } from '../workers/plan.ts';

@@ -1,5 +1,5 @@
 /** Implements `schedules()`. A schedule is the timer of a stream, so this needs only the listing of streams, which older nodes have too. */
-import { keyOf, ownTimer } from '../../actors/protocol/jobs/names.ts';
+import { keyOf, ownTimer } from '../../actors/database/schema/jobNames.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions, ListedStream } from '../types.ts';
 import type { TimerJson } from '../wire.ts';

@@ -1,6 +1,6 @@
 /** `distributed-log append`: appends lines as messages, in order. */
-import { nameError } from '../../actors/protocol/streams/limits.ts';
-import { defaultPriority, hasRouting, worstPriority } from '../../actors/protocol/streams/rows.ts';
+import { nameError } from '../../actors/database/schema/limits.ts';
+import { defaultPriority, hasRouting, worstPriority } from '../../actors/database/schema/rows.ts';
 import { LogError } from '../../client/node.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { called } from '../shared/called.ts';

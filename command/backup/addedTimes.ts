@@ -5,10 +5,10 @@
  * letters are matched with its record by their contents, so they all get the same field.
  */
 import { createHash } from 'node:crypto';
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import { placeOf } from '../../actors/database/schema/jobNames.ts';
+import { timerLimits } from '../../actors/database/schema/limits.ts';
 import { membersOf } from '../../actors/protocol/formats/json.ts';
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { placeOf } from '../../actors/protocol/jobs/names.ts';
-import { timerLimits } from '../../actors/protocol/streams/limits.ts';
 import { objectIn } from '../../client/raw.ts';
 import { pieceBytes, type StreamPiece } from './streamsFile.ts';
 

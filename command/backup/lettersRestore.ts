@@ -4,10 +4,11 @@
  * The backup names letters by their old offsets. So this learns the state of each letter from the file, in order, and later pairs those
  * states with the restored stream. Only open letters can be replayed or discarded, which makes it safe to repeat.
  */
-import { erasedLetter } from '../../actors/protocol/groups/letters.ts';
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { streamLimits } from '../../actors/protocol/streams/limits.ts';
-import { bytesOf } from '../../actors/protocol/streams/steps.ts';
+
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import { erasedLetter } from '../../actors/database/schema/letters.ts';
+import { streamLimits } from '../../actors/database/schema/limits.ts';
+import { bytesOf } from '../../actors/database/schema/steps.ts';
 import { groupPathOf, objectIn } from '../../client/raw.ts';
 import { lettersInWrite } from '../../http/api/deadLetters.ts';
 import type { ListedGroup } from '../../http/api/groupStatus.ts';

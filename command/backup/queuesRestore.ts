@@ -5,14 +5,14 @@
  * queues before the first stream, and *releases* them after it has verified the last. The leader then works out the state of each job.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import {
   companionOf,
   hasCompanionSettings,
   placeOf,
   prefixOf,
   queueNamePattern,
-} from '../../actors/protocol/jobs/names.ts';
+} from '../../actors/database/schema/jobNames.ts';
 import type { QueueJson } from '../../client/wire.ts';
 import type { ListedGroup } from '../../http/api/groupStatus.ts';
 import { ExitError } from '../shared/exitError.ts';

@@ -1,6 +1,6 @@
 /** Finished streams in `FILE.streams` (R86). The line of a stream has `finished_to` and `finish`, as a node lists them. */
 
-import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
+import { parseOffset } from '../../actors/database/schema/envelopes.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { finishLimitsOf } from '../../http/request/finish.ts';
 

@@ -3,7 +3,7 @@
  * as a node lists them, so a new setting of groups needs no change here: a node that does not know it refuses it.
  */
 
-import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
+import { parseOffset } from '../../actors/database/schema/envelopes.ts';
 import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts';
 
 /** A position, counted from the first message that the backup has of its stream. */

@@ -4,8 +4,9 @@
  * What the stream already has is compared instead of written, and every append expects the tail that the previous one left. Its timers
  * are set right after its messages, because they keep it from expiring.
  */
-import { isJson } from '../../actors/protocol/streams/envelopes.ts';
-import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
+
+import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
+import { isJson } from '../../actors/database/schema/envelopes.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { objectIn, pathOf } from '../../client/raw.ts';
 import {

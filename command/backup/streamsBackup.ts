@@ -14,8 +14,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
-import { formatOfJobs, formatOfStreams } from '../../actors/protocol/streams/limits.ts';
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import { formatOfJobs, formatOfStreams } from '../../actors/database/schema/limits.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
 import { clusterSeenBy } from '../shared/clusterCalls.ts';

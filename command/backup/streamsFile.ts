@@ -13,9 +13,10 @@
  * and savedFinish.ts what a finish adds. The first message of a job's record also has its `time` (addedTimes.ts).
  * A schedule's line does not say `timer`, so that an older release refuses it instead of restoring a timer that fires once.
  */
-import { placeOf } from '../../actors/protocol/jobs/names.ts';
-import { isJson } from '../../actors/protocol/streams/envelopes.ts';
-import { nameError } from '../../actors/protocol/streams/limits.ts';
+
+import { isJson } from '../../actors/database/schema/envelopes.ts';
+import { placeOf } from '../../actors/database/schema/jobNames.ts';
+import { nameError } from '../../actors/database/schema/limits.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { objectIn } from '../../client/raw.ts';
 import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts';

@@ -1,6 +1,6 @@
 /** The listing that a backup works from: all streams, timers and groups at one commit. It can take a gigabyte, so it stays on disk. */
 
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
 import { objectIn } from '../../client/raw.ts';
 import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts';

@@ -1,6 +1,6 @@
 /** The first pass of a restore over `FILE.streams`, and what the later ones need to know from it. */
 import { existsSync } from 'node:fs';
-import { hasRouting } from '../../actors/protocol/streams/rows.ts';
+import { hasRouting } from '../../actors/database/schema/rows.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { isPipe } from '../shared/inputs.ts';

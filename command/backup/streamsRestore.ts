@@ -7,7 +7,7 @@
  * An interrupted restore can be run again. It succeeds only after it has read all streams back and found them equal to the file.
  */
 
-import { maxStreamsInWrite } from '../../actors/protocol/streams/limits.ts';
+import { maxStreamsInWrite } from '../../actors/database/schema/limits.ts';
 import { LogError } from '../../client/node.ts';
 import { resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';

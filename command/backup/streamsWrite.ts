@@ -2,8 +2,9 @@
  * The second pass of a restore, which writes the streams. Small, ordinary ones are created up to 100 in a write, each with all its
  * messages, its timers and its finish. Any other gets a `StreamWriter`.
  */
-import { maxStreamsInWrite } from '../../actors/protocol/streams/limits.ts';
-import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
+
+import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
+import { maxStreamsInWrite } from '../../actors/database/schema/limits.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { hasCode, parallelStreams } from '../shared/streamCalls.ts';
 import type { RestoreJob } from './jobs.ts';

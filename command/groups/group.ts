@@ -1,5 +1,5 @@
 /** `distributed-log group NAME`: creates, changes or deletes a consumer group. The other actions are in groupActions.ts. */
-import { defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { defaultSettings, groupLimits } from '../../actors/database/schema/groupRows.ts';
 import { groupPathOf, objectIn, tooOld } from '../../client/raw.ts';
 import type { GroupBody, GroupSettingsJson } from '../../client/wire.ts';
 import { streamsError } from '../../http/groups/settings.ts';

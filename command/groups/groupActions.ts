@@ -1,8 +1,8 @@
 /** The part of `distributed-log group NAME` that pauses and resumes, ends back-offs, and replays or discards dead letters. */
 
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
-import { nameError } from '../../actors/protocol/streams/limits.ts';
+import { parseOffset } from '../../actors/database/schema/envelopes.ts';
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import { nameError } from '../../actors/database/schema/limits.ts';
 import { groupPathOf, objectIn, tooOld } from '../../client/raw.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';

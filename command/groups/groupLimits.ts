@@ -1,5 +1,5 @@
 /** A group's limits: the options of `group` that change them, and what `group` and `groups` say about them. */
-import { limitBounds } from '../../actors/protocol/groups/limits.ts';
+import { limitBounds } from '../../actors/database/schema/groupLimits.ts';
 import type { GroupSummary, LimitStatus, TenantStatus } from '../../client/node.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { counted } from '../shared/counted.ts';

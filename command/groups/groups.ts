@@ -1,8 +1,8 @@
 /** `distributed-log groups`: shows how far behind consumer groups are. */
 
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { companionOf } from '../../actors/protocol/jobs/names.ts';
-import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import { companionOf } from '../../actors/database/schema/jobNames.ts';
+import { formatOfStreams } from '../../actors/database/schema/limits.ts';
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import type { GroupSettingsJson } from '../../client/wire.ts';

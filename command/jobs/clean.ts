@@ -1,5 +1,5 @@
 /** `distributed-log jobs QUEUE --clean`: deletes finished jobs ahead of their cleanup. It needs no worker, and works on full disks. */
-import { prefixOf } from '../../actors/protocol/jobs/names.ts';
+import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import { objectIn } from '../../client/raw.ts';
 import type { DeletionBody, DeletionStep } from '../../client/wire.ts';
 import { called } from '../shared/called.ts';

@@ -1,7 +1,7 @@
 /** Reads a new job's value and options, and filters of jobs, from the command line. */
-import { type JobState, streamOf } from '../../actors/protocol/jobs/names.ts';
-import { inWordsOfJobs } from '../../actors/protocol/jobs/wording.ts';
-import { nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
+import { type JobState, streamOf } from '../../actors/database/schema/jobNames.ts';
+import { inWordsOfJobs } from '../../actors/database/schema/jobWording.ts';
+import { nameError, timerLimits } from '../../actors/database/schema/limits.ts';
 import type { JobOptions } from '../../client/node.ts';
 import type { JobsQuery } from '../../client/wire.ts';
 import type { Parsed } from '../../http/api/shapes.ts';

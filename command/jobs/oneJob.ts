@@ -1,6 +1,6 @@
 /** The part of `distributed-log jobs` that adds a job, or shows, waits for or cancels one. */
 
-import { streamsOf } from '../../actors/protocol/jobs/names.ts';
+import { streamsOf } from '../../actors/database/schema/jobNames.ts';
 import type { Job } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import { quoted } from '../../server/cluster/shell.ts';

@@ -1,5 +1,5 @@
 /** The part of `distributed-log jobs` that retries or cancels many jobs, and pauses or resumes a queue. */
-import { choicesFor, prefixOf } from '../../actors/protocol/jobs/names.ts';
+import { choicesFor, prefixOf } from '../../actors/database/schema/jobNames.ts';
 import { LogError } from '../../client/node.ts';
 import type { JobFilterBody } from '../../client/wire.ts';
 import type { Arguments } from '../../server/program/arguments.ts';

@@ -1,7 +1,7 @@
 /** The part of `distributed-log jobs` that counts and lists jobs. */
 
+import { jobStates } from '../../actors/database/schema/jobNames.ts';
 import { membersOf } from '../../actors/protocol/formats/json.ts';
-import { jobStates } from '../../actors/protocol/jobs/names.ts';
 import type { JobJson, QueueJson } from '../../client/wire.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';

@@ -7,7 +7,7 @@
  */
 
 import { hostname } from 'node:os';
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import { type GroupStatus, LogError } from '../../client/node.ts';
 import { GroupCalls, type Lease, standardRuntime as runtime, sleep, within } from '../../client/raw.ts';
 import { envelopeOf } from '../../client/stored.ts';

@@ -1,5 +1,5 @@
 /** `distributed-log read --stream NAME`. */
-import { nameError } from '../../actors/protocol/streams/limits.ts';
+import { nameError } from '../../actors/database/schema/limits.ts';
 import { readStream, type StreamSource } from '../../client/raw.ts';
 import { parsePosition } from '../../http/request/offsets.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';

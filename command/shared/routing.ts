@@ -1,5 +1,5 @@
 /** The options `--tenant` and `--priority`, which `append` and `streams --change` share. */
-import { maxTenantBytes, type Routing, worstPriority } from '../../actors/protocol/streams/rows.ts';
+import { maxTenantBytes, type Routing, worstPriority } from '../../actors/database/schema/rows.ts';
 import { routingOf } from '../../http/request/routing.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 

@@ -3,8 +3,8 @@
  *
  * All calls are one session, so they go to one log: the first answer names it, and nodes of any other log refuse.
  */
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
-import type { Routing } from '../../actors/protocol/streams/rows.ts';
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import type { Routing } from '../../actors/database/schema/rows.ts';
 import {
   type DeadLetter,
   type GroupStatus,

@@ -4,8 +4,8 @@
  * A refused write would log the name again, so it deletes only what it has seen. It can be repeated at any time.
  */
 
-import { placeOf, siblingOf } from '../../actors/protocol/jobs/names.ts';
-import { formatOfTimers, nameError } from '../../actors/protocol/streams/limits.ts';
+import { placeOf, siblingOf } from '../../actors/database/schema/jobNames.ts';
+import { formatOfTimers, nameError } from '../../actors/database/schema/limits.ts';
 import { readStream, tooOld } from '../../client/raw.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { quoted } from '../../server/cluster/shell.ts';

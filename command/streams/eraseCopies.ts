@@ -4,8 +4,9 @@
  * The job's record may be gone, and only that named its sequence. So this reads all sequences of the queue. A truncation removes the older
  * jobs too, so it must wait until the queue has passed the copy.
  */
-import { lastPartOf, placeOf, streamOf } from '../../actors/protocol/jobs/names.ts';
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
+
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import { lastPartOf, placeOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { askLines, objectIn, readStream } from '../../client/raw.ts';
 import type { GroupJson } from '../../client/wire.ts';

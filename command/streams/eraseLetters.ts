@@ -6,9 +6,9 @@
  * last letter with erased data. A truncation removes all older letters too, so it must stop before one that the group still needs.
  */
 
-import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { placeOf, streamOf } from '../../actors/protocol/jobs/names.ts';
-import { offsetText, parseOffset } from '../../actors/protocol/streams/envelopes.ts';
+import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';
+import { covers, deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import { placeOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import { objectIn, readStream } from '../../client/raw.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';

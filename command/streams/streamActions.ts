@@ -1,8 +1,8 @@
 /** The part of `distributed-log streams` that changes, truncates and deletes. */
 
-import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
-import { nameError } from '../../actors/protocol/streams/limits.ts';
-import { hasRouting } from '../../actors/protocol/streams/rows.ts';
+import { parseOffset } from '../../actors/database/schema/envelopes.ts';
+import { nameError } from '../../actors/database/schema/limits.ts';
+import { hasRouting } from '../../actors/database/schema/rows.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';

@@ -1,6 +1,7 @@
 /** `distributed-log timers STREAM`: lists, sets or cancels the timers and schedules of a stream. */
-import { nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
-import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
+
+import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
+import { nameError, timerLimits } from '../../actors/database/schema/limits.ts';
 import { timersIn } from '../../http/request/timers.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
 import { quoted } from '../../server/cluster/shell.ts';

@@ -2,11 +2,12 @@
  * How much is used of each limit at which the cluster refuses new things, for /health and the metrics. Where queues are the cause, the
  * warnings speak of jobs. /health needs no token, so they name no queue.
  */
+
+import { roomIn } from '../../actors/database/decide/groups/room.ts';
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import { storedStates } from '../../actors/database/schema/jobMarks.ts';
+import { formatOfManyGroups, formatOfTimers } from '../../actors/database/schema/limits.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
-import { roomIn } from '../../actors/protocol/groups/room.ts';
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { storedStates } from '../../actors/protocol/jobs/marks.ts';
-import { formatOfManyGroups, formatOfTimers } from '../../actors/protocol/streams/limits.ts';
 
 type Table = StreamsView['table'];
 

@@ -1,7 +1,8 @@
 /** One call's use of the room for large answers (answerRoom.ts). A call whose answer stays small never touches that room. */
+
+import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
 import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
 import type { AnswerRoom, Unsent } from './answerRoom.ts';
 import { sizeOfParts } from './archiveWait.ts';
 import { HttpError } from './errors.ts';

@@ -3,11 +3,12 @@
  *
  * These calls are hot, so ../request/appends.ts parses them by hand. A test checks that it accepts the same as these fields.
  */
+
+import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import { maxStreamsInWrite, maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
+import { defaultPriority, maxTenantBytes } from '../../actors/database/schema/rows.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
-import { maxStreamsInWrite, maxTextBytes, timerLimits } from '../../actors/protocol/streams/limits.ts';
-import { defaultPriority, maxTenantBytes } from '../../actors/protocol/streams/rows.ts';
-import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
 import type { ErrorCode } from '../answer/errors.ts';
 import { call } from './call.ts';
 import { offset, priority, streamName, tenant, writeQuery } from './common.ts';

@@ -1,6 +1,6 @@
 /** The calls that add or complete many jobs in one write (R95). Pure. */
-import { prefixOf } from '../../actors/protocol/jobs/names.ts';
-import { maxJobsInBatch } from '../../actors/protocol/jobs/requests.ts';
+import { prefixOf } from '../../actors/database/schema/jobNames.ts';
+import { maxJobsInBatch } from '../../actors/database/schema/jobRequests.ts';
 import { type Call, call } from './call.ts';
 import { jsonAnswer, jsonBody } from './content.ts';
 import { example } from './examples.ts';

@@ -1,6 +1,7 @@
 /** The calls with which a worker asks a consumer group for leases. Pure. */
-import { groupLimits } from '../../actors/protocol/groups/rows.ts';
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
+
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import { groupLimits } from '../../actors/database/schema/groupRows.ts';
 import type { ErrorCode } from '../answer/errors.ts';
 import { type Call, call } from './call.ts';
 import { waitTimeout, writeQuery } from './common.ts';

@@ -1,7 +1,7 @@
 /** The fields that calls of several topics share. Pure. */
-import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
-import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts';
-import { maxTenantBytes, worstPriority } from '../../actors/protocol/streams/rows.ts';
+import { parseOffset } from '../../actors/database/schema/envelopes.ts';
+import { maxTextBytes, nameError } from '../../actors/database/schema/limits.ts';
+import { maxTenantBytes, worstPriority } from '../../actors/database/schema/rows.ts';
 import { defaultTimeoutMs, maxTimeoutMs } from '../request/query.ts';
 import { aTime, parseTime, timeForm } from '../request/times.ts';
 import { Fault } from './faults.ts';

@@ -1,5 +1,5 @@
 /** The calls that list, replay and discard the dead letters of a consumer group. Pure. */
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import { type Call, call } from './call.ts';
 import { lineLimit, offset, readQuery } from './common.ts';
 import { jsonAnswer, jsonBody, linesAnswer, mediaTypes } from './content.ts';

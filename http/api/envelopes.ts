@@ -1,5 +1,5 @@
 /** The shapes in which answers show a stream's messages, and their places in the log. Pure. */
-import { defaultPriority, worstPriority } from '../../actors/protocol/streams/rows.ts';
+import { defaultPriority, worstPriority } from '../../actors/database/schema/rows.ts';
 import type { Shape, TypeOf } from './shapes.ts';
 import * as shape from './shapes.ts';
 

@@ -1,6 +1,6 @@
 /** The limits that say when a finished stream is deleted (R86). Pure. */
-import { finishGraceMs } from '../../actors/protocol/streams/finish.ts';
-import { streamLimits, timerLimits } from '../../actors/protocol/streams/limits.ts';
+import { finishGraceMs } from '../../actors/database/schema/finish.ts';
+import { streamLimits, timerLimits } from '../../actors/database/schema/limits.ts';
 import * as field from './fields.ts';
 import * as shape from './shapes.ts';
 

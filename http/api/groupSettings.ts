@@ -1,9 +1,10 @@
 /** What all calls to a consumer group share: its name, the rights to it, and its settings. Pure. */
+
+import { type Limit, limitBounds } from '../../actors/database/schema/groupLimits.ts';
+import { deadLettersOf, defaultSettings, groupLimits } from '../../actors/database/schema/groupRows.ts';
+import { queueOfDeathsGroup } from '../../actors/database/schema/jobNames.ts';
+import { maxTextBytes } from '../../actors/database/schema/limits.ts';
 import { membersOf } from '../../actors/protocol/formats/json.ts';
-import { type Limit, limitBounds } from '../../actors/protocol/groups/limits.ts';
-import { deadLettersOf, defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
-import { queueOfDeathsGroup } from '../../actors/protocol/jobs/names.ts';
-import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import type { Grant } from '../auth/rights.ts';
 import type { Need } from './call.ts';
 import { readQuery, writeQuery } from './common.ts';

@@ -1,5 +1,5 @@
 /** The shapes in which answers show the progress of consumer groups. Pure. */
-import { limitCauses } from '../../actors/protocol/groups/waits.ts';
+import { limitCauses } from '../../actors/database/table/groups/waits.ts';
 import { envelopePlace, listedRouting, shownOffset } from './envelopes.ts';
 import { groupName, shownSettings } from './groupSettings.ts';
 import type { Shape, TypeOf } from './shapes.ts';

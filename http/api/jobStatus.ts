@@ -1,8 +1,9 @@
 /** A job as the answers show it, and the fields that it shares with the requests. Pure. */
-import { limitCauses } from '../../actors/protocol/groups/waits.ts';
-import { jobStates } from '../../actors/protocol/jobs/names.ts';
-import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
-import { defaultPriority } from '../../actors/protocol/streams/rows.ts';
+
+import { jobStates } from '../../actors/database/schema/jobNames.ts';
+import { maxTextBytes } from '../../actors/database/schema/limits.ts';
+import { defaultPriority } from '../../actors/database/schema/rows.ts';
+import { limitCauses } from '../../actors/database/table/groups/waits.ts';
 import { priority, tenant } from './common.ts';
 import { maxBodyBytes } from './content.ts';
 import { shownOffset } from './envelopes.ts';

@@ -1,9 +1,10 @@
 /** The calls that add jobs, read them, wait for them, and retry or cancel them. */
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { choicesFor, type JobState, prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
-import { type ActionRequest, maxJobsInStep } from '../../actors/protocol/jobs/requests.ts';
-import { timeText } from '../../actors/protocol/streams/envelopes.ts';
-import { maxTextBytes, timerLimits } from '../../actors/protocol/streams/limits.ts';
+
+import { timeText } from '../../actors/database/schema/envelopes.ts';
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import { choicesFor, type JobState, prefixOf, streamOf } from '../../actors/database/schema/jobNames.ts';
+import { type ActionRequest, maxJobsInStep } from '../../actors/database/schema/jobRequests.ts';
+import { maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
 import { aTime, parseTime } from '../request/times.ts';
 import { type Call, call, type Need } from './call.ts';
 import { readQuery, waitTimeout } from './common.ts';

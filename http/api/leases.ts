@@ -3,10 +3,11 @@
  *
  * On a socket they can have several parts, each of which fails alone. So the handlers parse each part by these fields, and check its rights.
  */
+
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import { holdScopes, limitBounds } from '../../actors/database/schema/groupLimits.ts';
+import { groupLimits, type Receipt } from '../../actors/database/schema/groupRows.ts';
 import { elementsOf } from '../../actors/protocol/formats/json.ts';
-import { holdScopes, limitBounds } from '../../actors/protocol/groups/limits.ts';
-import { groupLimits, type Receipt } from '../../actors/protocol/groups/rows.ts';
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import type { ErrorCode } from '../answer/errors.ts';
 import { appendList, appendOutcome } from './appends.ts';
 import { type Call, call } from './call.ts';

@@ -1,5 +1,5 @@
 /** The calls that declare, change, pause and resume a queue. Pure. */
-import { prefixOf } from '../../actors/protocol/jobs/names.ts';
+import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import { type ErrorCode, invalid } from '../answer/errors.ts';
 import { type Call, call } from './call.ts';
 import { type Body, jsonAnswer, jsonBody } from './content.ts';

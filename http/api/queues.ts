@@ -1,8 +1,15 @@
 /** What all calls to a job queue share, and the reads of a queue as a whole. */
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { type ActivityRange, activityRanges, maxRecentFailures } from '../../actors/protocol/jobs/activity.ts';
-import { defaultKeep, type JobState, jobStates, prefixOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
-import type { FinishLimits } from '../../actors/protocol/streams/finish.ts';
+
+import type { FinishLimits } from '../../actors/database/schema/finish.ts';
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import {
+  defaultKeep,
+  type JobState,
+  jobStates,
+  prefixOf,
+  queueNamePattern,
+} from '../../actors/database/schema/jobNames.ts';
+import { type ActivityRange, activityRanges, maxRecentFailures } from '../../actors/database/table/jobs/activity.ts';
 import type { ErrorCode } from '../answer/errors.ts';
 import { type Call, call, type Need } from './call.ts';
 import { readQuery, writeQuery } from './common.ts';

@@ -1,5 +1,5 @@
 /** The text form of a receipt: its four numbers and a check number in base 36, so that one with a typo cannot pass for another. */
-import type { Receipt } from '../../actors/protocol/groups/rows.ts';
+import type { Receipt } from '../../actors/database/schema/groupRows.ts';
 
 /** A prime, so that changing any one digit changes the check number. */
 const modulus = 46_649;

@@ -1,5 +1,5 @@
 /** The call with which a restore sets the positions of groups, and suspends and releases queues. Pure. */
-import { groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { groupLimits } from '../../actors/database/schema/groupRows.ts';
 import { maxFirstOffset } from '../../actors/protocol/membership/changes.ts';
 import { call } from './call.ts';
 import { offset, streamName, wallTime, writeQuery } from './common.ts';

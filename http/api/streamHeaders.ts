@@ -1,5 +1,5 @@
 /** The request headers of writes to one stream. ../streams/headers.ts parses them. Pure. */
-import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
+import { maxTextBytes } from '../../actors/database/schema/limits.ts';
 import { timeForm } from '../request/times.ts';
 import { timeNotation } from './common.ts';
 import { type Header, header } from './headers.ts';

@@ -1,5 +1,5 @@
 /** The name of a stream in a path. Pure. */
-import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts';
+import { maxTextBytes, nameError } from '../../actors/database/schema/limits.ts';
 import { HttpError, orThrow } from '../answer/errors.ts';
 import type { Field } from './fields.ts';
 import * as field from './fields.ts';

@@ -1,5 +1,5 @@
 /** The calls that read the messages of streams, and list the streams. Pure. */
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import { grantFor } from '../auth/covers.ts';
 import { parsePosition } from '../request/offsets.ts';
 import { restoreZonePlus } from '../request/times.ts';

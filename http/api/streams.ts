@@ -1,5 +1,5 @@
 /** The calls that write to named streams: those of the Durable Streams protocol, and our additions. Pure. */
-import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
+import { maxTextBytes } from '../../actors/database/schema/limits.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import { appendErrors, appendToStreams, newRouting } from './appends.ts';
 import { type Call, call, type Need } from './call.ts';

@@ -1,7 +1,8 @@
 /** Timers and schedules: how an append sets them, and the calls that list them. Pure. */
+
+import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
+import { maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
 import { oneLine } from '../../actors/protocol/formats/json.ts';
-import { maxTextBytes, timerLimits } from '../../actors/protocol/streams/limits.ts';
-import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
 import { call } from './call.ts';
 import { lineLimit, queryText, readQuery, wallTime } from './common.ts';
 import { linesAnswer, maxBodyBytes, mediaTypes } from './content.ts';

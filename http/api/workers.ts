@@ -1,5 +1,5 @@
 /** The calls of a worker that knows nothing of streams. Pure. */
-import { holdScopes } from '../../actors/protocol/groups/limits.ts';
+import { holdScopes } from '../../actors/database/schema/groupLimits.ts';
 import { type Call, call } from './call.ts';
 import { grantedTime } from './claims.ts';
 import { waitTimeout } from './common.ts';

@@ -1,12 +1,12 @@
 /** What all calls to a consumer group have in common: finding the group, checking rights, and reporting a refusal. */
 
+import { roomIn } from '../../actors/database/decide/groups/room.ts';
+import { type GroupRefusalReason, isGroupRefusal } from '../../actors/database/schema/groupOperations.ts';
+import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/database/schema/groupRows.ts';
+import { formatOfJobs, shortened } from '../../actors/database/schema/limits.ts';
+import type { Refusal } from '../../actors/database/schema/operations.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import { type GroupRefusalReason, isGroupRefusal } from '../../actors/protocol/groups/operations.ts';
-import { roomIn } from '../../actors/protocol/groups/room.ts';
-import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/protocol/groups/rows.ts';
-import { formatOfJobs, shortened } from '../../actors/protocol/streams/limits.ts';
-import type { Refusal } from '../../actors/protocol/streams/operations.ts';
 import { type ErrorCode, HttpError, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { grantFor } from '../auth/covers.ts';

@@ -1,9 +1,10 @@
 /** A claim: gets a lease on the next messages of each ready stream (grants.ts), reads them (claimReads.ts), and delivers them (R52). */
+
+import { maxLetterBytes } from '../../actors/database/decide/groups/deadLetters.ts';
+import { claimBytes, type LeasedMessage } from '../../actors/database/decide/groups/delivery.ts';
+import { deadLettersOf, type GroupRow, type Position } from '../../actors/database/schema/groupRows.ts';
+import { bytesOf } from '../../actors/database/schema/steps.ts';
 import { isError, type RequestError, type StreamsView } from '../../actors/facade.ts';
-import { maxLetterBytes } from '../../actors/protocol/groups/deadLetters.ts';
-import { claimBytes, type LeasedMessage } from '../../actors/protocol/groups/delivery.ts';
-import { deadLettersOf, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
-import { bytesOf } from '../../actors/protocol/streams/steps.ts';
 import { all, type Task } from '../../actors/protocol/task.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import { unreadable } from '../streams/reader.ts';

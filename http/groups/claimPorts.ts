@@ -1,12 +1,13 @@
 /** A claim reaches the node and time only through these ports, so the HTTP route (claimRoute.ts) and the simulator run the same code. */
+
+import type { StreamRange } from '../../actors/database/reading/reading.ts';
+import type { ClaimRequest } from '../../actors/database/schema/groupRequests.ts';
+import type { Operation } from '../../actors/database/schema/operations.ts';
+import type { StreamRequest } from '../../actors/database/schema/requests.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { RangeResult, StreamsFacade } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import type { ClaimRequest } from '../../actors/protocol/groups/requests.ts';
-import type { Operation } from '../../actors/protocol/streams/operations.ts';
-import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
-import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
 import type { Task } from '../../actors/protocol/task.ts';
 import type { HttpError } from '../answer/errors.ts';
 import type { ClaimQueue } from './claimQueue.ts';

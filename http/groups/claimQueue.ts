@@ -5,8 +5,9 @@
  * none, the first claim of each group goes on to wait at the leader, which can grant it in the batch of the next message (R80).
  * Only the leader knows when a limit lets a lease through (R84), so a claim that has met a limit waits there too.
  */
+
+import type { GroupId } from '../../actors/database/schema/groupRows.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
-import type { GroupId } from '../../actors/protocol/groups/rows.ts';
 import { type Task, wait } from '../../actors/protocol/task.ts';
 import { AnswerOrder } from './answerOrder.ts';
 

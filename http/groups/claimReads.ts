@@ -2,8 +2,9 @@
  * Reads the messages of a claim's leases. Each lease says which range it needs next, and one read serves many of them. Only a lease
  * whose range is in the archive goes its own way, so that a slow bucket holds up no other.
  */
+
+import type { StreamRange } from '../../actors/database/reading/reading.ts';
 import { isError, type RequestError } from '../../actors/facade.ts';
-import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
 import { all, type Task } from '../../actors/protocol/task.ts';
 import { beginsInArchive } from '../answer/archiveWait.ts';
 import type { ClaimPorts } from './claimPorts.ts';

@@ -1,10 +1,10 @@
 /** `POST /v1/groups/NAME/claim` runs a claim (claim.ts) on the node's facade and real timers, and `…/end-wait` ends its wait. */
 
+import { claimBytes } from '../../actors/database/decide/groups/delivery.ts';
+import type { Position } from '../../actors/database/schema/groupRows.ts';
+import { shortened } from '../../actors/database/schema/limits.ts';
 import type { RangeResult } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
-import { claimBytes } from '../../actors/protocol/groups/delivery.ts';
-import type { Position } from '../../actors/protocol/groups/rows.ts';
-import { shortened } from '../../actors/protocol/streams/limits.ts';
 import type { AnswerTurn } from '../answer/answerTurn.ts';
 import { readManyWithArchiveWait, sizeOfParts } from '../answer/archiveWait.ts';
 import { HttpError, orThrow } from '../answer/errors.ts';

@@ -1,8 +1,9 @@
 /** The leader writes a dead letter a moment after the last failure (R90). Calls wait for that, so that clients do not see the gap. */
+
+import type { GroupId } from '../../actors/database/schema/groupRows.ts';
+import type { StreamId } from '../../actors/database/schema/rows.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { NodeFacade, StreamsFacade } from '../../actors/facade.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import type { GroupId } from '../../actors/protocol/groups/rows.ts';
-import type { StreamId } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 
 /** On a full disk, the leader's chores can take any time. */

@@ -1,10 +1,10 @@
 /** The first half of a claim: it waits for its turn, and asks the leader for leases (R52, R80). */
-import { claimBytes, expectedBytesOf } from '../../actors/protocol/groups/delivery.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import type { ClaimRequest } from '../../actors/protocol/groups/requests.ts';
-import type { Position } from '../../actors/protocol/groups/rows.ts';
-import { formatOfHeldClaims, formatOfSupervision } from '../../actors/protocol/streams/limits.ts';
-import type { Operation } from '../../actors/protocol/streams/operations.ts';
+import { claimBytes, expectedBytesOf } from '../../actors/database/decide/groups/delivery.ts';
+import type { ClaimRequest } from '../../actors/database/schema/groupRequests.ts';
+import type { Position } from '../../actors/database/schema/groupRows.ts';
+import { formatOfHeldClaims, formatOfSupervision } from '../../actors/database/schema/limits.ts';
+import type { Operation } from '../../actors/database/schema/operations.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
 import { all, type Task, wait } from '../../actors/protocol/task.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';

@@ -1,20 +1,20 @@
 /** Finds the job of a lease in an active queue, so that its worker need not read anything (R89). */
 
+import type { LeasedMessage } from '../../actors/database/decide/groups/delivery.ts';
+import { noCleanup } from '../../actors/database/decide/jobs/lifecycle.ts';
+import { routingOf } from '../../actors/database/decide/jobs/lines.ts';
+import { isWake, textOf } from '../../actors/database/reading/jobMessages.ts';
+import { asOpenJob, isActive, jobAt } from '../../actors/database/reading/jobState.ts';
+import { messagesIn, rangeFor, type StreamMessage, type StreamRange } from '../../actors/database/reading/reading.ts';
+import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
+import type { Position } from '../../actors/database/schema/groupRows.ts';
+import { folderOf, streamOf } from '../../actors/database/schema/jobNames.ts';
+import { nameError } from '../../actors/database/schema/limits.ts';
+import { keptAppend, type StreamRequest } from '../../actors/database/schema/requests.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
 import { isError, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
 import { objectIn } from '../../actors/protocol/formats/json.ts';
-import type { LeasedMessage } from '../../actors/protocol/groups/delivery.ts';
-import type { Position } from '../../actors/protocol/groups/rows.ts';
-import { noCleanup } from '../../actors/protocol/jobs/lifecycle.ts';
-import { routingOf } from '../../actors/protocol/jobs/lines.ts';
-import { isWake, textOf } from '../../actors/protocol/jobs/messages.ts';
-import { folderOf, streamOf } from '../../actors/protocol/jobs/names.ts';
-import { asOpenJob, isActive, jobAt } from '../../actors/protocol/jobs/state.ts';
-import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
-import { nameError } from '../../actors/protocol/streams/limits.ts';
-import { messagesIn, rangeFor, type StreamMessage, type StreamRange } from '../../actors/protocol/streams/reading.ts';
-import { keptAppend, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
 
 /** Yields each range that must be read, and is resumed with what was found there. So a claim can read for all its leases at once. */
 export type Reading<Result> = Generator<StreamRange, Result, readonly StreamChunk[]>;

@@ -1,12 +1,12 @@
 /** `GET /v1/groups/NAME/dead`, and `POST …/replay` and `…/discard`. */
 
+import type { Letter } from '../../actors/database/decide/groups/deadLetters.ts';
+import { deadJobIn } from '../../actors/database/decide/jobs/letters.ts';
+import { keepsJobs } from '../../actors/database/reading/jobState.ts';
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsFacade } from '../../actors/facade.ts';
 import { oneLine } from '../../actors/protocol/formats/json.ts';
-import type { Letter } from '../../actors/protocol/groups/deadLetters.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import { deadJobIn } from '../../actors/protocol/jobs/letters.ts';
-import { keepsJobs } from '../../actors/protocol/jobs/state.ts';
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import { send } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';

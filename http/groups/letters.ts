@@ -1,13 +1,13 @@
 /** Reads a group's open dead letters, and prepares the writes that replay or discard them (R74). The simulator runs this too. */
 
+import { type Letter, letterOf, originalOf } from '../../actors/database/decide/groups/deadLetters.ts';
+import type { StreamMessage } from '../../actors/database/reading/reading.ts';
+import type { LettersRequest } from '../../actors/database/schema/groupRequests.ts';
+import { covers, deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { type Letter, letterOf, originalOf } from '../../actors/protocol/groups/deadLetters.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import type { LettersRequest } from '../../actors/protocol/groups/requests.ts';
-import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 import { lettersInWrite } from '../api/deadLetters.ts';
 import { type Reading, StreamReader } from '../streams/reader.ts';

@@ -1,7 +1,8 @@
 /** What a group's status says about its limits and tenants. Pure. */
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import type { Obstacle } from '../../actors/protocol/groups/limits.ts';
-import type { LimitCause, LimitWait } from '../../actors/protocol/groups/waits.ts';
+
+import type { Obstacle } from '../../actors/database/schema/groupLimits.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
+import type { LimitCause, LimitWait } from '../../actors/database/table/groups/waits.ts';
 
 /** If this many lanes in a row must wait, we take it that all must. */
 const maxExaminedLanes = 10_000;

@@ -1,12 +1,12 @@
 /** `GET /v1/groups` and `GET /v1/groups/NAME`: the settings of consumer groups, and how far behind they are. */
 
+import { offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
+import { covers, type Position } from '../../actors/database/schema/groupRows.ts';
+import { workerOf } from '../../actors/database/schema/holders.ts';
+import { hasRouting } from '../../actors/database/schema/rows.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
+import { tenantWaitOf } from '../../actors/database/table/groups/waits.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import { workerOf } from '../../actors/protocol/groups/holders.ts';
-import { covers, type Position } from '../../actors/protocol/groups/rows.ts';
-import { tenantWaitOf } from '../../actors/protocol/groups/waits.ts';
-import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
-import { hasRouting } from '../../actors/protocol/streams/rows.ts';
 import { send } from '../answer/answer.ts';
 import { mediaTypes } from '../api/content.ts';
 import {

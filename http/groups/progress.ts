@@ -1,10 +1,11 @@
 /** The progress of consumer groups, as `GET /v1/streams?groups=true` lists it for a backup. Pure. */
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import { noStream } from '../../actors/protocol/groups/letters.ts';
-import { covers, type Position } from '../../actors/protocol/groups/rows.ts';
-import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
-import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
-import type { Stream } from '../../actors/protocol/streams/packing.ts';
+
+import { offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
+import { covers, type Position } from '../../actors/database/schema/groupRows.ts';
+import { noStream } from '../../actors/database/schema/letters.ts';
+import type { Stream } from '../../actors/database/schema/packing.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
+import type { GroupsSnapshot } from '../../actors/database/table/groups/table.ts';
 import type { ListedGroup, ListedPosition } from '../api/groupStatus.ts';
 import { queueFieldsOf } from '../queues/settings.ts';
 import { isDying } from './listing.ts';

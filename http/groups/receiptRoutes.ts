@@ -1,9 +1,9 @@
 /** `ack`, `fail` and `renew`. Each part of such a call is one write, together with its results (R54). */
 
+import { outcomeFor } from '../../actors/database/reading/jobMessages.ts';
+import { type GroupId, groupLimits } from '../../actors/database/schema/groupRows.ts';
+import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { Part } from '../../actors/facade.ts';
-import { type GroupId, groupLimits } from '../../actors/protocol/groups/rows.ts';
-import { outcomeFor } from '../../actors/protocol/jobs/messages.ts';
-import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Field } from '../api/fields.ts';

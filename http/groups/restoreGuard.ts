@@ -1,5 +1,5 @@
 /** Keeps operators from resuming a group whose positions a restore has not set yet. Its workers would get finished messages again. */
-import { rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
+import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import { HttpError, orThrow } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import type { WriteOptions } from '../request/writes.ts';

@@ -1,11 +1,11 @@
 /** `POST /v1/restore`: sets the positions of paused groups, and resumes groups, in one write (R82). It also begins and ends the restore of queues. */
 
+import type { GroupRequest } from '../../actors/database/schema/groupRequests.ts';
+import type { GroupId } from '../../actors/database/schema/groupRows.ts';
+import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.ts';
+import { formatOfJobs, formatOfRestoredGroups, shortened } from '../../actors/database/schema/limits.ts';
+import type { RefusalReason } from '../../actors/database/schema/operations.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import type { GroupRequest } from '../../actors/protocol/groups/requests.ts';
-import type { GroupId } from '../../actors/protocol/groups/rows.ts';
-import type { PutQueueRequest } from '../../actors/protocol/jobs/requests.ts';
-import { formatOfJobs, formatOfRestoredGroups, shortened } from '../../actors/protocol/streams/limits.ts';
-import type { RefusalReason } from '../../actors/protocol/streams/operations.ts';
 import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/restore.ts';

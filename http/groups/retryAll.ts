@@ -3,10 +3,11 @@
  *
  * Many back-offs take several writes. Each write leaves out the streams that have run again since, so the call does not chase them.
  */
+
+import type { ControlRequest } from '../../actors/database/schema/groupRequests.ts';
+import type { Position } from '../../actors/database/schema/groupRows.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
-import type { ControlRequest } from '../../actors/protocol/groups/requests.ts';
-import type { Position } from '../../actors/protocol/groups/rows.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import type * as api from '../api/groups.ts';

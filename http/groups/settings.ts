@@ -1,8 +1,8 @@
 /** Turns the settings of a consumer group into a request, and shows them in the form in which they were given. Pure. */
-import { isLimit, type Limit } from '../../actors/protocol/groups/limits.ts';
-import type { PutGroupRequest } from '../../actors/protocol/groups/requests.ts';
-import { covers, deadLettersOf, type GroupRow } from '../../actors/protocol/groups/rows.ts';
-import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts';
+import { isLimit, type Limit } from '../../actors/database/schema/groupLimits.ts';
+import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
+import { covers, deadLettersOf, type GroupRow } from '../../actors/database/schema/groupRows.ts';
+import { maxTextBytes, nameError } from '../../actors/database/schema/limits.ts';
 import type { GivenSettings, GroupSettings, ShownLimit } from '../api/groupSettings.ts';
 import { queueFieldsOf } from '../queues/settings.ts';
 

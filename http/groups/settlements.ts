@@ -1,7 +1,7 @@
 /** Turns the bodies of `ack`, `fail` and `renew` into typed requests. Each function throws an `HttpError` for invalid appends. Pure. */
-import type { ReceiptRequest } from '../../actors/protocol/groups/requests.ts';
-import type { GroupId, Receipt } from '../../actors/protocol/groups/rows.ts';
-import { shortened } from '../../actors/protocol/streams/limits.ts';
+import type { ReceiptRequest } from '../../actors/database/schema/groupRequests.ts';
+import type { GroupId, Receipt } from '../../actors/database/schema/groupRows.ts';
+import { shortened } from '../../actors/database/schema/limits.ts';
 import { orThrow } from '../answer/errors.ts';
 import type { ValueOf } from '../api/fields.ts';
 import type * as api from '../api/leases.ts';

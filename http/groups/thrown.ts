@@ -1,6 +1,7 @@
 /** Bounds the error that a worker reports for a job's try. Pure. */
-import { noReason } from '../../actors/protocol/groups/rows.ts';
-import { maxThrownBytes } from '../../actors/protocol/jobs/messages.ts';
+
+import { maxThrownBytes } from '../../actors/database/reading/jobMessages.ts';
+import { noReason } from '../../actors/database/schema/groupRows.ts';
 
 interface Thrown {
   readonly name: string;

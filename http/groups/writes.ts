@@ -1,8 +1,8 @@
 /** Creating, changing, pausing and deleting a group. */
-import type { ControlRequest } from '../../actors/protocol/groups/requests.ts';
-import type { GroupId } from '../../actors/protocol/groups/rows.ts';
-import { streamsOf } from '../../actors/protocol/jobs/names.ts';
-import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import type { ControlRequest } from '../../actors/database/schema/groupRequests.ts';
+import type { GroupId } from '../../actors/database/schema/groupRows.ts';
+import { streamsOf } from '../../actors/database/schema/jobNames.ts';
+import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import { invalid, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/groups.ts';

@@ -1,11 +1,11 @@
 /** Finds a queue for a call that needs the states of all its jobs. */
 
+import { companionIn } from '../../actors/database/decide/jobs/declaring.ts';
+import { needsSweep } from '../../actors/database/decide/jobs/sweep.ts';
+import { isActive, queueNamed } from '../../actors/database/reading/jobState.ts';
+import { formatOfJobs } from '../../actors/database/schema/limits.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import { companionIn } from '../../actors/protocol/jobs/declaring.ts';
-import { isActive, queueNamed } from '../../actors/protocol/jobs/state.ts';
-import { needsSweep } from '../../actors/protocol/jobs/sweep.ts';
-import { formatOfJobs } from '../../actors/protocol/streams/limits.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { waitForChore, waitForLetters } from '../groups/deaths.ts';

@@ -1,12 +1,12 @@
 /** `POST /v1/queues/NAME/retry`, `…/cancel` and `…/job/cancel` (R92). */
 
+import { asJob, isActive, queueNamed } from '../../actors/database/reading/jobState.ts';
+import { streamOf } from '../../actors/database/schema/jobNames.ts';
+import type { ActionRequest } from '../../actors/database/schema/jobRequests.ts';
+import { shortened } from '../../actors/database/schema/limits.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { objectIn } from '../../actors/protocol/formats/json.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import { streamOf } from '../../actors/protocol/jobs/names.ts';
-import type { ActionRequest } from '../../actors/protocol/jobs/requests.ts';
-import { asJob, isActive, queueNamed } from '../../actors/protocol/jobs/state.ts';
-import { shortened } from '../../actors/protocol/streams/limits.ts';
 import { HttpError, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/jobs.ts';

@@ -1,13 +1,13 @@
 /** `GET /v1/queues/NAME/activity`: how many jobs have ended lately, how long they took, and the newest failures. */
 
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { timeText } from '../../actors/database/schema/envelopes.ts';
+import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import {
   type ActivityRange,
   ActivityStep,
   activityRanges,
   type Durations,
-} from '../../actors/protocol/jobs/activity.ts';
-import { timeText } from '../../actors/protocol/streams/envelopes.ts';
+} from '../../actors/database/table/jobs/activity.ts';
 import type { AnswerOf } from '../api/call.ts';
 import * as api from '../api/queues.ts';
 import { route } from '../routing/route.ts';

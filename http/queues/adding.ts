@@ -1,6 +1,6 @@
 /** `POST /v1/queues/NAME/jobs`: adds a job, and declares its queue if necessary. */
 import { createHash, randomBytes } from 'node:crypto';
-import { keyOf, streamOf } from '../../actors/protocol/jobs/names.ts';
+import { keyOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import { orThrow } from '../answer/errors.ts';
 import * as api from '../api/jobs.ts';
 import type { Edge } from '../edge.ts';

@@ -1,10 +1,10 @@
 /** `POST /v1/queues/NAME/add-many` and `…/complete-many` (R95). This node leaves out the jobs that it cannot pass on, and the leader others. */
-import { type BatchReply, timesOfBatch } from '../../actors/protocol/jobs/batches.ts';
-import { outcomeFor } from '../../actors/protocol/jobs/messages.ts';
-import { prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
-import type { BatchRequest, PlainJob } from '../../actors/protocol/jobs/requests.ts';
-import { nameError } from '../../actors/protocol/streams/limits.ts';
-import type { Routing } from '../../actors/protocol/streams/rows.ts';
+import { type BatchReply, timesOfBatch } from '../../actors/database/decide/jobs/batches.ts';
+import { outcomeFor } from '../../actors/database/reading/jobMessages.ts';
+import { prefixOf, streamOf } from '../../actors/database/schema/jobNames.ts';
+import type { BatchRequest, PlainJob } from '../../actors/database/schema/jobRequests.ts';
+import { nameError } from '../../actors/database/schema/limits.ts';
+import type { Routing } from '../../actors/database/schema/rows.ts';
 import { orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/batches.ts';

@@ -1,10 +1,11 @@
 /** What the calls to a queue have in common: checking rights, and finding or declaring the queue. */
+
+import { newGroupOf } from '../../actors/database/decide/jobs/declaring.ts';
+import { isActive, queueNamed } from '../../actors/database/reading/jobState.ts';
+import { prefixOf } from '../../actors/database/schema/jobNames.ts';
+import type { StreamRequest } from '../../actors/database/schema/requests.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import { newGroupOf } from '../../actors/protocol/jobs/declaring.ts';
-import { prefixOf } from '../../actors/protocol/jobs/names.ts';
-import { isActive, queueNamed } from '../../actors/protocol/jobs/state.ts';
-import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';

@@ -1,19 +1,26 @@
 /** Chooses the jobs for one step of a call on many jobs, from this node's table (R92). The leader checks each of them again. */
 
+import { isChosen } from '../../actors/database/decide/jobs/actions.ts';
+import { areTied, jobDelayedBy } from '../../actors/database/decide/jobs/dueOrder.ts';
+import { type DeadJob, deadJobIn } from '../../actors/database/decide/jobs/letters.ts';
+import { asListed, plainRecordOf, recordOfLetter } from '../../actors/database/decide/jobs/replay.ts';
+import {
+  asJob,
+  type JobRow,
+  openLetterOf,
+  recordsIn,
+  type Table,
+  tenantOf,
+} from '../../actors/database/reading/jobState.ts';
+import type { StreamMessage } from '../../actors/database/reading/reading.ts';
+import { keyOf, prefixOf } from '../../actors/database/schema/jobNames.ts';
+import { type ChosenLetter, jobsInStep } from '../../actors/database/schema/jobRequests.ts';
+import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
+import type { Timer } from '../../actors/database/schema/timers.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
+import { nextAfter, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import { isChosen } from '../../actors/protocol/jobs/actions.ts';
-import { areTied, jobDelayedBy } from '../../actors/protocol/jobs/dueOrder.ts';
-import { type DeadJob, deadJobIn } from '../../actors/protocol/jobs/letters.ts';
-import { keyOf, prefixOf } from '../../actors/protocol/jobs/names.ts';
-import { asListed, plainRecordOf, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
-import { type ChosenLetter, jobsInStep } from '../../actors/protocol/jobs/requests.ts';
-import { asJob, type JobRow, openLetterOf, recordsIn, type Table, tenantOf } from '../../actors/protocol/jobs/state.ts';
-import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
-import type { StreamId, StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { nextAfter, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
-import type { Timer } from '../../actors/protocol/streams/timers.ts';
 import { orThrow } from '../answer/errors.ts';
 import { recordToFind } from '../api/jobs.ts';
 import { deadRowOf } from '../groups/letters.ts';

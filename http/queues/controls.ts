@@ -1,6 +1,6 @@
 /** Declaring, changing, pausing and resuming a queue. */
-import { prefixOf } from '../../actors/protocol/jobs/names.ts';
-import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import { prefixOf } from '../../actors/database/schema/jobNames.ts';
+import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { BodyOf } from '../api/call.ts';
 import * as api from '../api/queueControls.ts';
 import { sayFormat } from '../groups/calls.ts';

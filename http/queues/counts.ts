@@ -1,6 +1,6 @@
 /** `GET /v1/queues` and `GET /v1/queues/NAME`: the settings of queues, and how many jobs they have in each state. */
 
-import { countsOf, isActive } from '../../actors/protocol/jobs/state.ts';
+import { countsOf, isActive } from '../../actors/database/reading/jobState.ts';
 import { send } from '../answer/answer.ts';
 import type { AnswerOf } from '../api/call.ts';
 import { mediaTypes } from '../api/content.ts';

@@ -4,17 +4,18 @@
  * The node remembers which jobs it has seen fail. It forgets that when it restarts, and a dead job can outlive its attempts. So some
  * retrying jobs and the newest dead letters are read too.
  */
+
+import { deadJobIn } from '../../actors/database/decide/jobs/letters.ts';
+import { asListed, recordOfLetter } from '../../actors/database/decide/jobs/replay.ts';
+import { textOf } from '../../actors/database/reading/jobMessages.ts';
+import { recordsIn } from '../../actors/database/reading/jobState.ts';
+import { timeText } from '../../actors/database/schema/envelopes.ts';
+import { noReason } from '../../actors/database/schema/groupRows.ts';
+import { keyOf, siblingOf } from '../../actors/database/schema/jobNames.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
+import { maxRecentFailures } from '../../actors/database/table/jobs/activity.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
 import { objectIn, parsed } from '../../actors/protocol/formats/json.ts';
-import { noReason } from '../../actors/protocol/groups/rows.ts';
-import { maxRecentFailures } from '../../actors/protocol/jobs/activity.ts';
-import { deadJobIn } from '../../actors/protocol/jobs/letters.ts';
-import { textOf } from '../../actors/protocol/jobs/messages.ts';
-import { keyOf, siblingOf } from '../../actors/protocol/jobs/names.ts';
-import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
-import { recordsIn } from '../../actors/protocol/jobs/state.ts';
-import { timeText } from '../../actors/protocol/streams/envelopes.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { recentFailure } from '../api/queues.ts';
 import type { TypeOf } from '../api/shapes.ts';
 import { deadRowOf, openCountOf } from '../groups/letters.ts';

@@ -1,12 +1,13 @@
 /** Shows a job, from its record or from its dead letter. Pure. */
+
+import type { DeadJob } from '../../actors/database/decide/jobs/letters.ts';
+import { type Outcome, originOf } from '../../actors/database/reading/jobMessages.ts';
+import type { JobStatus } from '../../actors/database/reading/jobState.ts';
+import { isJson, offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
+import { noReason } from '../../actors/database/schema/groupRows.ts';
+import { folderOf, keyOf } from '../../actors/database/schema/jobNames.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { membersIn, membersOf } from '../../actors/protocol/formats/json.ts';
-import { noReason } from '../../actors/protocol/groups/rows.ts';
-import type { DeadJob } from '../../actors/protocol/jobs/letters.ts';
-import { type Outcome, originOf } from '../../actors/protocol/jobs/messages.ts';
-import { folderOf, keyOf } from '../../actors/protocol/jobs/names.ts';
-import type { JobStatus } from '../../actors/protocol/jobs/state.ts';
-import { isJson, offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
 import type { job as jobShape } from '../api/jobStatus.ts';
 import type { TypeOf } from '../api/shapes.ts';
 import { objectJson, type TextsOf } from './objectJson.ts';

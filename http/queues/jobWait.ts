@@ -6,10 +6,10 @@
  * all gathering waits have left, which keeps the work of asking again to a small share of the node's time.
  */
 
-import { isOpen } from '../../actors/protocol/jobs/marks.ts';
-import { type JobRow, statusOf } from '../../actors/protocol/jobs/state.ts';
-import { lastOffsetOf, type StreamChunk } from '../../actors/protocol/streams/chunks.ts';
-import type { StreamId } from '../../actors/protocol/streams/rows.ts';
+import { type JobRow, statusOf } from '../../actors/database/reading/jobState.ts';
+import { lastOffsetOf, type StreamChunk } from '../../actors/database/schema/chunks.ts';
+import { isOpen } from '../../actors/database/schema/jobMarks.ts';
+import type { StreamId } from '../../actors/database/schema/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 import { recordToFind } from '../api/jobs.ts';
 import type { Edge } from '../edge.ts';

@@ -5,15 +5,15 @@
  * has died since the listing began comes from its record, so that none is listed twice. Each page examines a bounded number of records or letters, however many the queue has.
  */
 
+import { deadJobIn } from '../../actors/database/decide/jobs/letters.ts';
+import { asListed, recordOfLetter } from '../../actors/database/decide/jobs/replay.ts';
+import { asJob, type JobRow, openLetterOf, recordsIn, tenantOf } from '../../actors/database/reading/jobState.ts';
+import { prefixOf } from '../../actors/database/schema/jobNames.ts';
+import { formatOfListingEnds } from '../../actors/database/schema/limits.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
+import { nextAfter, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { deadJobIn } from '../../actors/protocol/jobs/letters.ts';
-import { prefixOf } from '../../actors/protocol/jobs/names.ts';
-import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
-import { asJob, type JobRow, openLetterOf, recordsIn, tenantOf } from '../../actors/protocol/jobs/state.ts';
-import { formatOfListingEnds } from '../../actors/protocol/streams/limits.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { nextAfter, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import type { AnswerTurn } from '../answer/answerTurn.ts';
 import { invalid, orThrow } from '../answer/errors.ts';
 import * as api from '../api/jobs.ts';

@@ -1,8 +1,9 @@
 /** The filters of a listing of jobs, and the cursor that leads from one of its pages to the next. Pure. */
+
+import type { JobState } from '../../actors/database/schema/jobMarks.ts';
+import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { objectIn } from '../../actors/protocol/formats/json.ts';
-import type { JobState } from '../../actors/protocol/jobs/marks.ts';
-import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { invalid } from '../answer/errors.ts';
 import { includesDead } from '../api/jobs.ts';
 

@@ -1,12 +1,12 @@
 /** Turns a new job into the appends that the library would send for it. Pure. */
 
+import { timeText } from '../../actors/database/schema/envelopes.ts';
+import { lastPartOf, ownTimer, streamOf } from '../../actors/database/schema/jobNames.ts';
+import { maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
+import { type AppendRequest, noMessage } from '../../actors/database/schema/requests.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
+import { noTimers, type TimerRequest } from '../../actors/database/schema/timers.ts';
 import { oneLine } from '../../actors/protocol/formats/json.ts';
-import { lastPartOf, ownTimer, streamOf } from '../../actors/protocol/jobs/names.ts';
-import { timeText } from '../../actors/protocol/streams/envelopes.ts';
-import { maxTextBytes, timerLimits } from '../../actors/protocol/streams/limits.ts';
-import { type AppendRequest, noMessage } from '../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
-import { noTimers, type TimerRequest } from '../../actors/protocol/streams/timers.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { BodyOf } from '../api/call.ts';
 import { maxBodyBytes } from '../api/content.ts';

@@ -1,7 +1,8 @@
 /** `POST /v1/queues/NAME/outcomes`: a read that waits until some of many jobs have finished. */
+
+import { outcomeIn } from '../../actors/database/reading/jobMessages.ts';
+import { isOpen } from '../../actors/database/schema/jobMarks.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
-import { isOpen } from '../../actors/protocol/jobs/marks.ts';
-import { outcomeIn } from '../../actors/protocol/jobs/messages.ts';
 import { HttpError, orThrow } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import type { ReadQuery } from '../api/common.ts';

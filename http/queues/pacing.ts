@@ -1,7 +1,7 @@
 /** A step of a call on many jobs keeps every node busy. If other groups are at work, the call rests after each, so that they keep half their rate. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import type { Table } from '../../actors/protocol/jobs/state.ts';
+import type { Table } from '../../actors/database/reading/jobState.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
 
 /** Followers are still applying a step when it is answered, so the rest is longer than the step. */
 const restPerStep = 2;

@@ -4,11 +4,12 @@
  * Today's command asks for both with `queues` in `POST /v1/restore`. The command of 0.10.0 knows no queues, but it creates each group with
  * the settings in the backup, and ends with a `resume`. So a backup's listing marks each queue as `restoring`, and those two calls do the rest.
  */
+
+import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
+import { companionOf, prefixOf, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
+import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.ts';
+import { formatOfJobs } from '../../actors/database/schema/limits.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import type { PutGroupRequest } from '../../actors/protocol/groups/requests.ts';
-import { companionOf, prefixOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
-import type { PutQueueRequest } from '../../actors/protocol/jobs/requests.ts';
-import { formatOfJobs } from '../../actors/protocol/streams/limits.ts';
 import { orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { QueueInBackup } from '../api/groupSettings.ts';

@@ -6,10 +6,11 @@
  * So a caller who lacks such a right only meets an *objection*, which a linearizable read then upholds or dismisses. Callers who have
  * the right pay for no read.
  */
-import type { Part, StreamsView } from '../../actors/facade.ts';
-import type { PutGroupRequest } from '../../actors/protocol/groups/requests.ts';
-import { deadLettersOf, type GroupRow } from '../../actors/protocol/groups/rows.ts';
-import { companionIn } from '../../actors/protocol/jobs/declaring.ts';
+
+import { companionIn } from '../../actors/database/decide/jobs/declaring.ts';
+import { queueNamed } from '../../actors/database/reading/jobState.ts';
+import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
+import { deadLettersOf, type GroupRow } from '../../actors/database/schema/groupRows.ts';
 import {
   companionOf,
   folderOf,
@@ -19,10 +20,10 @@ import {
   queueNameOf,
   queueOfDeathsGroup,
   streamsOf,
-} from '../../actors/protocol/jobs/names.ts';
-import { queueNamed } from '../../actors/protocol/jobs/state.ts';
-import { formatOfJobs } from '../../actors/protocol/streams/limits.ts';
-import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
+} from '../../actors/database/schema/jobNames.ts';
+import { formatOfJobs } from '../../actors/database/schema/limits.ts';
+import type { StreamRequest } from '../../actors/database/schema/requests.ts';
+import type { Part, StreamsView } from '../../actors/facade.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Grant } from '../auth/rights.ts';

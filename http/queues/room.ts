@@ -1,9 +1,10 @@
 /** Says why the cluster has no room for a queue, in the words of queues. */
+
+import { wouldCrowd } from '../../actors/database/decide/groups/decide.ts';
+import { roomIn } from '../../actors/database/decide/groups/room.ts';
+import { groupLimits } from '../../actors/database/schema/groupRows.ts';
+import { streamsOf } from '../../actors/database/schema/jobNames.ts';
 import { isError } from '../../actors/facade.ts';
-import { wouldCrowd } from '../../actors/protocol/groups/decide.ts';
-import { roomIn } from '../../actors/protocol/groups/room.ts';
-import { groupLimits } from '../../actors/protocol/groups/rows.ts';
-import { streamsOf } from '../../actors/protocol/jobs/names.ts';
 import { queueCountOf, remedyForQueues } from '../../diagnosis/cluster/limitUse.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';

@@ -1,6 +1,6 @@
 /** Shows the settings of a queue. Pure. */
-import type { GroupRow } from '../../actors/protocol/groups/rows.ts';
-import type { QueueSettings } from '../../actors/protocol/jobs/marks.ts';
+import type { GroupRow } from '../../actors/database/schema/groupRows.ts';
+import type { QueueSettings } from '../../actors/database/schema/jobMarks.ts';
 import type { queue } from '../api/queues.ts';
 import type { TypeOf } from '../api/shapes.ts';
 

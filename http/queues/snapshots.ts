@@ -4,19 +4,20 @@
  * A *snapshot* has all that the table says about a job, and is taken without waiting. Its rows are immutable, and messages are read only
  * up to their tails, so later commits do not show. If a cleanup removes the messages first, the snapshot is *outdated*.
  */
-import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
-import { isOpen } from '../../actors/protocol/jobs/marks.ts';
+
 import {
   attemptsOf,
   maxAttempts,
   type Outcome,
   outcomeIn,
   outcomeStateOf,
-} from '../../actors/protocol/jobs/messages.ts';
-import { siblingOf } from '../../actors/protocol/jobs/names.ts';
-import { asJob, type JobRow, type JobStatus, statusOf, tenantOf } from '../../actors/protocol/jobs/state.ts';
-import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
-import type { StreamId, StreamRow } from '../../actors/protocol/streams/rows.ts';
+} from '../../actors/database/reading/jobMessages.ts';
+import { asJob, type JobRow, type JobStatus, statusOf, tenantOf } from '../../actors/database/reading/jobState.ts';
+import type { StreamMessage } from '../../actors/database/reading/reading.ts';
+import { isOpen } from '../../actors/database/schema/jobMarks.ts';
+import { siblingOf } from '../../actors/database/schema/jobNames.ts';
+import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
+import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import { type ErrorCode, HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import { messagesBefore } from '../streams/scrollback.ts';
 import type { Queue } from './calls.ts';

@@ -1,6 +1,6 @@
 /** `GET /v1/queues/NAME/job`: the status of one job. */
-import { siblingOf } from '../../actors/protocol/jobs/names.ts';
-import { shortened } from '../../actors/protocol/streams/limits.ts';
+import { siblingOf } from '../../actors/database/schema/jobNames.ts';
+import { shortened } from '../../actors/database/schema/limits.ts';
 import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import * as api from '../api/jobs.ts';

@@ -1,6 +1,6 @@
 /** Words the errors of the calls below /v1/queues/NAME in terms of jobs. Their codes and fields stay. Pure. */
-import { queueNamePattern } from '../../actors/protocol/jobs/names.ts';
-import { inWordsOfJobs, wordingOf } from '../../actors/protocol/jobs/wording.ts';
+import { queueNamePattern } from '../../actors/database/schema/jobNames.ts';
+import { inWordsOfJobs, wordingOf } from '../../actors/database/schema/jobWording.ts';
 import type { HttpError } from '../answer/errors.ts';
 import type { Call } from '../api/call.ts';
 

@@ -1,10 +1,11 @@
 /** The calls of a worker that knows nothing of streams. Each becomes the matching request to the queue's group. */
+
+import { isActive, jobAt } from '../../actors/database/reading/jobState.ts';
+import { limitsConcurrency, type Position, type Receipt } from '../../actors/database/schema/groupRows.ts';
+import { folderOf, isLine, siblingOf } from '../../actors/database/schema/jobNames.ts';
+import { nameError } from '../../actors/database/schema/limits.ts';
+import { keptAppend } from '../../actors/database/schema/requests.ts';
 import { oneLine } from '../../actors/protocol/formats/json.ts';
-import { limitsConcurrency, type Position, type Receipt } from '../../actors/protocol/groups/rows.ts';
-import { folderOf, isLine, siblingOf } from '../../actors/protocol/jobs/names.ts';
-import { isActive, jobAt } from '../../actors/protocol/jobs/state.ts';
-import { nameError } from '../../actors/protocol/streams/limits.ts';
-import { keptAppend } from '../../actors/protocol/streams/requests.ts';
 import { HttpError, orThrow } from '../answer/errors.ts';
 import { defaultLeaseMessages } from '../api/claims.ts';
 import * as api from '../api/workers.ts';

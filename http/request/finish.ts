@@ -1,5 +1,5 @@
 /** Parses the `finish` of an append, and shows it in the same form. Pure. */
-import type { FinishLimits } from '../../actors/protocol/streams/finish.ts';
+import type { FinishLimits } from '../../actors/database/schema/finish.ts';
 import { type finishLimits, maxKeepSeconds, maxKeepStreams } from '../api/finish.ts';
 import type { TypeOf } from '../api/shapes.ts';
 

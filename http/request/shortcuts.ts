@@ -1,6 +1,6 @@
 /** Parses the members `take` and `handled` of an append (R98, R99). Pure. */
-import type { PassRequest } from '../../actors/protocol/groups/requests.ts';
-import { shortened } from '../../actors/protocol/streams/limits.ts';
+import type { PassRequest } from '../../actors/database/schema/groupRequests.ts';
+import { shortened } from '../../actors/database/schema/limits.ts';
 import { Fault } from '../api/faults.ts';
 import { handledBy, takenBy } from '../api/shortcuts.ts';
 

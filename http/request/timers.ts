@@ -1,9 +1,9 @@
 /** Parses the `timers` of an append. Pure. */
 
+import { cronError, scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
+import { maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
+import type { Schedule, TimerRequest } from '../../actors/database/schema/timers.ts';
 import { membersOf, oneLine, parsed } from '../../actors/protocol/formats/json.ts';
-import { maxTextBytes, timerLimits } from '../../actors/protocol/streams/limits.ts';
-import { cronError, scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
-import type { Schedule, TimerRequest } from '../../actors/protocol/streams/timers.ts';
 import { nameIn } from './query.ts';
 import { aTime, parseTime } from './times.ts';
 

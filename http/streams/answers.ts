@@ -1,10 +1,11 @@
 /** The responses of stream calls. */
+
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import type { GroupRefusalReason } from '../../actors/database/schema/groupOperations.ts';
+import { streamLimits } from '../../actors/database/schema/limits.ts';
+import type { Refusal, RefusalReason } from '../../actors/database/schema/operations.ts';
+import type { Producer, StreamRow } from '../../actors/database/schema/rows.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import type { GroupRefusalReason } from '../../actors/protocol/groups/operations.ts';
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
-import { streamLimits } from '../../actors/protocol/streams/limits.ts';
-import type { Refusal, RefusalReason } from '../../actors/protocol/streams/operations.ts';
-import type { Producer, StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { type ErrorCode, HttpError } from '../answer/errors.ts';
 import type { Exchange, LiveExchange } from '../answer/exchange.ts';
 

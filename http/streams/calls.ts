@@ -1,4 +1,8 @@
 /** Sends a write to streams or groups to the leader. */
+
+import type { Operation } from '../../actors/database/schema/operations.ts';
+import { formatFor, type StreamRequest } from '../../actors/database/schema/requests.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
 import {
   type Appended,
   isError,
@@ -9,9 +13,6 @@ import {
 } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
-import type { Operation } from '../../actors/protocol/streams/operations.ts';
-import { formatFor, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';

@@ -1,9 +1,9 @@
 /** What a write's node checks in its own table, before or after the leader decides. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { streamLimits } from '../../actors/database/schema/limits.ts';
+import type { StreamId } from '../../actors/database/schema/rows.ts';
 import { isError, type NodeFacade, type StreamsView } from '../../actors/facade.ts';
-import { streamLimits } from '../../actors/protocol/streams/limits.ts';
-import type { StreamId } from '../../actors/protocol/streams/rows.ts';
 import { HttpError, orThrow } from '../answer/errors.ts';
 import { settingHeaders } from '../api/streamHeaders.ts';
 import { defaultTimeoutMs } from '../request/query.ts';

@@ -1,14 +1,14 @@
 /** Parses the headers of a stream call into requests for the leader. Pure. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
-import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
+import { parseOffset } from '../../actors/database/schema/envelopes.ts';
+import { maxTextBytes } from '../../actors/database/schema/limits.ts';
 import {
   type AppendRequest,
   type CreateRequest,
   type ForkRequest,
   noMessage,
-} from '../../actors/protocol/streams/requests.ts';
-import type { Producer } from '../../actors/protocol/streams/rows.ts';
+} from '../../actors/database/schema/requests.ts';
+import type { Producer } from '../../actors/database/schema/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 import { decodedName } from '../api/streamPath.ts';
 import { parsePosition } from '../request/offsets.ts';

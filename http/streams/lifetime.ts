@@ -1,13 +1,13 @@
 /** The calls that decide how long messages stay: `PATCH /v1/stream/NAME`, `POST /v1/truncate` and `POST /v1/delete` (R77). */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { isIdle } from '../../actors/database/decide/streams/lifetime.ts';
+import { finishOf } from '../../actors/database/schema/finish.ts';
+import { formatOfTimers, streamSizes } from '../../actors/database/schema/limits.ts';
+import type { Stream } from '../../actors/database/schema/packing.ts';
+import type { StreamRequest } from '../../actors/database/schema/requests.ts';
+import { type NameRange, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import { finishOf } from '../../actors/protocol/streams/finish.ts';
-import { isIdle } from '../../actors/protocol/streams/lifetime.ts';
-import { formatOfTimers, streamSizes } from '../../actors/protocol/streams/limits.ts';
-import type { Stream } from '../../actors/protocol/streams/packing.ts';
-import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
-import { type NameRange, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';

@@ -3,11 +3,11 @@
  * are deleted or truncated a moment later. Messages that the node cannot read from its disk are left out, so a client must count what it gets.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { StreamMessage } from '../../actors/database/reading/reading.ts';
+import { offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
+import type { TableSnapshot } from '../../actors/database/table/table.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
-import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
-import type { TableSnapshot } from '../../actors/protocol/streams/table.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Envelope } from '../api/envelopes.ts';
 import { indexAt, messagesBelow } from './prefixReader.ts';

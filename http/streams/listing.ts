@@ -1,14 +1,14 @@
 /** `GET /v1/streams`: lists the streams by name, a page at a time. A page shows the table at one commit, however long it is. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
-import { limitsOf, queueOfRecord } from '../../actors/protocol/jobs/cleanup.ts';
-import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
-import { type FinishLimits, finishOf } from '../../actors/protocol/streams/finish.ts';
-import type { Stream } from '../../actors/protocol/streams/packing.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import type { StreamTable, TableSnapshot } from '../../actors/protocol/streams/table.ts';
-import { timerCountOf, timersOf } from '../../actors/protocol/streams/timers.ts';
+import { limitsOf, queueOfRecord } from '../../actors/database/reading/jobCleanup.ts';
+import { offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
+import { type FinishLimits, finishOf } from '../../actors/database/schema/finish.ts';
+import type { Stream } from '../../actors/database/schema/packing.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
+import { timerCountOf, timersOf } from '../../actors/database/schema/timers.ts';
+import type { GroupsSnapshot } from '../../actors/database/table/groups/table.ts';
+import type { StreamTable, TableSnapshot } from '../../actors/database/table/table.ts';
 import { begin, send } from '../answer/answer.ts';
 import type { AnswerTurn } from '../answer/answerTurn.ts';
 import { invalid } from '../answer/errors.ts';

@@ -1,9 +1,9 @@
 /** Live reads of a stream: long-polling and server-sent events. Both follow this node's commit, and end after a while. */
 
+import type { StreamMessage } from '../../actors/database/reading/reading.ts';
+import { isJson, offsetText } from '../../actors/database/schema/envelopes.ts';
+import { mediaTypeOf } from '../../actors/database/schema/rows.ts';
 import { isError } from '../../actors/facade.ts';
-import { isJson, offsetText } from '../../actors/protocol/streams/envelopes.ts';
-import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
-import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
 import { withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';

@@ -4,14 +4,14 @@
  * would have returned. Truncated messages are left out, like those of deleted streams.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { hasGapBefore, messagesIn, type StreamMessage } from '../../actors/database/reading/reading.ts';
+import { streamSizes } from '../../actors/database/schema/limits.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
+import { streamWritesOf } from '../../actors/database/table/committed.ts';
+import { type NameRange, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { streamSizes } from '../../actors/protocol/streams/limits.ts';
-import { streamWritesOf } from '../../actors/protocol/streams/logged.ts';
-import { hasGapBefore, messagesIn, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { type NameRange, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import { firstPiece, offsetGone, pieceBytes, type Reader, unreadable } from './reader.ts';
 

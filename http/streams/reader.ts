@@ -1,8 +1,5 @@
 /** One client's position in a stream. It returns every message once and in order, or says that some are gone (R50). */
-import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { lastOffsetOf, type StreamChunk } from '../../actors/protocol/streams/chunks.ts';
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
+
 import {
   hasGapBefore,
   messagesIn,
@@ -11,9 +8,13 @@ import {
   rangeFor,
   type StreamMessage,
   type StreamRange,
-} from '../../actors/protocol/streams/reading.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { bytesOf } from '../../actors/protocol/streams/steps.ts';
+} from '../../actors/database/reading/reading.ts';
+import { lastOffsetOf, type StreamChunk } from '../../actors/database/schema/chunks.ts';
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
+import { bytesOf } from '../../actors/database/schema/steps.ts';
+import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
+import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { beginsInArchive } from '../answer/archiveWait.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import { failureOf } from './answers.ts';

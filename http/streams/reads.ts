@@ -1,10 +1,10 @@
 /** `GET` and `HEAD /v1/stream/NAME`, and `GET /v1/stream/PREFIX/*`. Live reads continue in live.ts. */
 
+import { cutOf, type StreamMessage } from '../../actors/database/reading/reading.ts';
+import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
-import { cutOf, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { AnswerTurn } from '../answer/answerTurn.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, invalid, orThrow } from '../answer/errors.ts';

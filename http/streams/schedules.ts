@@ -5,8 +5,8 @@
  * result is remembered. That is still complete if each of its timers is still a schedule, and the table counts no more than those.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { SortedMap } from '../../actors/protocol/packedMap.ts';
-import { type Timer, timerKeyOf } from '../../actors/protocol/streams/timers.ts';
+import type { SortedMap } from '../../actors/database/collections/packedMap.ts';
+import { type Timer, timerKeyOf } from '../../actors/database/schema/timers.ts';
 import { send } from '../answer/answer.ts';
 import { invalid } from '../answer/errors.ts';
 import { mediaTypes } from '../api/content.ts';

@@ -1,11 +1,11 @@
 /** Reads a stream or a prefix backwards, for a client that wants its newest messages. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { messagesIn, partsOf, rangeOfPart, type StreamMessage } from '../../actors/database/reading/reading.ts';
+import { streamSizes } from '../../actors/database/schema/limits.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
+import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { streamSizes } from '../../actors/protocol/streams/limits.ts';
-import { messagesIn, partsOf, rangeOfPart, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import { failureOf } from './answers.ts';
 import { indexAt, messagesBelow } from './prefixReader.ts';

@@ -1,8 +1,9 @@
 /** The node's part in the shortcuts of an append, `take` and `handled` (R98, R99): it checks their rights, and returns the leases. */
+
+import type { ShortcutRequest } from '../../actors/database/schema/groupRequests.ts';
+import { deadLettersOf, type GroupId } from '../../actors/database/schema/groupRows.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import type { ShortcutRequest } from '../../actors/protocol/groups/requests.ts';
-import { deadLettersOf, type GroupId } from '../../actors/protocol/groups/rows.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { grantFor } from '../auth/covers.ts';
 import { GrantedLease, giveBackOf } from '../groups/leases.ts';

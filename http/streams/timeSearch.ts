@@ -2,11 +2,12 @@
  * Turns a wall time into an offset, for `since` and `until` (R75). Both searches are binary, and take times to rise along the log.
  * If the agreed time (R101) was set back, the result can be off by as much.
  */
+
+import { cutOf } from '../../actors/database/reading/reading.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { cutOf } from '../../actors/protocol/streams/reading.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import { StreamReader, unreadable } from './reader.ts';
 

@@ -1,8 +1,8 @@
 /** `GET /v1/timers/NAME`: the pending timers of a stream, by name, a page at a time. */
 
-import { timeText } from '../../actors/protocol/streams/envelopes.ts';
-import { nextAfter } from '../../actors/protocol/streams/streamMap.ts';
-import { type Repetition, type Timer, timersOf } from '../../actors/protocol/streams/timers.ts';
+import { timeText } from '../../actors/database/schema/envelopes.ts';
+import { type Repetition, type Timer, timersOf } from '../../actors/database/schema/timers.ts';
+import { nextAfter } from '../../actors/database/table/streams/streamMap.ts';
 import { send } from '../answer/answer.ts';
 import { orThrow } from '../answer/errors.ts';
 import { mediaTypes } from '../api/content.ts';

@@ -1,15 +1,16 @@
 /** `PUT`, `POST` and `DELETE /v1/stream/NAME`. Each becomes one write, and is answered from what the leader logged (R44). */
-import type { NodeFacade } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { isJson } from '../../actors/protocol/streams/envelopes.ts';
-import type { Refusal } from '../../actors/protocol/streams/operations.ts';
+
+import { isJson } from '../../actors/database/schema/envelopes.ts';
+import type { Refusal } from '../../actors/database/schema/operations.ts';
 import {
   type AppendRequest,
   type CreateRequest,
   type ForkRequest,
   noMessage,
-} from '../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
+} from '../../actors/database/schema/requests.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
+import type { NodeFacade } from '../../actors/facade.ts';
+import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { errors, HttpError, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';

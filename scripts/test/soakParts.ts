@@ -26,7 +26,7 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
   sweeps: {
     about: 'every scenario with all its seeds',
     files:
-      /^test\/(?:actors|history|protocol|simulation)\/|\/(?:backupProperty|workflows\/chaos|workflows\/deploys|workflows\/reference)\./,
+      /^test\/(?:actors|database|history|protocol|simulation)\/|\/(?:backupProperty|workflows\/chaos|workflows\/deploys|workflows\/reference)\./,
   },
   deploys: { about: '100,000 generated deploys of workflows', files: /\/workflows\/deploys\// },
   models: { about: 'the model checker in large worlds', files: /^test\/model\// },

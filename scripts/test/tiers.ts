@@ -56,7 +56,7 @@ export const isWanted = (path: string, { depth, words }: TestPlan): boolean =>
 
 /** The other files need Unix: signals, a shell, or removing a directory while its files are open. */
 export const runsOn = (platform: NodeJS.Platform, path: string): boolean =>
-  platform !== 'win32' || /^test\/(?:actors|model|protocol|simulation|transport)\//.test(path);
+  platform !== 'win32' || /^test\/(?:actors|database|model|protocol|simulation|transport)\//.test(path);
 
 /** With a developer's own archive settings, test nodes would reach a real bucket or metadata server. */
 const storeSettings = /^(?:ARCHIVE_URL|AWS_|GOOGLE_OAUTH_|GCE_|STORAGE_EMULATOR_)/;

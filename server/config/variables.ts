@@ -2,8 +2,9 @@
  * The environment variables of a node, with their accepted values, defaults and meanings. server/configTable.ts generates
  * the table in docs/configuration.md from them.
  */
+
+import { streamLimits } from '../../actors/database/schema/limits.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import type { TokenFor } from '../../http/auth/rights.ts';
 import { defaultLimits } from '../../http/limits.ts';
 import { archiveUrlForms } from '../../storage/archive/location.ts';

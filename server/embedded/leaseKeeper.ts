@@ -8,10 +8,11 @@
  *
  * It uses only ports, so the simulator runs it too.
  */
+
+import type { Lease } from '../../actors/database/schema/groupRows.ts';
+import { openingOf } from '../../actors/database/schema/holders.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { Clock, LeaseHolders } from '../../actors/ports.ts';
-import { openingOf } from '../../actors/protocol/groups/holders.ts';
-import type { Lease } from '../../actors/protocol/groups/rows.ts';
 import { endLeases, leasesIn, mayHaveLease } from './goneLeases.ts';
 import type { Holdings } from './holdings.ts';
 

@@ -2,7 +2,7 @@
  * Tells an opening's thread which leases the application's workers hold (holdings.ts). A claim costs one message, which is sent before
  * any of its handlers can block. The news that a lease has ended in the log is never urgent, so it goes with the next message.
  */
-import { holderName } from '../../actors/protocol/groups/holders.ts';
+import { holderName } from '../../actors/database/schema/holders.ts';
 import type { LeaseHost, Runtime } from '../../client/host.ts';
 import type { LeaseReport } from './holdings.ts';
 

@@ -10,7 +10,6 @@ import { ChunkReader } from '../../actors/archive/chunkReader.ts';
 import { Cache } from '../../actors/archive/downloads.ts';
 import { StreamReader } from '../../actors/archive/streamReader.ts';
 import { ArchiveError, Tasks } from '../../actors/archive/tasks.ts';
-import { nameOfChunk, nameOfDelta, parseChunkName, parseDeltaName } from '../../actors/protocol/archive/names.ts';
 import {
   boundaryAfter,
   boundaryBefore,
@@ -19,7 +18,10 @@ import {
   decodeHead,
   headEndOf,
   ObjectBuilder,
-} from '../../actors/protocol/archive/object.ts';
+} from '../../actors/database/reading/archiveObject.ts';
+import type { StreamRange } from '../../actors/database/reading/reading.ts';
+import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
+import { nameOfChunk, nameOfDelta, parseChunkName, parseDeltaName } from '../../actors/protocol/archive/names.ts';
 import { Batch, batchHeaderBytes, decodeBatch } from '../../actors/protocol/formats/batch.ts';
 import {
   Configuration,
@@ -27,8 +29,6 @@ import {
   encodeConfiguration,
   formedWith,
 } from '../../actors/protocol/membership/configuration.ts';
-import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
-import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
 import { aDiskWorld, BatchGenerator, call } from '../support/logWorld.ts';
 import { SimulatedBucket } from '../support/simulatedBucket.ts';
 import { SimulatedProcess } from '../support/simulatedProcess.ts';

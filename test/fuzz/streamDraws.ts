@@ -1,21 +1,21 @@
 /** Generates every kind of stream operation and request, with fields that reach the limits of their encodings. */
 
 import fc from 'fast-check';
+import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';
+import { holdScopes } from '../../actors/database/schema/groupLimits.ts';
+import { controlActions } from '../../actors/database/schema/groupRequests.ts';
+import { crashError, groupLimits, sharings } from '../../actors/database/schema/groupRows.ts';
+import { jobStates, storedStates } from '../../actors/database/schema/jobMarks.ts';
+import { jobActions } from '../../actors/database/schema/jobRequests.ts';
+import { maxTextBytes } from '../../actors/database/schema/limits.ts';
+import { type Operation, operationCodec, refusalReasons } from '../../actors/database/schema/operations.ts';
+import { atTailOf, streamPacking } from '../../actors/database/schema/packing.ts';
+import { noMessage, type StreamRequest } from '../../actors/database/schema/requests.ts';
+import { uncut, writeList, writeProducerRow } from '../../actors/database/schema/rows.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
 import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { encodeWrite } from '../../actors/protocol/formats/write.ts';
-import { holdScopes } from '../../actors/protocol/groups/limits.ts';
-import { controlActions } from '../../actors/protocol/groups/requests.ts';
-import { crashError, groupLimits, sharings } from '../../actors/protocol/groups/rows.ts';
-import { jobStates, storedStates } from '../../actors/protocol/jobs/marks.ts';
-import { jobActions } from '../../actors/protocol/jobs/requests.ts';
-import { offsetText, parseOffset } from '../../actors/protocol/streams/envelopes.ts';
-import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
-import { type Operation, operationCodec, refusalReasons } from '../../actors/protocol/streams/operations.ts';
-import { atTailOf, streamPacking } from '../../actors/protocol/streams/packing.ts';
-import { noMessage, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
-import { uncut, writeList, writeProducerRow } from '../../actors/protocol/streams/rows.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { anyBytes, record, wholeText } from './property.ts';
 
 const largest = Number.MAX_SAFE_INTEGER;

@@ -3,7 +3,7 @@ import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { offsetText, parseOffset } from '../../actors/protocol/streams/envelopes.ts';
+import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';
 import { HttpError } from '../../http/answer/errors.ts';
 import { failure } from '../../http/api/leases.ts';
 import { parseBody } from '../../http/api/parse.ts';

@@ -2,9 +2,9 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { StreamTable } from '../../actors/database/table/table.ts';
 import type { Appended } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { StreamTable } from '../../actors/protocol/streams/table.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { HttpError } from '../../http/answer/errors.ts';

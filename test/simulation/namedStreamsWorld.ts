@@ -1,11 +1,11 @@
 /** A simulated cluster whose named streams a test writes and reads. */
 
 import * as assert from 'uvu/assert';
+import type { StreamRequest } from '../../actors/database/schema/requests.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
+import type { StreamTable } from '../../actors/database/table/table.ts';
 import type { Appended, RequestError, StreamsView } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
-import type { StreamTable } from '../../actors/protocol/streams/table.ts';
 import { HttpError } from '../../http/answer/errors.ts';
 import { StreamReader } from '../../http/streams/reader.ts';
 import { messagesBefore } from '../../http/streams/scrollback.ts';

@@ -1,13 +1,13 @@
 /** Runs an observer in isolation. The node's other actors are stubs whose snapshots the test controls. */
 
 import type { EventObject } from 'xstate-pinned';
+import { CommittedStreams } from '../../actors/database/table/committed.ts';
 import type { NodeView, SeenView, Wanted } from '../../actors/observation.ts';
 import { Observer } from '../../actors/observer/observer.ts';
 import { makeRecord, type NodeRecord } from '../../actors/observer/record.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Frame, FrameOf } from '../../actors/protocol/formats/frames.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
-import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
 import type { ObserverEvent, SessionsEvent, Viewer } from '../../actors/runtime/events.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aBatch, aLog, aWrite, EventRecorder, e, emptyLog, nothingBefore } from './actorWorld.ts';

@@ -1,6 +1,8 @@
 /** Runs a pipeline in isolation. The test plays the Lamport clock and the log store, and decides when a write is durable. */
 
 import * as assert from 'uvu/assert';
+import { streamLimits, streamSizes } from '../../actors/database/schema/limits.ts';
+import { CommittedStreams } from '../../actors/database/table/committed.ts';
 import { type KeyMemory, KeyTable } from '../../actors/protocol/dedup/keyTable.ts';
 import { defaultTiming, type Measured, timingFrom } from '../../actors/protocol/election/timing.ts';
 import type { Epoch, NodeId, Position } from '../../actors/protocol/epoch.ts';
@@ -9,8 +11,6 @@ import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Ack, Append, Ping } from '../../actors/protocol/formats/frames.ts';
 import type { EncodedWrite } from '../../actors/protocol/formats/write.ts';
 import { type EpochRun, logStart } from '../../actors/protocol/logicalLog.ts';
-import { streamLimits, streamSizes } from '../../actors/protocol/streams/limits.ts';
-import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
 import { Pipeline } from '../../actors/replication/pipeline.ts';
 import { AgreedClock } from '../../actors/runtime/agreedClock.ts';
 import type { PipelineEvent, WriterEvent } from '../../actors/runtime/events.ts';

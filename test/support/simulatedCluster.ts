@@ -7,6 +7,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type { EventObject } from 'xstate-pinned';
+import { streamSizes as realStreamSizes, type StreamSizes } from '../../actors/database/schema/limits.ts';
 import type { Appended, AppendRequest, ReadPoint, ReadRequest, RequestError } from '../../actors/facade.ts';
 import { createNode, type Node } from '../../actors/node.ts';
 import { readHistory } from '../../actors/nodeFacade.ts';
@@ -19,7 +20,6 @@ import { defaultTiming, type TimingConfig } from '../../actors/protocol/election
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Hello } from '../../actors/protocol/formats/frames.ts';
-import { streamSizes as realStreamSizes, type StreamSizes } from '../../actors/protocol/streams/limits.ts';
 import type { HistoryRead } from '../../actors/runtime/archiveEvents.ts';
 import type { CommitAdvanced, FrameReceived, Mailboxes } from '../../actors/runtime/events.ts';
 import { tell } from '../../actors/runtime/system.ts';

@@ -1,8 +1,7 @@
 /** A stream table with the leader's decisions around it. Every write goes through both encodings, as it does in a node. */
-import type { GroupRequest } from '../../actors/protocol/groups/requests.ts';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
-import { expand, fold } from '../../actors/protocol/slots/shorthand.ts';
-import { decide } from '../../actors/protocol/streams/decide.ts';
+
+import { decide } from '../../actors/database/decide/streams/decide.ts';
+import type { GroupRequest } from '../../actors/database/schema/groupRequests.ts';
 import {
   formatOfShorthand,
   formatOfStreams,
@@ -10,17 +9,19 @@ import {
   type StreamSizes,
   streamLimits,
   streamSizes,
-} from '../../actors/protocol/streams/limits.ts';
-import { type Operation, operationCodec } from '../../actors/protocol/streams/operations.ts';
+} from '../../actors/database/schema/limits.ts';
+import { type Operation, operationCodec } from '../../actors/database/schema/operations.ts';
 import {
   type AppendRequest,
   type CreateRequest,
   requestCodec,
   type StreamRequest,
-} from '../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
-import { rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
-import { StreamTable } from '../../actors/protocol/streams/table.ts';
+} from '../../actors/database/schema/requests.ts';
+import { expand, fold } from '../../actors/database/schema/shorthand.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
+import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
+import { StreamTable } from '../../actors/database/table/table.ts';
+import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 
 export const json = 'application/json';
 const step = (head: StreamRequest, texts: readonly string[]): Step<StreamRequest> => ({

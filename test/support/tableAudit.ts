@@ -1,14 +1,14 @@
 /** Recomputes from the rows of a stream table all that the table and its groups keep count of. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import { noStream } from '../../actors/protocol/groups/letters.ts';
-import { covers, deadLettersOf, isInChosenWait } from '../../actors/protocol/groups/rows.ts';
-import { type ShortlistName, shortlistConditions } from '../../actors/protocol/groups/shortlists.ts';
-import type { GroupTable } from '../../actors/protocol/groups/table.ts';
-import type { Stream } from '../../actors/protocol/streams/packing.ts';
-import { copyAheadOf, copyOverheadOf } from '../../actors/protocol/streams/space.ts';
-import { rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
-import type { StreamTable } from '../../actors/protocol/streams/table.ts';
+import { covers, deadLettersOf, isInChosenWait } from '../../actors/database/schema/groupRows.ts';
+import { noStream } from '../../actors/database/schema/letters.ts';
+import type { Stream } from '../../actors/database/schema/packing.ts';
+import type { Group } from '../../actors/database/table/groups/group.ts';
+import { type ShortlistName, shortlistConditions } from '../../actors/database/table/groups/shortlists.ts';
+import type { GroupTable } from '../../actors/database/table/groups/table.ts';
+import { copyAheadOf, copyOverheadOf } from '../../actors/database/table/space.ts';
+import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
+import type { StreamTable } from '../../actors/database/table/table.ts';
 
 /** What the table says, and what follows from its rows. */
 type Comparisons = Record<string, readonly [kept: unknown, recomputed: unknown]>;

@@ -1,11 +1,11 @@
 /** All that can be read from a committed stream table. A table with slots must read exactly like one without (R96). */
 import { isDeepStrictEqual } from 'node:util';
-import { storedStates } from '../../actors/protocol/jobs/marks.ts';
-import { countsOf, recordsIn, statusOf } from '../../actors/protocol/jobs/state.ts';
-import { Checkpoint } from '../../actors/protocol/streams/checkpoint.ts';
-import { streamSizes } from '../../actors/protocol/streams/limits.ts';
-import { nextAfter, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
-import { StreamTable, type TableSnapshot } from '../../actors/protocol/streams/table.ts';
+import { countsOf, recordsIn, statusOf } from '../../actors/database/reading/jobState.ts';
+import { storedStates } from '../../actors/database/schema/jobMarks.ts';
+import { streamSizes } from '../../actors/database/schema/limits.ts';
+import { Checkpoint } from '../../actors/database/table/checkpoint.ts';
+import { nextAfter, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
+import { StreamTable, type TableSnapshot } from '../../actors/database/table/table.ts';
 import { pageOf } from '../../http/streams/listingPage.ts';
 import { contentsOf } from './streamWorld.ts';
 

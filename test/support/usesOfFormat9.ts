@@ -1,10 +1,10 @@
 /** Tells from a node's files which features of log format 9 were really used. No answer of a node shows that, because they only save work. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { openingOf } from '../../actors/database/schema/holders.ts';
+import { type LoggedWrite, writesIn } from '../../actors/database/schema/loggedWrites.ts';
+import { isShorthand } from '../../actors/database/schema/slotOperations.ts';
 import { decodeFrameBatch, findFrames } from '../../actors/protocol/formats/record.ts';
-import { openingOf } from '../../actors/protocol/groups/holders.ts';
-import { isShorthand } from '../../actors/protocol/slots/operations.ts';
-import { type LoggedWrite, writesIn } from '../../actors/protocol/streams/loggedWrites.ts';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 
 function* writesInFolder(dataDir: string): Iterable<LoggedWrite> {

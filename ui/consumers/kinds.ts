@@ -1,5 +1,5 @@
 /** Tells queues and workflows from plain consumer groups, and links to their pages. Pure. */
-import { companionOf, hasCompanionSettings, streamsOf } from '../../actors/protocol/jobs/names.ts';
+import { companionOf, hasCompanionSettings, streamsOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
 
 type Named = Pick<GroupSummary, 'group' | 'streams' | 'tries' | 'max_backoff_ms'>;

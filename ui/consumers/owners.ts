@@ -1,6 +1,6 @@
 /** Shows a queue or a workflow as one thing: which streams are its own, and which row stands for its groups. Pure. */
 
-import { folderOf, isLine, keyOf, prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
+import { folderOf, isLine, keyOf, prefixOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
 import type { GroupJson } from '../../client/wire.ts';
 import { listLink } from '../queues/address.ts';

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { outcomeStates, streamOf } from '../../actors/protocol/jobs/names.ts';
+import { outcomeStates, streamOf } from '../../actors/database/schema/jobNames.ts';
 import { may } from '../access.ts';
 import { Confirm } from '../confirm.tsx';
 import { Action, actionCount, Outcome } from '../consumers/actions.tsx';

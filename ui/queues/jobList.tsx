@@ -1,7 +1,7 @@
 /** The jobs of a queue: a count for each state, a filter by tenant, and the list of one state. */
 
 import { useEffect, useState } from 'preact/hooks';
-import { jobStates } from '../../actors/protocol/jobs/names.ts';
+import { jobStates } from '../../actors/database/schema/jobNames.ts';
 import type { JobCounts, JobState } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { Progress } from '../consumers/parts.tsx';

@@ -1,6 +1,6 @@
-/** Names the jobs of a queue, and works out why one has not run. actors/protocol/jobs/names.ts describes the streams. Pure. */
+/** Names the jobs of a queue, and works out why one has not run. actors/database/schema/jobNames.ts describes the streams. Pure. */
 
-import { jobsPrefix, queueNameOf, queueNamePattern, streamsOf } from '../../actors/protocol/jobs/names.ts';
+import { jobsPrefix, queueNameOf, queueNamePattern, streamsOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary, JobStatus } from '../../client/index.ts';
 import type { GroupJson } from '../../client/wire.ts';
 import type { AnswerOf } from '../../http/api/call.ts';

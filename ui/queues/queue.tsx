@@ -1,6 +1,6 @@
 /** One queue: its jobs by state, its activity, its limits and tenants, and its schedules. */
 
-import { companionOf, prefixOf } from '../../actors/protocol/jobs/names.ts';
+import { companionOf, prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
 import { place } from '../address.ts';
 import { useList } from '../api.ts';

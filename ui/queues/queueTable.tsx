@@ -1,6 +1,6 @@
 /** The table of queues with their numbers of jobs in each state, for the overview and the Queues page. */
 import type { ComponentChildren } from 'preact';
-import { jobStates } from '../../actors/protocol/jobs/names.ts';
+import { jobStates } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary, JobCounts } from '../../client/index.ts';
 import type { QueueJson } from '../../client/wire.ts';
 import { queueLink } from '../consumers/kinds.ts';

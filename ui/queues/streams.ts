@@ -1,5 +1,5 @@
 /** Lists the streams of queues, and finds the queues that have no group yet. It does not import the client library. */
-import { prefixOf } from '../../actors/protocol/jobs/names.ts';
+import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { ListedFolder, ListedStream } from '../../http/api/streamReads.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { listAt } from '../api.ts';

@@ -1,6 +1,6 @@
 /** Reads the listing of schedules, and tells from a queue's stream how a schedule's last run went. Pure. */
 
-import { folderOf, keyOf, ownTimer } from '../../actors/protocol/jobs/names.ts';
+import { folderOf, keyOf, ownTimer } from '../../actors/database/schema/jobNames.ts';
 import type { Envelope } from '../../client/index.ts';
 import { isJob, isOutcome, type Outcome } from '../../client/stored.ts';
 import type { LineOf } from '../../http/api/call.ts';

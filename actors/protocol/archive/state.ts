@@ -2,9 +2,10 @@
  * What the log says about its archive (R60). It is part of the configuration, so every node knows where history is, and no
  * leader trims what the archive lacks, even one that cannot reach the bucket.
  */
+
+import { readList, writeList } from '../../database/schema/rows.ts';
 import type { Index, Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { readList, writeList } from '../streams/rows.ts';
 
 /** The log format that an archive needs. */
 export const formatOfArchives = 5;

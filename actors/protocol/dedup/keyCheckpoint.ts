@@ -9,9 +9,9 @@
  *   table's floor rises past the omitted keys, so every node forgets them.
  */
 
+import { streamSizes } from '../../database/schema/limits.ts';
 import type { Index } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
-import { streamSizes } from '../streams/limits.ts';
 import {
   type CheckpointEntry,
   type CheckpointedBatch,

@@ -9,11 +9,11 @@
  * for those writes (R10e).
  */
 
+import type { LoggedOperation, Operation } from '../../database/schema/operations.ts';
+import { requestCodec, type StreamRequest } from '../../database/schema/requests.ts';
+import { bytesOf, type Step } from '../../database/schema/steps.ts';
 import { bodyHashBytes, bodyHashOf, type KeyRun, keyIn, maxKeyBytes, readRun, writeRun } from '../dedup/keys.ts';
 import type { NodeId } from '../epoch.ts';
-import type { LoggedOperation, Operation } from '../streams/operations.ts';
-import { requestCodec, type StreamRequest } from '../streams/requests.ts';
-import { bytesOf, type Step } from '../streams/steps.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 
 export const maxMessagesInWrite = 10_000;

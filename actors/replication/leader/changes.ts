@@ -26,12 +26,12 @@ import { Configuration } from '../../protocol/membership/configuration.ts';
 import { tell } from '../../runtime/system.ts';
 import type { BlockedTrim } from '../../status.ts';
 import type { Core } from '../core.ts';
-import { Archiving } from './archiving.ts';
-import { Checkpointer } from './checkpointer.ts';
 import type { InternalEntry } from './internalEntry.ts';
-import { Retention } from './retention.ts';
-import type { StreamWriter } from './streamWriter.ts';
-import { Trimmer } from './trimmer.ts';
+import type { StreamWriter } from './streams/streamWriter.ts';
+import { Archiving } from './trimming/archiving.ts';
+import { Checkpointer } from './trimming/checkpointer.ts';
+import { Retention } from './trimming/retention.ts';
+import { Trimmer } from './trimming/trimmer.ts';
 
 /** Admin requests come from operators, so a longer queue would be pointless. */
 const asksMax = 64;

@@ -13,6 +13,7 @@
  *   peers and timers.
  */
 
+import { isRemoval } from '../../database/decide/streams/removals.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
 import { type Batch, type BatchType, encodeBatch } from '../../protocol/formats/batch.ts';
 import {
@@ -23,21 +24,20 @@ import {
 } from '../../protocol/formats/frames.ts';
 import { type EncodedWrite, partsOfRun } from '../../protocol/formats/write.ts';
 import { Configuration } from '../../protocol/membership/configuration.ts';
-import { isRemoval } from '../../protocol/streams/removals.ts';
 import type { FrameReceived, LogReadBack } from '../../runtime/events.ts';
 import { tell } from '../../runtime/system.ts';
 import { Wake } from '../../runtime/wake.ts';
 import type { Core } from '../core.ts';
 import { Answers } from './answers.ts';
 import { Changes } from './changes.ts';
-import { Claims } from './claims.ts';
 import { Deduplicator, type KeyJudgement } from './deduplicator.ts';
 import { DuplicateLookup } from './duplicateLookup.ts';
 import { Followers } from './followers.ts';
 import type { InternalEntry } from './internalEntry.ts';
 import { ReadRounds } from './readRounds.ts';
 import { Reads } from './reads.ts';
-import { StreamWriter } from './streamWriter.ts';
+import { Claims } from './streams/claims.ts';
+import { StreamWriter } from './streams/streamWriter.ts';
 import { countOf, originsOf, type Submission, WriteQueues } from './submissions.ts';
 import { Uncommitted } from './uncommitted.ts';
 

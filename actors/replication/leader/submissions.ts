@@ -5,10 +5,10 @@
  * - When a connection closes, its writes are dropped before the HELLO of the next connection is answered.
  */
 
+import { isBatchRequest } from '../../database/schema/jobRequests.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { FirstTry } from '../../protocol/formats/frames.ts';
 import type { EncodedWrite } from '../../protocol/formats/write.ts';
-import { isBatchRequest } from '../../protocol/jobs/requests.ts';
 
 export interface Submission {
   /** The node that submitted the write and gets the reply: this node or a peer. */

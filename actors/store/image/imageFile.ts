@@ -1,5 +1,5 @@
 /**
- * The file that holds an image of the stream table (R79). protocol/streams/image.ts encodes the table into its blocks.
+ * The file that holds an image of the stream table (R79). database/table/image.ts encodes the table into its blocks.
  *
  *   header, in a sector of its own: magic u32 | crc u32 | length u32 | the fields of `ImageHeader`
  *   each block: length u32 | crc u32 | the bytes
@@ -11,12 +11,12 @@
  *   but still recognizes it as a node's file when it deletes one.
  */
 import { crc32 } from 'node:zlib';
+import type { BatchName } from '../../database/table/committed.ts';
+import { decodeImage, imageLayout, layoutWithoutSlots } from '../../database/table/image.ts';
+import type { TableImage } from '../../database/table/table.ts';
 import type { Disk, DiskFile, DiskOutcome } from '../../ports.ts';
 import type { Index } from '../../protocol/epoch.ts';
 import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
-import { decodeImage, imageLayout, layoutWithoutSlots } from '../../protocol/streams/image.ts';
-import type { BatchName } from '../../protocol/streams/logged.ts';
-import type { TableImage } from '../../protocol/streams/table.ts';
 import { type Task, wait } from '../../protocol/task.ts';
 
 export const imageName = (index: Index): string => `index-${String(index).padStart(20, '0')}`;

@@ -10,12 +10,13 @@
  * - It is also deleted when the log is replaced, and when the disk runs short of space.
  * - Nothing here can stop the node. After a disk error there is just no new image.
  */
+
+import type { StreamSizes } from '../../database/schema/limits.ts';
+import type { CommittedStreams } from '../../database/table/committed.ts';
+import { encodeImage } from '../../database/table/image.ts';
+import type { TableImage } from '../../database/table/table.ts';
 import type { Clock, Disk, DiskOutcome, LogLines } from '../../ports.ts';
 import type { Index } from '../../protocol/epoch.ts';
-import { encodeImage } from '../../protocol/streams/image.ts';
-import type { StreamSizes } from '../../protocol/streams/limits.ts';
-import type { CommittedStreams } from '../../protocol/streams/logged.ts';
-import type { TableImage } from '../../protocol/streams/table.ts';
 import { run, type Task, wait } from '../../protocol/task.ts';
 import type { TableReport } from '../../runtime/events.ts';
 import { blockHeaderBytes, ImageFile, type ImageHeader, imageHeaderBytes, imageName, type Owner } from './imageFile.ts';

@@ -10,12 +10,13 @@
  *   equal up to it, so the image is then what this log would have given.
  * - Every other image is deleted.
  */
+
+import type { StreamSizes } from '../../database/schema/limits.ts';
+import { CommittedStreams } from '../../database/table/committed.ts';
 import type { Disk, LogLines } from '../../ports.ts';
 import type { Index } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import type { Identity } from '../../protocol/formats/identityRecord.ts';
-import type { StreamSizes } from '../../protocol/streams/limits.ts';
-import { CommittedStreams } from '../../protocol/streams/logged.ts';
 import { type Task, wait } from '../../protocol/task.ts';
 import { ImageFile, type ImageHeader, imageName, isImageName } from './imageFile.ts';
 

@@ -1,6 +1,5 @@
 /** Reads and writes the index files, one next to each summary of a segment that holds streams (segmentIndex.ts). */
-import type { Disk } from '../../ports.ts';
-import type { StreamId } from '../../protocol/streams/rows.ts';
+
 import {
   type Block,
   type DecodedBlock,
@@ -9,7 +8,9 @@ import {
   directoryEndOf,
   findInBlock,
   type StreamEntries,
-} from '../../protocol/streams/segmentIndex.ts';
+} from '../../database/reading/segmentIndex.ts';
+import type { StreamId } from '../../database/schema/rows.ts';
+import type { Disk } from '../../ports.ts';
 import type { Bounds } from '../segments/summary.ts';
 import { LoadingCache } from './loadingCache.ts';
 

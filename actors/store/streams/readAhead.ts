@@ -2,10 +2,11 @@
  * The pieces of the segments that were read last. A group that works through a backlog reads one small write from each of many
  * streams, and those lie side by side. So one disk read serves hundreds of leases.
  */
+
+import { chunksIn, endOf } from '../../database/reading/entries.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
 import type { DiskCallback } from '../../ports.ts';
 import type { Place } from '../../protocol/formats/record.ts';
-import type { StreamChunk } from '../../protocol/streams/chunks.ts';
-import { chunksIn, endOf } from '../../protocol/streams/entries.ts';
 import { LoadingCache } from './loadingCache.ts';
 import type { Located } from './search.ts';
 

@@ -3,7 +3,7 @@
  * each, this gives the job its outcome, so that `result()` learns of it, and the job is cleaned up.
  */
 
-import { folderOf, keyOf } from '../../../actors/protocol/jobs/names.ts';
+import { folderOf, keyOf } from '../../../actors/database/schema/jobNames.ts';
 import { isMissing, lacksRight } from '../../streams/calls.ts';
 import { readStream } from '../../streams/reader.ts';
 import type { Append, CallOptions, DeadLetter, Delivery, Group } from '../../types.ts';

@@ -5,7 +5,7 @@
  * cancellation ends it. Any other job's record is read first, and its outcome expects the tail that was read.
  */
 
-import { companionOf, folderOf, keyOf } from '../../../actors/protocol/jobs/names.ts';
+import { companionOf, folderOf, keyOf } from '../../../actors/database/schema/jobNames.ts';
 import { PermanentFailure } from '../../handlerErrors.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { listings } from '../../streams/listings.ts';

@@ -1,5 +1,5 @@
 /** What a queue's worker needs on log format 7. It is apart from index.ts, so that a client without workers does not carry it. */
-import { companionOf } from '../../../actors/protocol/jobs/names.ts';
+import { companionOf } from '../../../actors/database/schema/jobNames.ts';
 import type { WorkerOptions } from '../../types.ts';
 import { groupOf } from '../../workers/group.ts';
 import type { GroupWork } from '../../workers/plan.ts';

@@ -3,8 +3,9 @@
  *
  * Every node knows the stream table and the disks of its peers, so any of them can give this advice.
  */
+
+import { liveBytesOf, roomToResumeOf, steadyLogBytesOf } from '../../../actors/database/table/space.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
-import { liveBytesOf, roomToResumeOf, steadyLogBytesOf } from '../../../actors/protocol/streams/space.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
 import { formatOfRetention } from '../clusterSteps.ts';
 import type { ClusterView, MemberView } from '../clusterView.ts';

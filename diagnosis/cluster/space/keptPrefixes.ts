@@ -1,12 +1,13 @@
 /** Finds the prefixes that hold most of the kept data, and the commands that remove it. The work is bounded for any table. */
+
+import type { PackedMap } from '../../../actors/database/collections/packedMap.ts';
+import { isActive, queueNamed } from '../../../actors/database/reading/jobState.ts';
+import { deadLettersOf } from '../../../actors/database/schema/groupRows.ts';
+import { storedStates } from '../../../actors/database/schema/jobMarks.ts';
+import { prefixOf, queueNameOf, queueNamePattern } from '../../../actors/database/schema/jobNames.ts';
+import type { Timer } from '../../../actors/database/schema/timers.ts';
+import { copyOverheadOf } from '../../../actors/database/table/space.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
-import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
-import { storedStates } from '../../../actors/protocol/jobs/marks.ts';
-import { prefixOf, queueNameOf, queueNamePattern } from '../../../actors/protocol/jobs/names.ts';
-import { isActive, queueNamed } from '../../../actors/protocol/jobs/state.ts';
-import type { PackedMap } from '../../../actors/protocol/packedMap.ts';
-import { copyOverheadOf } from '../../../actors/protocol/streams/space.ts';
-import type { Timer } from '../../../actors/protocol/streams/timers.ts';
 import type { KeptPrefix, Removal } from './spaceView.ts';
 
 type Table = StreamsView['table'];

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { rangeOfFirst } from '../../../actors/database/reading/reading.ts';
+import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
 import type { RangeResult } from '../../../actors/facade.ts';
-import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
-import { rangeOfFirst } from '../../../actors/protocol/streams/reading.ts';
 import { type ReadRange, readMany } from '../../../actors/reads/manyRanges.ts';
 
 const ManyRanges = suite('reading many ranges');

@@ -1,7 +1,7 @@
 /** When another round of copies is worth its cost (R51). The soak's trial `rest` checks that whole clusters come to rest. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Garbage } from '../../../actors/replication/leader/garbage.ts';
+import { Garbage } from '../../../actors/replication/leader/streams/garbage.ts';
 
 const Rounds = suite('garbage among kept streams');
 

@@ -1,7 +1,6 @@
 /** Verifies and restores archives with corrupt, truncated, missing and foreign objects. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nameOfDelta } from '../../../actors/protocol/archive/names.ts';
 import {
   type Boundary,
   boundaryAfter,
@@ -9,7 +8,8 @@ import {
   decodeHead,
   type Head,
   ObjectBuilder,
-} from '../../../actors/protocol/archive/object.ts';
+} from '../../../actors/database/reading/archiveObject.ts';
+import { nameOfDelta } from '../../../actors/protocol/archive/names.ts';
 import { type Batch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
 import { lastIdAt } from '../../../actors/restore/points.ts';
 import { slow } from '../../support/seeds.ts';

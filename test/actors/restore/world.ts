@@ -2,9 +2,9 @@
 import * as assert from 'uvu/assert';
 import { Bucket } from '../../../actors/archive/bucket.ts';
 import { ArchiveError, type Task, Tasks } from '../../../actors/archive/tasks.ts';
-import type { StreamRequest } from '../../../actors/protocol/streams/requests.ts';
-import { requestCodec } from '../../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../../actors/protocol/streams/steps.ts';
+import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
+import { requestCodec } from '../../../actors/database/schema/requests.ts';
+import type { Step } from '../../../actors/database/schema/steps.ts';
 import { type Before, PointRefused } from '../../../actors/restore/points.ts';
 import { type Restored, restore } from '../../../actors/restore/restore.ts';
 import { type Source, timelinesIn } from '../../../actors/restore/timelines.ts';

@@ -1,10 +1,10 @@
 /** A node starts from the image of its stream table only if the log confirms it, and the table is the same either way (R79). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { streamSizes } from '../../../actors/database/schema/limits.ts';
+import { CommittedStreams } from '../../../actors/database/table/committed.ts';
 import { start as nothing } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { streamSizes } from '../../../actors/protocol/streams/limits.ts';
-import { CommittedStreams } from '../../../actors/protocol/streams/logged.ts';
 import { imageHeaderBytes, isImageName, type Owner } from '../../../actors/store/image/imageFile.ts';
 import { ImageKeeper, isImageDue } from '../../../actors/store/image/imageKeeper.ts';
 import { recoverNode, type StartOutcome } from '../../../actors/store/startup.ts';

@@ -1,7 +1,7 @@
 /** Like the test kit, but with a node in this process whose log has format 7. */
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamSizes } from '../../../actors/protocol/streams/limits.ts';
+import { streamSizes } from '../../../actors/database/schema/limits.ts';
 import { connectIn } from '../../../client/full.ts';
 import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
 import { HandlerErrors } from '../../../testing/handlerErrors.ts';

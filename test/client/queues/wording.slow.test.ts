@@ -1,9 +1,9 @@
 /** A queue's errors speak of jobs, give their figure, and say what to do. Their codes and fields are those of the streams below. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { groupLimits } from '../../../actors/protocol/groups/rows.ts';
-import { wordingOf } from '../../../actors/protocol/jobs/wording.ts';
-import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
+import { groupLimits } from '../../../actors/database/schema/groupRows.ts';
+import { wordingOf } from '../../../actors/database/schema/jobWording.ts';
+import { streamLimits } from '../../../actors/database/schema/limits.ts';
 import type { LogError } from '../../../client/node.ts';
 import { tokensFor } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';

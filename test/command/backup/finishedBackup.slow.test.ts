@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
+import { offsetText } from '../../../actors/database/schema/envelopes.ts';
 import { connect, type ListedStream, PermanentFailure } from '../../../client/node.ts';
 import { useFormat5 } from '../../formats/format5.ts';
 import { untilTrue } from '../../support/waiting.ts';

@@ -1,8 +1,8 @@
 /** A backup can hold more finished dead letters than fit into a kept stream. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { erasedLetter } from '../../../actors/protocol/groups/letters.ts';
-import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
+import { erasedLetter } from '../../../actors/database/schema/letters.ts';
+import { streamLimits } from '../../../actors/database/schema/limits.ts';
 import { LettersRestore } from '../../../command/backup/lettersRestore.ts';
 import type { StreamPiece } from '../../../command/backup/streamsFile.ts';
 import type { ListedGroup } from '../../../http/api/groupStatus.ts';

@@ -1,7 +1,7 @@
 /** Schedules, tenants, priorities and limits in a backup. */
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
+import { offsetText } from '../../../actors/database/schema/envelopes.ts';
 import { useFormat5 } from '../../formats/format5.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';

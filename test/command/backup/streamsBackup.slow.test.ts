@@ -2,7 +2,7 @@
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
+import { offsetText } from '../../../actors/database/schema/envelopes.ts';
 import { pathOf } from '../../../client/streams/calls.ts';
 import { largeSegments } from '../localNode.ts';
 import { behindProxy } from '../proxy.ts';

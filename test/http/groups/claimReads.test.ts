@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { StreamRange } from '../../../actors/database/reading/reading.ts';
 import type { RangeResult } from '../../../actors/facade.ts';
-import type { StreamRange } from '../../../actors/protocol/streams/reading.ts';
 import { run, type Task, wait } from '../../../actors/protocol/task.ts';
 import type { ClaimPorts } from '../../../http/groups/claimPorts.ts';
 import { readLeases } from '../../../http/groups/claimReads.ts';

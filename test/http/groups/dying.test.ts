@@ -1,8 +1,8 @@
 /** How a position is shown between its last failure and its dead letter. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { offsetText } from '../../../actors/database/schema/envelopes.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
-import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import type { ListedPosition } from '../../../http/api/groupStatus.ts';
 import { streamListsOf } from '../../../http/groups/listing.ts';
 import { positionsIn } from '../../../http/groups/progress.ts';

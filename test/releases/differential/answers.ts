@@ -4,7 +4,7 @@
  * Bodies are compared as text, so that a value that is no longer byte-exact shows. Offsets, leases and the ids of streams are Lamport
  * times, which depend on a node's own chores. They are numbered in the order of their appearance, so their identity still counts.
  */
-import { wordingOf } from '../../../actors/protocol/jobs/wording.ts';
+import { wordingOf } from '../../../actors/database/schema/jobWording.ts';
 import type { Answer } from './node.ts';
 
 const detailPattern = /,"detail":("(?:[^"\\]|\\.)*")/g;

@@ -5,8 +5,9 @@
  * A rescue or restore cuts the committed log, but the bucket keeps what was cut. So each timeline is judged by the log and the last
  * configuration of the cluster that wrote it.
  */
+
+import { chunkAfter, decodeBlock, decodeHead } from '../../../actors/database/reading/archiveObject.ts';
 import { nameOfChunk, parseChunkName, parseDeltaName } from '../../../actors/protocol/archive/names.ts';
-import { chunkAfter, decodeBlock, decodeHead } from '../../../actors/protocol/archive/object.ts';
 import { type ArchiveState, newestTimeline } from '../../../actors/protocol/archive/state.ts';
 import type { Index } from '../../../actors/protocol/epoch.ts';
 import type { Configuration } from '../../../actors/protocol/membership/configuration.ts';

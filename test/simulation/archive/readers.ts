@@ -2,11 +2,12 @@
  * Reads at random places of the history, and compares each answer with the committed log (I34). The other clients mostly stay near
  * the end of the log, so they seldom reach the bucket, and they never scan the log or read a stream backwards.
  */
+
+import { messagesIn } from '../../../actors/database/reading/reading.ts';
+import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
 import type { RequestError } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
-import { messagesIn } from '../../../actors/protocol/streams/reading.ts';
 import type { HistoryRead } from '../../../actors/runtime/archiveEvents.ts';
 import type { Committed } from '../../support/invariants.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';

@@ -1,11 +1,11 @@
 /** A simulated cluster with an archive, and the steps that directed scenarios take in it. */
 import { isDeepStrictEqual } from 'node:util';
+import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
+import { requestCodec } from '../../../actors/database/schema/requests.ts';
 import type { RequestError } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { Change } from '../../../actors/protocol/membership/changes.ts';
-import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
-import { requestCodec } from '../../../actors/protocol/streams/requests.ts';
 import type { ArchiveProgress } from '../../../actors/status.ts';
 import { HttpError } from '../../../http/answer/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';

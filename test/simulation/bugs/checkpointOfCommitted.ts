@@ -4,10 +4,10 @@
  */
 
 import type { Core } from '../../../actors/replication/core.ts';
-import * as real from '../../../actors/replication/leader/checkpointer.ts';
-import type { StreamWriter } from '../../../actors/replication/leader/streamWriter.ts';
+import type { StreamWriter } from '../../../actors/replication/leader/streams/streamWriter.ts';
+import * as real from '../../../actors/replication/leader/trimming/checkpointer.ts';
 
-export * from '../../../actors/replication/leader/checkpointer.ts';
+export * from '../../../actors/replication/leader/trimming/checkpointer.ts';
 
 export class Checkpointer extends real.Checkpointer {
   constructor(core: Core, writer: StreamWriter) {

@@ -1,12 +1,12 @@
 /** A checkpoint holds positions without their leases (R49). Nodes that apply it see streams as ready that are leased. */
 
+import type { CheckpointOperation } from '../../../actors/database/schema/operations.ts';
+import { packedIn, streamPacking } from '../../../actors/database/schema/packing.ts';
+import { writeList, writeProducerRow } from '../../../actors/database/schema/rows.ts';
+import * as real from '../../../actors/database/table/checkpoint.ts';
 import { ByteWriter } from '../../../actors/protocol/formats/bytes.ts';
-import * as real from '../../../actors/protocol/streams/checkpoint.ts';
-import type { CheckpointOperation } from '../../../actors/protocol/streams/operations.ts';
-import { packedIn, streamPacking } from '../../../actors/protocol/streams/packing.ts';
-import { writeList, writeProducerRow } from '../../../actors/protocol/streams/rows.ts';
 
-export * from '../../../actors/protocol/streams/checkpoint.ts';
+export * from '../../../actors/database/table/checkpoint.ts';
 
 export class Checkpoint extends real.Checkpoint {
   override nextPart(): CheckpointOperation {

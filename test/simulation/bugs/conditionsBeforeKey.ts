@@ -3,11 +3,11 @@
  * conditions see, so the retry of a successful write is refused.
  */
 
+import { decide } from '../../../actors/database/decide/streams/decide.ts';
+import { requestCodec } from '../../../actors/database/schema/requests.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { ByteReader } from '../../../actors/protocol/formats/bytes.ts';
 import { readWrite } from '../../../actors/protocol/formats/write.ts';
-import { decide } from '../../../actors/protocol/streams/decide.ts';
-import { requestCodec } from '../../../actors/protocol/streams/requests.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/deduplicator.ts';
 import type { Submission } from '../../../actors/replication/leader/submissions.ts';

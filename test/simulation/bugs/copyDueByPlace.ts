@@ -4,11 +4,11 @@
  */
 
 import type { Core } from '../../../actors/replication/core.ts';
-import * as real from '../../../actors/replication/leader/copier.ts';
-import type { Errand } from '../../../actors/replication/leader/errand.ts';
-import type { OwnWrite, StreamWriter } from '../../../actors/replication/leader/streamWriter.ts';
+import type { OwnWrite, StreamWriter } from '../../../actors/replication/leader/streams/streamWriter.ts';
+import * as real from '../../../actors/replication/leader/trimming/copier.ts';
+import type { Errand } from '../../../actors/replication/leader/trimming/errand.ts';
 
-export * from '../../../actors/replication/leader/copier.ts';
+export * from '../../../actors/replication/leader/trimming/copier.ts';
 
 const byPlace = (write: OwnWrite): OwnWrite => ({
   ...write,

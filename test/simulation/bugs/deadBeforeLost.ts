@@ -3,12 +3,12 @@
  * healthy one becomes the dead letter.
  */
 
-import * as real from '../../../actors/protocol/groups/delivery.ts';
-import { hasUsedAllTries } from '../../../actors/protocol/groups/failures.ts';
-import type { GroupSettings, Position } from '../../../actors/protocol/groups/rows.ts';
-import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
+import * as real from '../../../actors/database/decide/groups/delivery.ts';
+import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
+import type { GroupSettings, Position } from '../../../actors/database/schema/groupRows.ts';
+import { hasUsedAllTries } from '../../../actors/database/table/groups/failures.ts';
 
-export * from '../../../actors/protocol/groups/delivery.ts';
+export * from '../../../actors/database/decide/groups/delivery.ts';
 
 export class Delivery extends real.Delivery {
   readonly #hasUsedAllTries: boolean;

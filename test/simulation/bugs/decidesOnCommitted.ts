@@ -3,13 +3,13 @@
  * so two conditional appends can both win.
  */
 
+import type { StreamTable } from '../../../actors/database/table/table.ts';
 import type { Lamport } from '../../../actors/protocol/epoch.ts';
 import type { EncodedWrite } from '../../../actors/protocol/formats/write.ts';
-import type { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import type { Core } from '../../../actors/replication/core.ts';
-import * as real from '../../../actors/replication/leader/streamWriter.ts';
+import * as real from '../../../actors/replication/leader/streams/streamWriter.ts';
 
-export * from '../../../actors/replication/leader/streamWriter.ts';
+export * from '../../../actors/replication/leader/streams/streamWriter.ts';
 
 export class StreamWriter extends real.StreamWriter {
   readonly #core: Core;

@@ -3,15 +3,15 @@
  * committed, so the client learns of a state that did not exist.
  */
 
+import { operationCodec } from '../../../actors/database/schema/operations.ts';
 import type { Lamport } from '../../../actors/protocol/epoch.ts';
 import { ByteReader } from '../../../actors/protocol/formats/bytes.ts';
 import { type EncodedWrite, readWrite } from '../../../actors/protocol/formats/write.ts';
-import { operationCodec } from '../../../actors/protocol/streams/operations.ts';
 import type { Core } from '../../../actors/replication/core.ts';
-import * as real from '../../../actors/replication/leader/streamWriter.ts';
+import * as real from '../../../actors/replication/leader/streams/streamWriter.ts';
 import { tell } from '../../../actors/runtime/system.ts';
 
-export * from '../../../actors/replication/leader/streamWriter.ts';
+export * from '../../../actors/replication/leader/streams/streamWriter.ts';
 
 export class StreamWriter extends real.StreamWriter {
   readonly #core: Core;

@@ -3,9 +3,9 @@
  * the older streams.
  */
 
-import * as real from '../../../actors/replication/leader/trimmer.ts';
+import * as real from '../../../actors/replication/leader/trimming/trimmer.ts';
 
-export * from '../../../actors/replication/leader/trimmer.ts';
+export * from '../../../actors/replication/leader/trimming/trimmer.ts';
 
 export class Trimmer extends real.Trimmer {
   override get needsTable(): boolean {

@@ -1,15 +1,15 @@
 /** Makes and records calls to consumer groups. Claims run the code of the HTTP route, on the clock of their node. */
 
 import { Tasks } from '../../../actors/archive/tasks.ts';
+import type { GroupRow } from '../../../actors/database/schema/groupRows.ts';
+import type { Operation } from '../../../actors/database/schema/operations.ts';
+import { requestCodec, type StreamRequest } from '../../../actors/database/schema/requests.ts';
+import type { Step } from '../../../actors/database/schema/steps.ts';
 import type { Appended, RequestError, StreamsView } from '../../../actors/facade.ts';
 import type { Node } from '../../../actors/node.ts';
 import { streamRequestOf } from '../../../actors/nodeFacade.ts';
 import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import type { GroupRow } from '../../../actors/protocol/groups/rows.ts';
-import type { Operation } from '../../../actors/protocol/streams/operations.ts';
-import { requestCodec, type StreamRequest } from '../../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import { wait } from '../../../actors/protocol/task.ts';
 import { type ReadRange, readMany } from '../../../actors/reads/manyRanges.ts';
 import { beginsInArchive } from '../../../http/answer/archiveWait.ts';

@@ -3,15 +3,15 @@
  * a user who sets and cancels timers. The operator may also restore positions. After healing, the operator resumes whatever is still paused.
  */
 
+import { controlActions } from '../../../actors/database/schema/groupRequests.ts';
+import { covers, deadLettersOf } from '../../../actors/database/schema/groupRows.ts';
+import { formatOfRestoredGroups, formatOfTimers } from '../../../actors/database/schema/limits.ts';
+import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
+import type { Step } from '../../../actors/database/schema/steps.ts';
+import type { Group } from '../../../actors/database/table/groups/group.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Group } from '../../../actors/protocol/groups/group.ts';
-import { controlActions } from '../../../actors/protocol/groups/requests.ts';
-import { covers, deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
 import { newestFormat } from '../../../actors/protocol/membership/configuration.ts';
-import { formatOfRestoredGroups, formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
-import type { StreamRequest } from '../../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import { HttpError } from '../../../http/answer/errors.ts';
 import { OpenLetters, requestsFor } from '../../../http/groups/letters.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';

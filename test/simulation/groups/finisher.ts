@@ -2,9 +2,10 @@
  * A simulated user of finished streams (R86). It has streams of its own among those that the groups read, adds messages and timers to
  * them, and finishes them whatever the workers are doing. Workers may also finish them with an acknowledgement, as a queue does.
  */
+
+import type { FinishLimits } from '../../../actors/database/schema/finish.ts';
+import { formatOfLimits } from '../../../actors/database/schema/limits.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { FinishLimits } from '../../../actors/protocol/streams/finish.ts';
-import { formatOfLimits } from '../../../actors/protocol/streams/limits.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { append } from '../../support/streamWorld.ts';

@@ -2,12 +2,13 @@
  * Follows consumer groups through the committed log. It checks their leases (I28, I29, I38), and collects what each group did with each
  * stream for the history checkers. The stream ledger owns it, and shows it every operation before the table applies it.
  */
+
+import { covers, type GroupId, type GroupRow, type Position } from '../../../actors/database/schema/groupRows.ts';
+import type { Operation } from '../../../actors/database/schema/operations.ts';
+import type { StreamId, StreamRow } from '../../../actors/database/schema/rows.ts';
+import type { Step } from '../../../actors/database/schema/steps.ts';
+import type { StreamTable } from '../../../actors/database/table/table.ts';
 import type { Lamport } from '../../../actors/protocol/epoch.ts';
-import { covers, type GroupId, type GroupRow, type Position } from '../../../actors/protocol/groups/rows.ts';
-import type { Operation } from '../../../actors/protocol/streams/operations.ts';
-import type { StreamId, StreamRow } from '../../../actors/protocol/streams/rows.ts';
-import type { Step } from '../../../actors/protocol/streams/steps.ts';
-import type { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import type { Consumption, Trace } from '../../history/groupCheckers.ts';
 import type { StreamMessage } from '../../history/streamHistory.ts';
 import type { Invariants } from '../../support/invariants.ts';

@@ -1,9 +1,10 @@
 /** Follows dead letters through the committed log, with a model of its own (I37). */
+
+import type { GroupId } from '../../../actors/database/schema/groupRows.ts';
+import type { Operation } from '../../../actors/database/schema/operations.ts';
+import type { StreamId } from '../../../actors/database/schema/rows.ts';
+import type { Step } from '../../../actors/database/schema/steps.ts';
 import type { Lamport } from '../../../actors/protocol/epoch.ts';
-import type { GroupId } from '../../../actors/protocol/groups/rows.ts';
-import type { Operation } from '../../../actors/protocol/streams/operations.ts';
-import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
-import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import type { Logging } from './ledger.ts';
 

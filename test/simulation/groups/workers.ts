@@ -12,9 +12,9 @@
  * - If the plan has finishes, a worker may finish the stream with its `ack` (finisher.ts).
  */
 
+import type { GroupRow, Receipt } from '../../../actors/database/schema/groupRows.ts';
+import { formatOfTimers } from '../../../actors/database/schema/limits.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import type { GroupRow, Receipt } from '../../../actors/protocol/groups/rows.ts';
-import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
 import { parseReceipt } from '../../../http/api/receipts.ts';
 import type { GroupHistory } from '../../history/groupCheckers.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';

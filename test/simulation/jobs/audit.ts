@@ -1,7 +1,5 @@
 /** Checks the invariants of a queue (R89) against all rows of a committed table. */
 import * as assert from 'uvu/assert';
-import { isOpen, storedStates } from '../../../actors/protocol/jobs/marks.ts';
-import { folderOf, isLine, siblingOf } from '../../../actors/protocol/jobs/names.ts';
 import {
   isActive,
   type JobRow,
@@ -11,9 +9,11 @@ import {
   stateOf,
   type Table,
   timerOf,
-} from '../../../actors/protocol/jobs/state.ts';
-import { rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';
-import { timersOf } from '../../../actors/protocol/streams/timers.ts';
+} from '../../../actors/database/reading/jobState.ts';
+import { isOpen, storedStates } from '../../../actors/database/schema/jobMarks.ts';
+import { folderOf, isLine, siblingOf } from '../../../actors/database/schema/jobNames.ts';
+import { timersOf } from '../../../actors/database/schema/timers.ts';
+import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
 
 export function audit(table: Table, queue: string): void {
   const group = table.groups.named(queue)!;

@@ -1,10 +1,10 @@
 /** The nodes own a job's life (R89 to R95), through power cuts, trims and sweeps. The library's simulation checks what clients see. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Position } from '../../../actors/protocol/groups/rows.ts';
-import { isActive, jobAt } from '../../../actors/protocol/jobs/state.ts';
-import { keptAppend } from '../../../actors/protocol/streams/requests.ts';
-import { rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';
+import { isActive, jobAt } from '../../../actors/database/reading/jobState.ts';
+import type { Position } from '../../../actors/database/schema/groupRows.ts';
+import { keptAppend } from '../../../actors/database/schema/requests.ts';
+import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
 import { firstMessageAt } from '../../../http/streams/replies.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { seeds } from '../../support/seeds.ts';

@@ -1,15 +1,16 @@
 /** The queue `q` in a simulated cluster, with the requests of its producers, workers and operators. */
-import type { Position, Receipt } from '../../../actors/protocol/groups/rows.ts';
-import { deadJobIn } from '../../../actors/protocol/jobs/letters.ts';
-import type { ActionRequest } from '../../../actors/protocol/jobs/requests.ts';
-import { countsOf } from '../../../actors/protocol/jobs/state.ts';
+
+import { deadJobIn } from '../../../actors/database/decide/jobs/letters.ts';
+import { countsOf } from '../../../actors/database/reading/jobState.ts';
+import type { Position, Receipt } from '../../../actors/database/schema/groupRows.ts';
+import type { ActionRequest } from '../../../actors/database/schema/jobRequests.ts';
 import {
   type AppendRequest,
   keptAppend,
   noMessage,
   type StreamRequest,
-} from '../../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../../actors/protocol/streams/steps.ts';
+} from '../../../actors/database/schema/requests.ts';
+import type { Step } from '../../../actors/database/schema/steps.ts';
 import { World } from '../namedStreamsWorld.ts';
 
 export const noCleanup = { keepSeconds: null, keepStreams: null };

@@ -1,5 +1,5 @@
 /** A group with limits, tenants and priorities (L17, L18), and two schedules (L19). The nodes' wall clocks step meanwhile. */
-import type { Operation } from '../../../actors/protocol/streams/operations.ts';
+import type { Operation } from '../../../actors/database/schema/operations.ts';
 import { RetryLater } from '../../../client/handlerErrors.ts';
 import type { Consumer, Limit } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';

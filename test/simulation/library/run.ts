@@ -12,7 +12,7 @@
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
 
-import type { LoggedWrite } from '../../../actors/protocol/streams/logged.ts';
+import type { LoggedWrite } from '../../../actors/database/table/committed.ts';
 import type { DeadLetter } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';

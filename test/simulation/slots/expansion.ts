@@ -1,10 +1,11 @@
 /** Keeps a table without slots, which gets only the expansion of the committed log, and compares the nodes' tables with it (I39). */
+
+import { type StreamSizes, streamSizes } from '../../../actors/database/schema/limits.ts';
+import type { StreamId } from '../../../actors/database/schema/rows.ts';
+import { streamWritesOf } from '../../../actors/database/table/committed.ts';
+import type { StreamTable } from '../../../actors/database/table/table.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { type StreamSizes, streamSizes } from '../../../actors/protocol/streams/limits.ts';
-import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
-import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
-import type { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import type { CommitAdvanced } from '../../../actors/runtime/events.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { differencesOf, slotCountOf, tableWithoutSlots } from '../../support/tableReadings.ts';

@@ -1,7 +1,8 @@
 /** A seeded bug: a backup skips the shorthand in the log, instead of expanding it. */
+
+import { isShorthand } from '../../../actors/database/schema/slotOperations.ts';
+import { streamWritesOf } from '../../../actors/database/table/committed.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { isShorthand } from '../../../actors/protocol/slots/operations.ts';
-import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
 import * as real from '../../../http/streams/prefixReader.ts';
 
 export * from '../../../http/streams/prefixReader.ts';

@@ -1,9 +1,9 @@
 /** A seeded bug: the listing of the jobs in one state reads only the rows. */
-import type { StoredState } from '../../../actors/protocol/jobs/marks.ts';
-import { sumOfState } from '../../../actors/protocol/streams/packing.ts';
-import * as real from '../../../actors/protocol/streams/storedStreams.ts';
+import type { StoredState } from '../../../actors/database/schema/jobMarks.ts';
+import { sumOfState } from '../../../actors/database/schema/packing.ts';
+import * as real from '../../../actors/database/table/streams/storedStreams.ts';
 
-export * from '../../../actors/protocol/streams/storedStreams.ts';
+export * from '../../../actors/database/table/streams/storedStreams.ts';
 
 export class StoredStreams extends real.StoredStreams {
   override inState(low: string, high: string, state: StoredState) {

@@ -1,11 +1,11 @@
 /** A simulated cluster whose queue has mostly plain jobs. Whatever its nodes answer is compared with the log's expansion (I39). */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import type { StreamMessage } from '../../../actors/database/reading/reading.ts';
+import type { Position } from '../../../actors/database/schema/groupRows.ts';
+import type { StreamRow } from '../../../actors/database/schema/rows.ts';
+import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Position } from '../../../actors/protocol/groups/rows.ts';
-import type { StreamMessage } from '../../../actors/protocol/streams/reading.ts';
-import type { StreamRow } from '../../../actors/protocol/streams/rows.ts';
-import { rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';
 import { HttpError } from '../../../http/answer/errors.ts';
 import { messageLinesOf } from '../../../http/streams/listedMessages.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';

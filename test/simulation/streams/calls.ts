@@ -2,13 +2,14 @@
  * Makes and records calls to named streams. It sends the same events as the facade, with callbacks instead of promises, and reads
  * with the `StreamReader` of the HTTP layer.
  */
+
+import { cutOf, type StreamRange } from '../../../actors/database/reading/reading.ts';
+import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
+import { formatFor, requestCodec } from '../../../actors/database/schema/requests.ts';
+import type { StreamRow } from '../../../actors/database/schema/rows.ts';
 import type { Appended, RequestError, StreamsView } from '../../../actors/facade.ts';
 import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
-import { cutOf, type StreamRange } from '../../../actors/protocol/streams/reading.ts';
-import { formatFor, requestCodec } from '../../../actors/protocol/streams/requests.ts';
-import type { StreamRow } from '../../../actors/protocol/streams/rows.ts';
 import { Leading } from '../../../actors/replication/leader/leading.ts';
 import type { Pipeline } from '../../../actors/replication/pipeline.ts';
 import { HttpError } from '../../../http/answer/errors.ts';

@@ -5,9 +5,10 @@
  * - A reader continues where it stopped, at any node.
  * - Each node's streams are also read in full after it commits a trim, and at the end of the run.
  */
+
+import { cutOf } from '../../../actors/database/reading/reading.ts';
+import { formatOfStreams, formatOfTimers } from '../../../actors/database/schema/limits.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import { formatOfStreams, formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
-import { cutOf } from '../../../actors/protocol/streams/reading.ts';
 import type {
   AppendStep,
   LifetimeStep,

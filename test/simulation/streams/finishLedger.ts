@@ -1,11 +1,12 @@
 /** Follows finished streams through the committed log, with a model of its own (I28, I38). It sees each operation before the table does. */
+
+import type { FinishLimits } from '../../../actors/database/schema/finish.ts';
+import type { GroupRow, Position } from '../../../actors/database/schema/groupRows.ts';
+import type { AppendOperation, Operation } from '../../../actors/database/schema/operations.ts';
+import type { StreamId } from '../../../actors/database/schema/rows.ts';
+import type { Step } from '../../../actors/database/schema/steps.ts';
+import type { StreamTable } from '../../../actors/database/table/table.ts';
 import type { Lamport } from '../../../actors/protocol/epoch.ts';
-import type { GroupRow, Position } from '../../../actors/protocol/groups/rows.ts';
-import type { FinishLimits } from '../../../actors/protocol/streams/finish.ts';
-import type { AppendOperation, Operation } from '../../../actors/protocol/streams/operations.ts';
-import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
-import type { Step } from '../../../actors/protocol/streams/steps.ts';
-import type { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { type Logging, maxClockRate } from '../groups/ledger.ts';
 

@@ -7,14 +7,14 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { formatOfTimers } from '../../../actors/database/schema/limits.ts';
+import { isFollowUp } from '../../../actors/database/schema/loggedWrites.ts';
+import type { StreamId } from '../../../actors/database/schema/rows.ts';
+import { type LoggedWrite, streamWritesOf } from '../../../actors/database/table/committed.ts';
+import type { StreamTable } from '../../../actors/database/table/table.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { Index, Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
-import { type LoggedWrite, streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
-import { isFollowUp } from '../../../actors/protocol/streams/loggedWrites.ts';
-import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
-import type { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import type { Expiry, StreamMessage } from '../../history/streamHistory.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { contentsOf } from '../../support/streamWorld.ts';

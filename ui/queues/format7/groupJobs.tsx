@@ -1,6 +1,6 @@
 /** Shows a queue's jobs from its group where the nodes do not know their states: before log format 8, or while it is not ready. */
 
-import { folderOf, keyOf, streamOf } from '../../../actors/protocol/jobs/names.ts';
+import { folderOf, keyOf, streamOf } from '../../../actors/database/schema/jobNames.ts';
 import type { GroupPosition, GroupSummary } from '../../../client/index.ts';
 import { may } from '../../access.ts';
 import { useList } from '../../api.ts';

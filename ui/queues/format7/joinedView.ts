@@ -1,6 +1,6 @@
 /** Puts a job's view together where the nodes cannot: before log format 8, and in a queue that is not declared or not ready. */
 
-import { streamOf } from '../../../actors/protocol/jobs/names.ts';
+import { streamOf } from '../../../actors/database/schema/jobNames.ts';
 import type { JobStatus } from '../../../client/index.ts';
 import { isJob } from '../../../client/stored.ts';
 import { log } from '../../log.ts';

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { entryAt, SegmentIndex } from '../../../../actors/protocol/streams/segmentIndex.ts';
+import { entryAt, SegmentIndex } from '../../../../actors/database/reading/segmentIndex.ts';
 import { ChunkReader, type ChunksOutcome } from '../../../../actors/store/streams/chunkReader.ts';
 import { historyOf, type Stream } from '../../../fuzz/indexDraws.ts';
 

@@ -1,5 +1,5 @@
 /** The samples for the routes below /v1/queues. */
-import { jobStates } from '../../../../actors/protocol/jobs/names.ts';
+import { jobStates } from '../../../../actors/database/schema/jobNames.ts';
 import type { Grant } from '../../../../http/auth/rights.ts';
 import { keepFinished, settings, thrown } from './groupSamples.ts';
 import { toAddJobs, toManage } from './manual.ts';

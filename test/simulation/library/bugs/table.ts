@@ -126,7 +126,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a suspect is never marked to run alone',
     file: 'neverAlone',
-    replaces: 'actors/protocol/groups/failures',
+    replaces: 'actors/database/table/groups/failures',
     breaks: 'L10',
     measured: 1,
     plan: { faults: ['crashingJobs'], arrivals: ['trickle'] },
@@ -171,7 +171,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'after one kill, jobs run one by one',
     file: 'aloneAtOnce',
-    replaces: 'actors/protocol/groups/failures',
+    replaces: 'actors/database/table/groups/failures',
     breaks: 'L28',
     measured: 1,
     plan: {
@@ -213,7 +213,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a cancelled job makes room under a limit while it still runs',
     file: 'cancelFreesPlace',
-    replaces: 'actors/protocol/groups/rows',
+    replaces: 'actors/database/schema/groupRows',
     breaks: 'L17',
     measured: 1,
     plan: { faults: [], hasQueue: true, queue: { ...plainQueue, groupLimit: 1 } },
@@ -222,7 +222,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a job that always holds starves the others',
     file: 'holderKeepsPlace',
-    replaces: 'actors/protocol/groups/leases',
+    replaces: 'actors/database/decide/groups/leases',
     breaks: 'L29',
     measured: 1,
     plan: { faults: [], hasQueue: true, queue: { ...plainQueue, concurrency: 1, holdingJobs: 1 } },
@@ -231,7 +231,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'an unfinished job is always running, with 99 failures',
     file: 'alwaysRunning',
-    replaces: 'actors/protocol/jobs/state',
+    replaces: 'actors/database/reading/jobState',
     breaks: 'L33',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -240,7 +240,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a job behind another is said to wait for a worker',
     file: 'wrongReason',
-    replaces: 'actors/protocol/jobs/state',
+    replaces: 'actors/database/reading/jobState',
     breaks: 'L33',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -249,7 +249,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a job forgets its first try',
     file: 'attemptLost',
-    replaces: 'actors/protocol/jobs/messages',
+    replaces: 'actors/database/reading/jobMessages',
     breaks: 'L33',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -258,7 +258,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'retrying jobs are counted as waiting',
     file: 'wrongCounts',
-    replaces: 'actors/protocol/jobs/state',
+    replaces: 'actors/database/reading/jobState',
     breaks: 'L34',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -267,7 +267,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a listing skips a job',
     file: 'listingSkips',
-    replaces: 'actors/protocol/jobs/state',
+    replaces: 'actors/database/reading/jobState',
     breaks: 'L34',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -276,7 +276,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a listing repeats a job',
     file: 'listingRepeats',
-    replaces: 'actors/protocol/jobs/state',
+    replaces: 'actors/database/reading/jobState',
     breaks: 'L34',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -285,7 +285,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a replay after a cleanup loses its tenant',
     file: 'replayWithoutTenant',
-    replaces: 'actors/protocol/jobs/replay',
+    replaces: 'actors/database/decide/jobs/replay',
     breaks: 'L35',
     measured: 2,
     plan: { ...calm, queue: { ...plainQueue, hasLanes: true, replaysLate: true, keepFinished: { seconds: 0 } } },
@@ -294,7 +294,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a call on many jobs counts those that it has left out',
     file: 'bulkMiscounts',
-    replaces: 'actors/protocol/jobs/actions',
+    replaces: 'actors/database/decide/jobs/actions',
     breaks: 'L36',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, hasActions: true } },
@@ -303,7 +303,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a unique key is not freed when its job starts',
     file: 'keyNeverFreed',
-    replaces: 'actors/protocol/jobs/marks',
+    replaces: 'actors/database/schema/jobMarks',
     breaks: 'L37',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, isSlow: true } },
@@ -312,7 +312,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a death waits for a claim',
     file: 'deathNeedsClaim',
-    replaces: 'actors/protocol/groups/failures',
+    replaces: 'actors/database/table/groups/failures',
     breaks: 'L38',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -321,7 +321,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: "a job's attempts outlive its cleanup",
     file: 'attemptsStay',
-    replaces: 'actors/protocol/jobs/marks',
+    replaces: 'actors/database/schema/jobMarks',
     breaks: 'L26',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, keepFinished: { seconds: 0 } } },
@@ -330,7 +330,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a replay whose id was reused runs under another id',
     file: 'replayRenamed',
-    replaces: 'actors/protocol/jobs/messages',
+    replaces: 'actors/database/reading/jobMessages',
     breaks: 'L35',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, replaysLate: true, keepFinished: { seconds: 0 } } },
@@ -339,7 +339,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a cancelled job of a sequence gets a lease',
     file: 'cancelledLeased',
-    replaces: 'actors/protocol/jobs/lifecycle',
+    replaces: 'actors/database/decide/jobs/lifecycle',
     breaks: 'L38',
     measured: 4,
     plan: { ...calm, queue: plainQueue },
@@ -348,7 +348,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a call on many jobs chases those that come later',
     file: 'bulkChases',
-    replaces: 'actors/protocol/jobs/actions',
+    replaces: 'actors/database/decide/jobs/actions',
     breaks: 'L36',
     measured: 4,
     plan: {
@@ -371,7 +371,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a group is moved past an event of another program',
     file: 'passesEarlier',
-    replaces: 'actors/protocol/groups/shortcuts',
+    replaces: 'actors/database/decide/jobs/shortcuts',
     breaks: 'L40',
     measured: 2,
     plan: shopWith(),
@@ -407,7 +407,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a reported state has the offset before its step',
     file: 'reportsOldOffset',
-    replaces: 'actors/protocol/groups/shortcuts',
+    replaces: 'actors/database/decide/jobs/shortcuts',
     breaks: 'L41',
     measured: 1,
     plan: shopWith(),
@@ -434,7 +434,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a paused group allows shortcuts',
     file: 'ignoresHoldUps',
-    replaces: 'actors/protocol/groups/shortcuts',
+    replaces: 'actors/database/decide/jobs/shortcuts',
     breaks: 'L42',
     measured: 1,
     plan: shopWith({ hasPauses: true }),
@@ -443,7 +443,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a limited queue allows shortcuts',
     file: 'ignoresHoldUps',
-    replaces: 'actors/protocol/groups/shortcuts',
+    replaces: 'actors/database/decide/jobs/shortcuts',
     breaks: 'L42',
     measured: 1,
     plan: shopWith({ isLimited: true }),
@@ -452,7 +452,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a job that is added overtakes older ones',
     file: 'jobOvertakes',
-    replaces: 'actors/protocol/groups/shortcuts',
+    replaces: 'actors/database/decide/jobs/shortcuts',
     breaks: 'L42',
     measured: 6,
     plan: { ...shopWith({ concurrency: 1 }), workers: 3 },
@@ -614,7 +614,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: "a worker's name shows its opening",
     file: 'openingShown',
-    replaces: 'actors/protocol/groups/holders',
+    replaces: 'actors/database/schema/holders',
     breaks: 'L51',
     measured: 1,
     plan: { faults: ['openingKill'], faultEveryMs: 1500 },

@@ -1,5 +1,5 @@
 /** An application with a job queue (L20 to L39, L45, L46): starts its parts, aims the cancellations, and makes the final checks. */
-import type { LoggedWrite } from '../../../../actors/protocol/streams/logged.ts';
+import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
 import type { Consumer, Queue } from '../../../../client/types.ts';
 import { all } from '../../../client/outcomes.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';

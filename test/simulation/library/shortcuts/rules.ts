@@ -4,9 +4,9 @@
  * A shortcut is a position that follows an append to its stream in the same write. With a lease it is a `take` (R98), and without one it
  * moves the group past the append (R99).
  */
-import { covers, type GroupRow, type Position } from '../../../../actors/protocol/groups/rows.ts';
-import type { LoggedWrite } from '../../../../actors/protocol/streams/logged.ts';
-import type { AppendOperation } from '../../../../actors/protocol/streams/operations.ts';
+import { covers, type GroupRow, type Position } from '../../../../actors/database/schema/groupRows.ts';
+import type { AppendOperation } from '../../../../actors/database/schema/operations.ts';
+import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
 import { sliceMs } from '../../../../client/limits.ts';
 import type { Message } from '../../../../client/workflows/messages.ts';
 import type { EndedLease } from '../leases.ts';

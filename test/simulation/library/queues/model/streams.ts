@@ -1,8 +1,9 @@
 /** The queue's streams and dead letters, as the committed operations leave them. It knows nothing of the marks in the nodes' rows. */
-import type { LettersRow } from '../../../../../actors/protocol/groups/letters.ts';
-import type { PositionOperation } from '../../../../../actors/protocol/groups/operations.ts';
-import type { Position } from '../../../../../actors/protocol/groups/rows.ts';
-import type { AppendOperation } from '../../../../../actors/protocol/streams/operations.ts';
+
+import type { PositionOperation } from '../../../../../actors/database/schema/groupOperations.ts';
+import type { Position } from '../../../../../actors/database/schema/groupRows.ts';
+import type { LettersRow } from '../../../../../actors/database/schema/letters.ts';
+import type { AppendOperation } from '../../../../../actors/database/schema/operations.ts';
 import { prefix, type RunId, type Value } from '../drafts.ts';
 
 export interface Outcome {

@@ -1,0 +1,167 @@
+/**
+ * Decides a batch of new jobs, or of completions (R95). It is shorthand for one request for each job, and becomes one write: a reply,
+ * followed by an append for each job that it takes. Whatever is not simple is left out, and its client sends it alone.
+ */
+
+import { doneOutcome, outcomeStateOf } from '../../reading/jobMessages.ts';
+import { canEndPlainly, type JobRow, jobAt, keepsJobs, queueNamed, queueOf } from '../../reading/jobState.ts';
+import type { FinishLimits } from '../../schema/finish.ts';
+import type { Lease, Receipt } from '../../schema/groupRows.ts';
+import type { QueueSettings } from '../../schema/jobMarks.ts';
+import { folderOf } from '../../schema/jobNames.ts';
+import type { AddJobsRequest, CompleteJobsRequest } from '../../schema/jobRequests.ts';
+import type { StreamLimits } from '../../schema/limits.ts';
+import type { AppendOperation, Operation } from '../../schema/operations.ts';
+import { plainAdd, plainEnd } from '../../schema/plainJobs.ts';
+import { type AppendRequest, keptAppend, noMessage } from '../../schema/requests.ts';
+import type { StreamId } from '../../schema/rows.ts';
+import type { Step } from '../../schema/steps.ts';
+import type { Group } from '../../table/groups/group.ts';
+import type { StreamTable } from '../../table/table.ts';
+import { isBetween } from '../groups/leases.ts';
+import { decide } from '../streams/decide.ts';
+import type { StreamMoment } from '../streams/lifetime.ts';
+import { JobLifecycle } from './lifecycle.ts';
+import { markAppends } from './marking.ts';
+import type { Decision } from './unique.ts';
+
+/** The leader's reply to a batch. Both lists hold places in the request, in ascending order. */
+export interface BatchReply {
+  /** The jobs whose ids exist already. */
+  readonly known: number[];
+  readonly leftOut: number[];
+}
+
+/** The reply and each append have one message, so each takes two Lamport times. */
+const timesPerStep = 2;
+
+/** How many Lamport times the write of a batch takes. */
+export const timesOfBatch = (jobs: number, { known, leftOut }: BatchReply): number =>
+  timesPerStep * (1 + jobs - known.length - leftOut.length);
+
+export function decideAdds(
+  table: StreamTable,
+  { jobs }: AddJobsRequest,
+  messages: readonly Buffer[],
+  moment: StreamMoment,
+  limits: StreamLimits,
+): Decision {
+  const batch = new BatchWrite(table, moment, limits);
+  const { known, leftOut } = batch.reply;
+  for (const [place, job] of jobs.entries()) {
+    const message = messages[place];
+    const outcome = message && !folderOf(job.name) ? batch.add(job, message) : 'refused';
+    if (outcome !== 'taken') (outcome === 'conflict' ? known : leftOut).push(place);
+  }
+  return { steps: batch.finish() };
+}
+
+/** An outcome finishes the job's record, which also ends its lease (R86). So no position is logged. */
+export function decideCompletions(
+  table: StreamTable,
+  { queue, receipts }: CompleteJobsRequest,
+  outcomes: readonly Buffer[],
+  moment: StreamMoment,
+  limits: StreamLimits,
+): Decision {
+  const batch = new BatchWrite(table, moment, limits);
+  const group = queueNamed(table, queue);
+  // A finish would charge a rate for the whole lease, and let the lease keep its place under a limit (R84, R88).
+  if (!keepsJobs(group) || group.row.limits) {
+    for (const place of receipts.keys()) batch.reply.leftOut.push(place);
+    return { steps: batch.finish() };
+  }
+  const { keep } = group.row.queue as QueueSettings;
+  const ended: Lease[] = [];
+  for (const [place, receipt] of receipts.entries()) {
+    const outcome = outcomes[place];
+    const job = outcome && runningJob(table, group, receipt);
+    const message = job && doneOutcome(outcome, job.lease, moment.now);
+    if (message && batch.complete(job.record, message, keep)) ended.push(job.lease);
+    else batch.reply.leftOut.push(place);
+  }
+  return {
+    steps: batch.finish(),
+    afterwards(journal) {
+      const lifecycle = new JobLifecycle(journal, group);
+      for (const { startedAt } of ended) if (startedAt) lifecycle.stats.running.add(moment.now - startedAt);
+    },
+  };
+}
+
+/** The job that an `ack` with this receipt would complete, if it runs from its own record and is no replay. */
+function runningJob(
+  table: StreamTable,
+  group: Group,
+  receipt: Receipt,
+): { readonly record: JobRow; readonly lease: Lease } | undefined {
+  const position = group.held.get(receipt.stream);
+  if (!position?.lease || position.letter || position.isDead || receipt.count !== position.count + 1) return undefined;
+  const record = jobAt(table, position);
+  if (record?.id !== position.stream) return undefined;
+  const { lease } = position;
+  const isValid = isBetween(position, receipt, { offset: record.tail, count: record.count });
+  return isValid && lease.number === receipt.lease && !lease.isRevoked ? { record, lease } : undefined;
+}
+
+/** Collects the appends of a batch. Each is decided against the table before the write, so only one can go to each stream. */
+class BatchWrite {
+  readonly reply: BatchReply = { known: [], leftOut: [] };
+  readonly #table: StreamTable;
+  readonly #firstAt: number;
+  /** The moment of the next append, and the limits that are left for it. */
+  readonly #moment: Omit<StreamMoment, 'at'> & { at: number };
+  readonly #limits: Omit<StreamLimits, 'streams'> & { streams: number };
+  /** The names of the new jobs, or the ids of the completed ones. */
+  readonly #taken = new Set<string | StreamId>();
+  readonly #appends: Step<Operation>[] = [];
+
+  constructor(table: StreamTable, moment: StreamMoment, limits: StreamLimits) {
+    this.#table = table;
+    this.#firstAt = moment.at;
+    this.#moment = { ...moment, at: moment.at + timesPerStep };
+    this.#limits = { ...limits };
+  }
+
+  /** A `conflict` means that the job's id is taken. */
+  add({ name, routing }: AddJobsRequest['jobs'][number], message: Buffer): 'taken' | 'conflict' | 'refused' {
+    if (this.#taken.has(name)) return 'conflict';
+    const table = this.#table;
+    const fits = table.size < this.#limits.streams && message.length <= this.#limits.keptBytes;
+    const isPlain = fits && !routing && !outcomeStateOf(message) && queueOf(table, name) && !table.named(name);
+    const head = isPlain
+      ? plainAdd(name, this.#moment.at, this.#moment.now)
+      : this.#decide(keptAppend(name, { expected: noMessage, ...(routing && { routing }) }), message);
+    if (head.kind !== 'append')
+      return head.kind === 'refused' && head.reason === 'offsetConflict' ? 'conflict' : 'refused';
+    this.#take(name, head, message);
+    return 'taken';
+  }
+
+  /** Returns false if the job is left out. */
+  complete({ id, name }: JobRow, outcome: Buffer, finish: FinishLimits): boolean {
+    if (this.#taken.has(id)) return false;
+    const head =
+      canEndPlainly(this.#table, id, outcome, this.#limits) && outcomeStateOf(outcome) === 'done'
+        ? plainEnd(name, id, this.#moment.now, 'done', finish)
+        : this.#decide(keptAppend(name, { ifMissing: null, finish }), outcome);
+    if (head.kind === 'append') this.#take(id, head, outcome);
+    return head.kind === 'append';
+  }
+
+  #decide(head: AppendRequest, message: Buffer): Operation {
+    return (decide(this.#table, [{ head, messages: [message] }], this.#moment, this.#limits)[0] as Step<Operation>)
+      .head;
+  }
+  #take(key: string | StreamId, head: AppendOperation, message: Buffer): void {
+    this.#taken.add(key);
+    this.#appends.push({ head, messages: [message] });
+    this.#moment.at += timesPerStep;
+    if (head.settings) this.#limits.streams--;
+  }
+
+  finish(): Step<Operation>[] {
+    markAppends(this.#table, this.#appends, this.#firstAt);
+    return [{ head: { kind: 'reply' }, messages: [Buffer.from(JSON.stringify(this.reply))] }, ...this.#appends];
+  }
+}

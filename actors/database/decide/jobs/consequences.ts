@@ -1,0 +1,304 @@
+/**
+ * What a write means for the jobs of a queue, besides the rows that it names (R89). The leader logs that right after the write, in the
+ * same batch. So it does not matter whether today's library, an older one or a shell has made the write.
+ *
+ *   consequencesOf --> the write is applied --> each consequence is called
+ */
+import type { Lamport } from '../../../protocol/epoch.ts';
+import { deadOutcome, failedAttempt, outcomeStateOf, repeatable } from '../../reading/jobMessages.ts';
+import {
+  asJob,
+  asOpenJob,
+  type JobRow,
+  jobAt,
+  keepsJobs,
+  queueNamed,
+  queueOf,
+  timerOf,
+} from '../../reading/jobState.ts';
+import { messagesIn } from '../../reading/reading.ts';
+import type { PositionOperation } from '../../schema/groupOperations.ts';
+import { crashError, deadLettersOf, type Lease, noReason, type Point, type Position } from '../../schema/groupRows.ts';
+import { isOpen, withOutcome } from '../../schema/jobMarks.ts';
+import { folderOf, isLine, type OutcomeState, siblingOf } from '../../schema/jobNames.ts';
+import type { AppendOperation, Operation } from '../../schema/operations.ts';
+import type { StreamRequest } from '../../schema/requests.ts';
+import type { StreamRow } from '../../schema/rows.ts';
+import type { Step } from '../../schema/steps.ts';
+import { hasUsedAllTries } from '../../table/groups/failures.ts';
+import type { Group } from '../../table/groups/group.ts';
+import type { QueueStats } from '../../table/jobs/stats.ts';
+import type { StreamTable } from '../../table/table.ts';
+import type { Journal } from '../streams/journal.ts';
+import { deletionOf } from '../streams/lifetime.ts';
+import { adoptLimits, drainCompanion, groupChanged, sweepAgain } from './declaring.ts';
+import { JobLifecycle } from './lifecycle.ts';
+import { jobOfCopy, linkCopy, linkTimer, startRun } from './lines.ts';
+import { markAppends } from './marking.ts';
+
+/** It is made before the write is applied, and remembers what it needs of the earlier rows. It is called afterwards. */
+export type Consequence = (journal: Journal) => void;
+
+/** `request` is the write's first, unless the leader has made the write itself. */
+interface Write {
+  readonly table: StreamTable;
+  readonly steps: readonly Step<Operation>[];
+  readonly request: StreamRequest | undefined;
+}
+
+export function consequencesOf(write: Write, firstAt: Lamport): Consequence[] {
+  const consequences: { readonly rank: number; readonly consequence: Consequence }[] = [];
+  let at = firstAt;
+  for (const step of write.steps) {
+    const consequence = consequenceOf(write, step, at);
+    if (consequence) consequences.push({ rank: rankOf(step.head), consequence });
+    at += 1 + step.messages.length;
+  }
+  if (consequences.length > 1) consequences.sort((a, b) => a.rank - b.rank);
+  return consequences.map(({ consequence }) => consequence);
+}
+
+/** New copies must be linked to their jobs before anything advances their line, and a line must advance with its job's outcome. */
+const rankOf = (head: Operation): number =>
+  head.kind !== 'append' ? 2 : !head.job && isLine(folderOf(head.name)) ? 0 : 1;
+
+/** Logs operations of the leader's own as if a client had asked for them. */
+export function logWithConsequences(journal: Journal, steps: readonly Step<Operation>[]): void {
+  const { table, moment } = journal;
+  markAppends(table, steps, moment.at);
+  const consequences = consequencesOf({ table, steps, request: undefined }, moment.at);
+  for (const { head, messages } of steps) journal.log(head, messages);
+  for (const consequence of consequences) consequence(journal);
+}
+
+function consequenceOf(write: Write, { head, messages }: Step<Operation>, at: Lamport): Consequence | undefined {
+  const { table } = write;
+  switch (head.kind) {
+    case 'append':
+      return ofAppend(write, head, messages, at);
+    case 'position':
+      return ofPosition(write, head);
+    case 'delete':
+      return table.streams.plainJob(head.id)?.keep ? undefined : ofDeletion(table, table.get(head.id));
+    case 'truncate':
+      return ofTruncation(table, table.get(head.id), head.cut);
+    case 'group':
+    case 'ungroup': {
+      const before = table.groups.get(head.kind === 'group' ? head.row.id : head.id)?.row;
+      const row = head.kind === 'group' ? head.row : before;
+      return row && ((journal) => groupChanged(journal, row, before));
+    }
+    default:
+      return undefined;
+  }
+}
+
+const lettersFolder = deadLettersOf('');
+
+/** The queue whose dead letters this stream holds. */
+function ownerOfLetters(table: StreamTable, stream: string): Group | undefined {
+  const group = stream.startsWith(lettersFolder) ? queueNamed(table, stream.slice(lettersFolder.length)) : undefined;
+  return keepsJobs(group) ? group : undefined;
+}
+
+// -------------------------------------------------------------------------------------------------------- appends
+
+function ofAppend(
+  write: Write,
+  head: AppendOperation,
+  messages: readonly Buffer[],
+  at: Lamport,
+): Consequence | undefined {
+  const { table, request } = write;
+  if (head.job && head.settings) return undefined; // A new job has its mark.
+  const group = queueOf(table, head.name);
+  if (!group) {
+    const owner = ownerOfLetters(table, head.name);
+    return owner && ((journal) => drainCompanion(journal, owner));
+  }
+  const plain = head.job && !isOpen(head.job) && request?.kind !== 'ack' ? table.streams.plainJob(head.id) : undefined;
+  if (plain && !plain.keep) return () => table.jobs.statsOf(group.row.name).outcomes[head.job?.state as OutcomeState]++;
+  const folder = folderOf(head.name);
+  if (isLine(folder)) return ofAppendToLine(table, group, head, messages, at);
+  if (folder === 'progress')
+    return (journal) => noteSideStream(new JobLifecycle(journal, group), head.name, 'hasProgress');
+  const before = asOpenJob(table.get(head.id));
+  if (!before) return undefined;
+  return (journal) => {
+    const lifecycle = new JobLifecycle(journal, group);
+    if (!head.job || isOpen(head.job)) return lifecycle.restate(head.id);
+    lifecycle.ended(before, head.job.state as OutcomeState, messages.at(-1));
+    if (request?.kind === 'ack' && head.finish) adoptLimits(journal, group, head.finish);
+  };
+}
+
+export function noteSideStream(lifecycle: JobLifecycle, name: string, flag: 'hasProgress' | 'hasAttempts'): void {
+  const record = asJob(lifecycle.table.named(siblingOf(name)));
+  if (record && !record.job[flag]) lifecycle.mark(record, { ...record.job, [flag]: true });
+}
+
+function ofAppendToLine(
+  table: StreamTable,
+  group: Group,
+  head: AppendOperation,
+  messages: readonly Buffer[],
+  at: Lamport,
+): Consequence {
+  const position = group.positionIn(head.id);
+  // A finish passes the job whose turn it is. If that is a replay, it also passes the one that waits behind it.
+  const passed = head.finish ? [jobAt(table, position), jobAt(table, { ...position, letter: null })] : [];
+  return (journal) => {
+    const lifecycle = new JobLifecycle(journal, group);
+    const line = table.get(head.id) as StreamRow;
+    const appended = messagesIn(line, [{ ...head, at, messages }], at, Infinity);
+    if (folderOf(head.name) === 'sequences') {
+      for (const copy of appended) {
+        const record = jobOfCopy(lifecycle, copy.value);
+        if (record && !record.job.copy) linkCopy(lifecycle, record, copy);
+      }
+      for (const { name } of head.timers) linkTimer(lifecycle, line, name);
+    } else if (head.finish) endRuns(lifecycle, passed, messages.at(-1));
+    else if (appended[0]) startRun(lifecycle, appended[0]);
+    if (passed[0] && !passed[0].job.letter) lifecycle.restate(passed[0].id);
+    lifecycle.advance(head.id);
+  };
+}
+
+/** A worker of 0.10.0 writes the outcome of a run only into its schedule's line. */
+function endRuns(lifecycle: JobLifecycle, passed: readonly (JobRow | undefined)[], outcome: Buffer | undefined): void {
+  const state = outcome && outcomeStateOf(outcome);
+  for (const [i, run] of passed.entries()) {
+    const record = run && asOpenJob(lifecycle.table.get(run.id));
+    if (record && i === 0 && state) lifecycle.end(record, state, repeatable(outcome));
+    else if (record) lifecycle.cancel(record);
+  }
+}
+
+// ------------------------------------------------------------------------------------------------------ positions
+
+const crashThrown = JSON.stringify({ name: 'WorkerCrashed', message: crashError });
+const lostMessage = { failures: 0, error: 'the job was truncated or trimmed before it could run' };
+
+function ofPosition(write: Write, { position, finished }: PositionOperation): Consequence | undefined {
+  const { table } = write;
+  const group = table.groups.get(position.group);
+  if (!keepsJobs(group)) return undefined;
+  const plain = position.lease && !position.letter ? table.streams.plainJob(position.stream) : undefined;
+  if (plain?.state === 'waiting') return () => noteWait(table.jobs.statsOf(group.row.name), plain, position);
+  const before = group.positionIn(position.stream);
+  const record = jobAt(table, position.lease && !before.lease ? position : before);
+  const stream = table.get(position.stream);
+  const isInLine = stream !== undefined && !stream.job && isLine(folderOf(stream.name));
+  const hasPassed = finished !== undefined || position.count > before.count;
+  return (journal) => {
+    const lifecycle = new JobLifecycle(journal, group);
+    if (record && position.lease && !before.lease) noteWait(lifecycle.stats, record, position);
+    if (record && before.lease && !position.lease) noteTry(lifecycle, write, record, before, hasPassed);
+    if (record && hasPassed) endPassedJob(lifecycle, write, record, before);
+    if (!isInLine) return;
+    if (record) lifecycle.restate(record.id);
+    lifecycle.advance(position.stream);
+  };
+}
+
+function noteWait(
+  stats: QueueStats,
+  record: Pick<JobRow, 'time'>,
+  { lease, letter, error, failures, place }: Position,
+): void {
+  const isFirst = !letter && error === null && failures + place === 0;
+  if (isFirst && lease?.startedAt) stats.waiting.add(lease.startedAt - record.time);
+}
+
+/** A lease has ended. That was a try unless it was given back, or no worker has had it. */
+function noteTry(
+  lifecycle: JobLifecycle,
+  { request }: Write,
+  record: JobRow,
+  before: Position,
+  hasPassed: boolean,
+): void {
+  const lease = before.lease as Lease;
+  if (lease.isRevoked || before.isDead) return;
+  const thrown = thrownBy(request);
+  const { now } = lifecycle.journal.moment;
+  if (lease.startedAt && (thrown || hasPassed)) lifecycle.stats.running.add(now - lease.startedAt);
+  if (!thrown) return;
+  lifecycle.stats.outcomes.failed++;
+  lifecycle.addAttempts(record.id, [failedAttempt(lease, now, thrown)]);
+}
+
+/** The leader ends a lease by itself only when that has run out. */
+function thrownBy(request: StreamRequest | undefined): string | undefined {
+  if (!request || request.kind === 'expire') return crashThrown;
+  if (request.kind !== 'fail' || request.hold) return undefined;
+  return request.thrown ?? JSON.stringify({ name: 'Error', message: request.error ?? noReason });
+}
+
+/** The queue has passed a job. If the write has not ended that, it has made it a dead letter, or has only acknowledged it. */
+function endPassedJob(lifecycle: JobLifecycle, { table, steps }: Write, { id }: JobRow, before: Position): void {
+  const { group } = lifecycle;
+  const record = asOpenJob(table.get(id));
+  if (!record || group.positionIn(id).count < record.count) return;
+  if (timerOf(table, record)) return lifecycle.restate(id);
+  const name = deadLettersOf(group.row.name);
+  if (steps.some(({ head, messages }) => head.kind === 'append' && head.name === name && messages.length > 0)) {
+    const { tail, count } = table.named(name) as StreamRow;
+    const letter = { offset: tail, count };
+    return lifecycle.end(
+      record,
+      'dead',
+      deadOutcome(hasUsedAllTries(group.row, before) ? before : lostMessage, letter),
+      letter,
+    );
+  }
+  // Its worker may still append a result, so the record gets no message.
+  lifecycle.mark(record, withOutcome(record.job, 'done'));
+  lifecycle.ended(record, 'done');
+}
+
+// ------------------------------------------------------------------------------------------------------ deletions
+
+function ofDeletion(table: StreamTable, row: StreamRow | undefined): Consequence | undefined {
+  if (!row) return undefined;
+  const record = asJob(row);
+  if (record) return ofDeletedRecord(table, record);
+  const group = queueOf(table, row.name);
+  if (!group || !isLine(folderOf(row.name))) return ofLostLetters(table, row, null);
+  const hasDelayedJobs = folderOf(row.name) === 'sequences' && table.timers.hasAny(row.id);
+  const hasDueJobs = group.positionIn(row.id).count < row.count || group.letters.countWaitingIn(row.id) > 0;
+  return hasDelayedJobs || hasDueJobs ? (journal) => sweepAgain(journal, group) : undefined;
+}
+
+/** To remove the message of an open job is to cancel it. A line can hold any number of those, so the sweep does that there. */
+function ofTruncation(table: StreamTable, row: StreamRow | undefined, cut: Point): Consequence | undefined {
+  const group = row && queueOf(table, row.name);
+  if (!group) return ofLostLetters(table, row, cut);
+  if (cut.count <= group.positionIn(row.id).count) return undefined;
+  if (isLine(folderOf(row.name))) return (journal) => sweepAgain(journal, group);
+  const record = asOpenJob(row);
+  return record && cut.count === row.count ? (journal) => new JobLifecycle(journal, group).cancel(record) : undefined;
+}
+
+function ofDeletedRecord(table: StreamTable, record: JobRow): Consequence | undefined {
+  const { name, job } = record;
+  if (!job.hasProgress && !job.hasAttempts && !isOpen(job)) return undefined;
+  return (journal) => {
+    for (const folder of ['progress', 'attempts'] as const) {
+      const side = table.named(siblingOf(name, folder));
+      if (side && !side.isDeleted) journal.log(deletionOf(table, side, journal.moment.now));
+    }
+    const group = queueOf(table, name);
+    if (group && isOpen(job)) new JobLifecycle(journal, group).ended(record);
+  };
+}
+
+/** The jobs whose letters are deleted, or truncated up to `cut`, can no longer be replayed. */
+function ofLostLetters(table: StreamTable, row: StreamRow | undefined, cut: Point | null): Consequence | undefined {
+  const group = row && ownerOfLetters(table, row.name);
+  if (!group || group.letters.replaying === 0 || (cut && cut.count <= group.letters.passed.count)) return undefined;
+  return (journal) => {
+    if (cut) new JobLifecycle(journal, group).takeLetters([], row.id, cut);
+    sweepAgain(journal, group);
+  };
+}

@@ -1,0 +1,110 @@
+/** Decides a write from log format 8 on. It handles what concerns queues, and leaves the rest to streams/decide.ts. */
+import { objectIn } from '../../../protocol/formats/json.ts';
+import { doneOutcome, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
+import { isActive, jobAt, keepsJobs, queueOf } from '../../reading/jobState.ts';
+import type { ReceiptRequest } from '../../schema/groupRequests.ts';
+import type { Position } from '../../schema/groupRows.ts';
+import { folderOf, isLine } from '../../schema/jobNames.ts';
+import { type StreamLimits, timerLimits } from '../../schema/limits.ts';
+import { keptAppend, type StreamRequest } from '../../schema/requests.ts';
+import type { StreamRow } from '../../schema/rows.ts';
+import type { Step } from '../../schema/steps.ts';
+import type { Group } from '../../table/groups/group.ts';
+import type { StreamTable } from '../../table/table.ts';
+import { charged } from '../groups/leases.ts';
+import { decide } from '../streams/decide.ts';
+import type { StreamMoment } from '../streams/lifetime.ts';
+import { planAction } from './actions.ts';
+import { decideAdds, decideCompletions } from './batches.ts';
+import type { Consequence } from './consequences.ts';
+import { declarationOf } from './declaring.ts';
+import { JobLifecycle } from './lifecycle.ts';
+import { markAppends } from './marking.ts';
+import { type Decision, decideUnique, isUnique, refused } from './unique.ts';
+
+type Requests = readonly Step<StreamRequest>[];
+
+export function decideWithJobs(
+  table: StreamTable,
+  requests: Requests,
+  moment: StreamMoment,
+  limits: StreamLimits,
+): Decision {
+  const { head: first, messages } = requests[0] as Step<StreamRequest>;
+  if (first.kind === 'addJobs' && requests.length === 1) return decideAdds(table, first, messages, moment, limits);
+  if (first.kind === 'completeJobs' && requests.length === 1)
+    return decideCompletions(table, first, messages, moment, limits);
+  if (first.kind === 'putQueue' && requests.length === 1) {
+    const head = declarationOf(table, first, moment);
+    return typeof head === 'string' ? refused(table, first, head) : { steps: [{ head, messages: [] }] };
+  }
+  if (first.kind === 'actOnJobs' && requests.length === 1) {
+    const plan = planAction(table, first, moment, limits);
+    if (typeof plan === 'string') return refused(table, first, plan);
+    const reply = Buffer.from(JSON.stringify({ count: plan.count, cursor: first.cursor }));
+    return { steps: [{ head: { kind: 'reply' }, messages: [reply] }], afterwards: plan.carryOut };
+  }
+  // The node that asks for this replay has not seen yet that the group is a queue.
+  if (
+    first.kind === 'takeLetters' &&
+    keepsJobs(table.groups.get(first.group)) &&
+    first.letters.some(({ origin }) => origin)
+  )
+    return refused(table, first, 'queueNotReady');
+  const stray = requests.find((step) => isStray(table, step));
+  if (stray) return refused(table, stray.head, 'notJob');
+
+  const settlesJob =
+    first.kind === 'ack' ? requests[1]?.head.kind === 'complete' : first.kind === 'fail' && !!first.thrown;
+  const plain = settlesJob ? settling(table, first as ReceiptRequest, requests, moment) : requests;
+  if ('steps' in plain) return plain;
+  const decision = plain.some(({ head }) => isUnique(head))
+    ? decideUnique(table, plain, moment, limits)
+    : { steps: decide(table, plain, moment, limits) };
+  markAppends(table, decision.steps, moment.at);
+  return decision;
+}
+
+/** Whether the step puts something into a line that can have no record, and would therefore be skipped without a word. */
+function isStray(table: StreamTable, { head, messages }: Step<StreamRequest>): boolean {
+  if ((head.kind !== 'append' && head.kind !== 'create') || !queueOf(table, head.name)) return false;
+  const folder = folderOf(head.name);
+  if (!isLine(folder)) return false;
+  const jobs = messages.filter((message) => !outcomeStateOf(message));
+  if (folder === 'schedules') return jobs.some(({ length }) => length > timerLimits.valueBytes);
+  const delayed = head.kind === 'append' ? (head.timers ?? []).flatMap(({ value }) => value ?? []) : [];
+  return [...jobs, ...delayed].some((job) => textOf(objectIn(job).id) === undefined);
+}
+
+/** A worker settles the job of its lease. Returns the requests with its outcome as an append to the job's record, or a refusal. */
+function settling(
+  table: StreamTable,
+  request: ReceiptRequest,
+  requests: Requests,
+  moment: StreamMoment,
+): Requests | Decision {
+  const group = table.groups.get(request.group);
+  const position = group?.positionIn(request.receipt.stream);
+  const lease = position?.lease;
+  // These are refused for the usual reasons, except for a failure in a plain group.
+  if (!group?.row.queue || !position || lease?.number !== request.receipt.lease || lease.isRevoked) return requests;
+  const record = jobAt(table, position);
+  if (request.kind === 'fail' && (record || !isActive(group))) return requests;
+  if (!record) return { ...refused(table, request, 'leaseLost'), afterwards: releasing(group, position, request) };
+  const [outcome] = (requests[1] as Step<StreamRequest>).messages;
+  if (!outcome || request.receipt.count !== position.count + 1) return refused(table, request, 'receiptInvalid');
+  const clash = requests.find(({ head }) => head.kind === 'append' && head.name === record.name);
+  if (clash) return refused(table, clash.head, 'offsetConflict');
+  const head = keptAppend(record.name, { ifMissing: null, finish: group.row.queue.keep });
+  return requests.with(1, { head, messages: [doneOutcome(outcome, lease, moment.now)] });
+}
+
+/** The job was cancelled while it ran in its line. Its handler has ended now, so the next job can start. */
+function releasing(group: Group, position: Position, request: ReceiptRequest): Consequence {
+  return (journal) => {
+    const stream = journal.table.get(position.stream) as StreamRow;
+    const released = { kind: 'position', position: { ...position, lease: null, place: 0 } } as const;
+    journal.log(charged(group, stream, position, released, 1, journal.moment, request));
+    if (isLine(folderOf(stream.name))) new JobLifecycle(journal, group).advance(stream.id);
+  };
+}

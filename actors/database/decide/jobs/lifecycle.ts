@@ -1,0 +1,204 @@
+/**
+ * The changes in a job's life that the leader makes itself (R89). Each logs all its operations at once.
+ *
+ * Invariants of an active queue, between two batches:
+ * - An open job's mark has the state that `stateOf` gives.
+ * - A job that has ended has no timer, no waiting letter and no unique key.
+ * - Unless a line is leased, its position stands before an open job, or at its end. So a cancelled job gets no lease.
+ */
+
+import { invariant } from '../../../protocol/logicalLog.ts';
+import { cancelledOutcome, maxAttempts, repeatable, skippedOutcome } from '../../reading/jobMessages.ts';
+import {
+  asJob,
+  asOpenJob,
+  canEndPlainly,
+  isLinked,
+  type JobRow,
+  jobAt,
+  stateOf,
+  timerOf,
+} from '../../reading/jobState.ts';
+import { type FinishLimits, finishOf } from '../../schema/finish.ts';
+import { type Point, type Position, startOf } from '../../schema/groupRows.ts';
+import { isOpen, type JobMark, type QueueSettings, withOutcome, withState } from '../../schema/jobMarks.ts';
+import { folderOf, type OutcomeState, siblingOf } from '../../schema/jobNames.ts';
+import { noStream, type TakenLetter } from '../../schema/letters.ts';
+import { plainEnd } from '../../schema/plainJobs.ts';
+import { type AppendRequest, keptAppend } from '../../schema/requests.ts';
+import type { StreamId, StreamRow } from '../../schema/rows.ts';
+import type { Group } from '../../table/groups/group.ts';
+import type { QueueStats } from '../../table/jobs/stats.ts';
+import type { StreamTable } from '../../table/table.ts';
+import { appendIn, type Journal } from '../streams/journal.ts';
+import { truncate } from '../streams/lifetime.ts';
+
+/** A stream that is finished with these gets no lease, and is not cleaned up by itself. */
+export const noCleanup: FinishLimits = { keepSeconds: null, keepStreams: null };
+export const cleanUpAtOnce: FinishLimits = { keepSeconds: 0, keepStreams: null };
+
+/** A line is truncated once its queue has passed this many messages. */
+const messagesPerTruncation = 64;
+
+export class JobLifecycle {
+  readonly journal: Journal;
+  readonly table: StreamTable;
+  readonly group: Group;
+
+  constructor(journal: Journal, group: Group) {
+    this.journal = journal;
+    this.table = journal.table;
+    this.group = group;
+  }
+
+  get stats(): QueueStats {
+    return this.table.jobs.statsOf(this.group.row.name);
+  }
+
+  mark({ id }: StreamRow, job: JobMark): void {
+    this.journal.log({ kind: 'mark', id, job });
+  }
+
+  /**
+   * Returns the stream's new row, or undefined if it takes no append, for example because somebody has closed it. The limit on streams
+   * does not apply, because a schedule must go on running. A job adds at most one stream to those that clients have asked for.
+   */
+  append(
+    name: string,
+    fields: Partial<AppendRequest>,
+    messages: readonly Buffer[],
+    job?: JobMark,
+  ): StreamRow | undefined {
+    const { table, moment, limits } = this.journal;
+    const request = keptAppend(name, table.named(name) ? { ...fields, ifMissing: null } : fields);
+    const head = appendIn({ table, moment, limits: { ...limits, streams: Infinity } }, request, messages);
+    if (head) this.journal.log(Object.assign(head, { job }), messages);
+    return head && table.get(head.id);
+  }
+
+  /** Gives a job, if it is still open, the state that follows from its timer, its position and its letter. */
+  restate(id: StreamId): void {
+    const record = asOpenJob(this.table.get(id));
+    if (!record) return;
+    const { job } = record;
+    // Somebody has removed the letter, or the line in which it waited.
+    if (job.letter && !this.group.letters.isReplaying(job.letter)) return this.#close(record, 'dead', [], job.letter);
+    const state = stateOf(this.table, this.group, record);
+    if (state !== job.state) this.mark(record, withState(job, state, this.journal.moment.at));
+  }
+
+  /** Gives an open job its outcome. */
+  end(record: JobRow, state: OutcomeState, outcome: Buffer, letter?: Point): void {
+    invariant(isOpen(this.table.get(record.id)?.job), 'R89', 'a job would get a second outcome');
+    this.#close(record, state, [outcome], letter);
+    this.ended(record, state, outcome);
+  }
+  cancel(record: JobRow): void {
+    const { journal } = this;
+    if (!canEndPlainly(this.table, record.id, cancelledOutcome, journal.limits))
+      return this.end(record, 'cancelled', cancelledOutcome);
+    const { keep } = this.group.row.queue as QueueSettings;
+    journal.log(plainEnd(record.name, record.id, journal.moment.now, 'cancelled', keep), [cancelledOutcome]);
+    this.stats.outcomes.cancelled++;
+  }
+  #close(record: JobRow, state: OutcomeState, messages: readonly Buffer[], letter?: Point): void {
+    const mark = withOutcome(record.job, state, letter);
+    const finish = (this.group.row.queue as QueueSettings).keep;
+    if (!this.append(record.name, { finish }, messages, mark)) this.mark(record, mark);
+  }
+
+  /** Removes what a job has left behind. `record` is its row from when it was last open. Without a state, that has been deleted. */
+  ended(record: JobRow, state?: OutcomeState, outcome?: Buffer): void {
+    const { letter, line } = record.job;
+    if (state) this.stats.outcomes[state]++;
+    const timer = timerOf(this.table, record);
+    if (timer) this.removeTimers(timer.stream, [timer.name]);
+    if (letter && this.group.letters.isReplaying(letter)) this.takeLetters([{ ...letter, waitsIn: noStream }]);
+    if (line) this.advance(line, outcome);
+  }
+
+  removeTimers(stream: StreamId, names: readonly string[]): void {
+    const timers = names.map((name) => ({ name, value: null, ms: 0, isDelay: false }));
+    this.append((this.table.get(stream) as StreamRow).name, { timers }, []);
+  }
+
+  takeLetters(
+    taken: readonly TakenLetter[],
+    stream = this.group.letters.stream,
+    passed = this.group.letters.passed,
+  ): void {
+    this.journal.log({
+      kind: 'letters',
+      time: this.journal.moment.now,
+      group: this.group.row.id,
+      stream,
+      passed,
+      taken,
+    });
+  }
+
+  /** The stream of attempts has at most twice as many as a job remembers. */
+  addAttempts(id: StreamId, attempts: readonly Buffer[]): void {
+    const record = asJob(this.table.get(id));
+    const row = record && this.append(siblingOf(record.name, 'attempts'), { finish: noCleanup }, attempts);
+    if (!record || !row) return;
+    const { oldAttempts, hasAttempts } = record.job;
+    const isFull = row.count >= (oldAttempts ?? row.cut).count + maxAttempts;
+    if (isFull && oldAttempts && oldAttempts.offset > row.id) this.#truncate(row, oldAttempts);
+    if (isFull)
+      this.mark(record, { ...record.job, hasAttempts: true, oldAttempts: { offset: row.tail, count: row.count } });
+    else if (!hasAttempts) this.mark(record, { ...record.job, hasAttempts: true });
+  }
+
+  /** Call this when a line or its position has changed. `outcome` is that of a job which has just ended there. */
+  advance(id: StreamId, outcome: Buffer = skippedOutcome): void {
+    const { table, group } = this;
+    const line = table.get(id);
+    if (!line || line.isDeleted) return;
+    const position = group.positionIn(id);
+    const current = jobAt(table, position);
+    if (current) this.restate(current.id);
+    // Until the sweep is done, a copy without a known record may still be that of an open job.
+    if (position.lease || !isLinked(group)) return;
+    if (position.count >= line.cut.count + messagesPerTruncation) this.#truncate(line, position);
+    if (current) return;
+    const next = this.#beforeNextJob(line, position);
+    const isOver = next.count === line.count && group.letters.countWaitingIn(id) === 0;
+    if (isOver && !finishOf(line)) this.#finish(line, outcome);
+    this.reset(group.positionIn(id), next);
+  }
+
+  /** Forgets a position's failures, and moves it forward to a point. */
+  reset(position: Position, point: Point = position): void {
+    const { group, stream, isPaused, letter, error, failures, isBackingOff } = position;
+    const { offset, count } = point.count > position.count ? point : position;
+    if (count > position.count || letter || error !== null || failures > 0 || isBackingOff)
+      this.journal.log({ kind: 'position', position: { ...startOf(group, stream, offset, count), isPaused } });
+  }
+
+  #beforeNextJob(line: StreamRow, position: Position): Point {
+    for (let count = position.count; count < line.count; count++) {
+      const id = this.table.jobs.withCopy(line.id, count + 1);
+      const copy = id === undefined ? undefined : this.table.get(id)?.job?.copy;
+      if (copy) return { offset: copy.offset - 1, count };
+    }
+    return { offset: line.tail, count: line.count };
+  }
+
+  #finish(line: StreamRow, outcome: Buffer): void {
+    if (folderOf(line.name) === 'schedules') {
+      if (line.count > 0) this.append(line.name, { finish: noCleanup }, [repeatable(outcome)]);
+      return;
+    }
+    // A delayed job keeps its sequence from being deleted, but must not keep the values of the earlier jobs.
+    if (line.count > line.cut.count && this.table.timers.hasAny(line.id))
+      this.#truncate(line, { offset: line.tail, count: line.count });
+    this.append(line.name, { finish: cleanUpAtOnce }, []);
+  }
+
+  #truncate({ id, name }: StreamRow, { offset, count }: Point): void {
+    const request = { kind: 'truncate', id, name, cut: { offset, count } } as const;
+    const head = truncate(this.table, this.table.get(id) as StreamRow, request, this.journal.moment.now);
+    if (typeof head !== 'string') this.journal.log(head);
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * Puts a job's mark into the append that adds or ends it, whoever has asked for that (R89). So a job that simply succeeds needs no
+ * further operation.
+ */
+import type { Lamport } from '../../../protocol/epoch.ts';
+import { objectIn } from '../../../protocol/formats/json.ts';
+import { isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
+import { isLinked, queueOf } from '../../reading/jobState.ts';
+import { isOpen, type JobMark, plainMark, unknownLine, withOutcome, withState } from '../../schema/jobMarks.ts';
+import { folderOf, ownTimer, siblingOf } from '../../schema/jobNames.ts';
+import type { AppendOperation, Operation } from '../../schema/operations.ts';
+import type { StreamRow } from '../../schema/rows.ts';
+import type { Step } from '../../schema/steps.ts';
+import type { StreamTable } from '../../table/table.ts';
+import { cleanUpAtOnce, noCleanup } from './lifecycle.ts';
+
+/** Call this on a write that has just been decided. It changes the operations in place. */
+export function markAppends(table: StreamTable, steps: readonly Step<Operation>[], at: Lamport): void {
+  for (const { head, messages } of steps) {
+    if (head.kind !== 'append' || head.job || messages.length === 0) continue;
+    const group = queueOf(table, head.name);
+    if (!group) continue;
+    const folder = folderOf(head.name);
+    if (folder === 'progress') tieToJob(head, table.named(siblingOf(head.name)));
+    if (folder) continue;
+    const before = head.settings ? undefined : table.get(head.id);
+    Object.assign(head, { job: markAfter(before, head, messages.at(-1) as Buffer, isLinked(group), at) });
+  }
+}
+
+/** Progress is deleted with its job, and not before. A worker that has stalled may still report some when the job is gone. */
+function tieToJob(progress: AppendOperation, record: StreamRow | undefined): void {
+  if (record?.job) Object.assign(progress, { finish: noCleanup });
+  else if (!record && progress.finish) Object.assign(progress, { finish: cleanUpAtOnce });
+}
+
+function markAfter(
+  before: StreamRow | undefined,
+  head: AppendOperation,
+  message: Buffer,
+  isSwept: boolean,
+  at: Lamport,
+): JobMark | undefined {
+  const mark = before?.job;
+  const outcome = outcomeStateOf(message);
+  if (outcome) return withOutcome(mark, outcome, outcome === 'dead' ? mark?.letter : undefined);
+  // Only its first message can tell whether an older job has a sequence.
+  if (!mark) return before?.count && !isSwept ? undefined : markOfNewJob(head, message);
+  if (!isOpen(mark)) return { ...mark, ...markOfNewJob(head, message), since: at, letter: undefined };
+  const due = mark.state === 'delayed' ? withState(mark, 'waiting', at) : mark;
+  // A job runs where its copy arrives, even if it names a sequence.
+  return mark.line !== undefined && !mark.copy && !mark.letter && !head.finish && !isWake(message)
+    ? { ...due, line: undefined }
+    : due;
+}
+
+/** The record of a job with a delay or a sequence is finished from the start, so that no worker takes the job from there. */
+export function markOfNewJob({ finish, timers }: AppendOperation, message: Buffer): JobMark {
+  if (!finish) return plainMark('waiting');
+  const state = timers.some(({ name, value }) => name === ownTimer && value !== null) ? 'delayed' : 'waiting';
+  return timers.length === 0 || textOf(objectIn(message).sequence) ? { state, line: unknownLine } : plainMark(state);
+}

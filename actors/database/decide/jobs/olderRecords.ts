@@ -1,0 +1,80 @@
+/** Classifies a record that the sweep has found without a mark, from its messages (R93). */
+import { objectIn } from '../../../protocol/formats/json.ts';
+import type { Task } from '../../../protocol/task.ts';
+import { runFlagIn } from '../../reading/jobCleanup.ts';
+import { digestOf, isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
+import { type JobRow, stateOf, timerOf } from '../../reading/jobState.ts';
+import { type JobMark, plainMark, unknownLine } from '../../schema/jobMarks.ts';
+import { lastPartOf, type OutcomeState, siblingOf, streamOf } from '../../schema/jobNames.ts';
+import { maxTextBytes } from '../../schema/limits.ts';
+import type { StreamId, StreamRow } from '../../schema/rows.ts';
+import { stateAt } from '../../table/jobs/table.ts';
+import type { ChorePorts } from '../streams/journal.ts';
+import type { JobLifecycle } from './lifecycle.ts';
+
+/** What the messages of a record say. */
+interface Findings {
+  readonly outcome?: OutcomeState;
+  /** The name of the job's line. */
+  readonly line?: string | undefined;
+  readonly digest?: number | undefined;
+  readonly unique?: string | undefined;
+  readonly isRun?: boolean;
+}
+
+/** The id of a run is `NAME@TIME`, or `~NUMBER` if that is too long or taken. */
+const possibleRunId = /@\d|^~/;
+
+/** Returns undefined if the record has a mark, or if none of its messages is left. */
+export function* findingsOf(
+  { committed, read }: ChorePorts,
+  queue: string,
+  id: StreamId,
+  isRestored: boolean,
+): Task<Findings | undefined> {
+  const row = committed.get(id);
+  if (!row || row.job || row.count === 0) return undefined;
+  const { count, cut, tail, finish } = row;
+  const hasTimer = committed.timers.hasAny(id);
+  // That is a plain job, and only a restored one can have a unique key.
+  if (count === 1 && !finish && !isRestored) return {};
+  const [last] = yield* read(id, tail - 1, 1);
+  const outcome = last && outcomeStateOf(last.value);
+  if (outcome && !possibleRunId.test(lastPartOf(row.name))) return { outcome };
+  const [first] = count === 1 ? [last] : yield* read(id, cut.offset, 1);
+  const fields = first ? objectIn(first.value) : {};
+  const schedule = finish && textOf(fields.schedule);
+  const isRun = Boolean(schedule);
+  if (outcome) return { outcome, isRun };
+  if (!first) return finish?.count === count ? undefined : {};
+  // A record that a replay has created gets its line from its letter.
+  if (textOf(fields.replay_of)) return { isRun };
+  if (schedule) return { line: streamOf(queue, schedule, 'schedules'), digest: digestOf(first.value), isRun };
+  const unique = textOf(fields.unique);
+  const sequence = textOf(fields.sequence);
+  const hasOwnCopy = finish?.count !== count && !(last && isWake(last.value));
+  if (hasOwnCopy || (!sequence && (count > 1 || hasTimer))) return { unique };
+  return { line: streamOf(queue, sequence ?? '', 'sequences'), unique };
+}
+
+export function markFor({ table, group, journal }: JobLifecycle, row: StreamRow, found: Findings): JobMark {
+  const runFlag = found.isRun && runFlagIn(journal.moment.format);
+  if (found.outcome) return runFlag ? { state: found.outcome, ...runFlag } : plainMark(found.outcome);
+  const { digest, unique } = found;
+  const lineRow = found.line === undefined ? undefined : table.named(found.line);
+  const line = found.line === undefined ? undefined : (lineRow?.id ?? unknownLine);
+  // A schedule has only one unfinished run, which is the next message in its line.
+  const position = digest !== undefined && lineRow ? group.positionIn(lineRow.id) : undefined;
+  const copy =
+    position && position.count < (lineRow?.count ?? 0)
+      ? { offset: position.offset + 1, count: position.count + 1 }
+      : undefined;
+  const mark: JobMark = { state: 'waiting', line, copy, digest, ...runFlag };
+  const record: JobRow = { ...row, job: mark };
+  const state =
+    line === undefined && !timerOf(table, record) ? stateAt(group.positionIn(row.id)) : stateOf(table, group, record);
+  const hasStarted = (state !== 'waiting' && state !== 'delayed') || table.named(siblingOf(row.name, 'attempts'));
+  const isFree =
+    unique && Buffer.byteLength(unique) <= maxTextBytes && table.jobs.withKey(group.row.name, unique) === undefined;
+  return { ...mark, state, unique: isFree && !hasStarted ? unique : undefined };
+}

@@ -1,0 +1,217 @@
+/**
+ * Finds the streams that have expired (R47), or are finished and beyond their limits (R86, R103). The leader sweeps the table slowly,
+ * and watches only those that may expire soon.
+ *
+ * A time to live counts on the *stream clock*, in milliseconds. Each use of such a stream logs its reading, and a new leader goes
+ * on from the newest one. So it never runs faster than real time, whatever the wall clocks do.
+ */
+
+import { Heap } from '../../collections/heap.ts';
+import { canCountJobs, limitsOf, queueOfRecord, raisedLimits } from '../../reading/jobCleanup.ts';
+import { type FinishLimits, finishGraceMs } from '../../schema/finish.ts';
+import { isOpen } from '../../schema/jobMarks.ts';
+import { formatOfSharedLeases } from '../../schema/limits.ts';
+import type { Stream } from '../../schema/packing.ts';
+import type { StreamId, StreamRow } from '../../schema/rows.ts';
+import { type NameRange, type PlainJob, rangeBelow } from '../../table/streams/streamMap.ts';
+import type { StreamTable } from '../../table/table.ts';
+import { type Clocks, type Counted, Surplus } from './surplus.ts';
+
+/** A node reports reads at most this often. The leader adds the same time to each deadline, so that no read is overlooked. */
+export const slackMsOf = (ttlSeconds: number): number => Math.min(60_000, ttlSeconds * 250);
+
+export const canExpire = ({ isDeleted, settings: { ttlSeconds, expiresAt } }: StreamRow): boolean =>
+  !isDeleted && (ttlSeconds !== null || expiresAt !== null);
+
+type Obligations = Pick<StreamTable, 'timers' | 'groups'>;
+
+/**
+ * Whether the stream holds something that would be lost with it: a pending timer (R71), a job that is being replayed (R91), or a group's
+ * pause (R73). Leaders of 0.9.0 do not look at pauses, so those count only from log format 7. Otherwise the outcome would depend on which
+ * node leads.
+ */
+function isPinned({ timers, groups }: Obligations, { id, name, job }: StreamRow, format: number): boolean {
+  if (timers.hasAny(id) || (job?.letter && isOpen(job))) return true;
+  return format >= formatOfSharedLeases && groups.covering(name).some((group) => group.held.get(id)?.isPaused);
+}
+
+/** Whether the stream is pinned, or a group has not handled all of it (R57) or still counts a revoked lease on it (R88). */
+export const isBusy = (table: Obligations, stream: Stream, format: number): boolean =>
+  isPinned(table, stream.row, format) ||
+  table.groups
+    .covering(stream.row.name)
+    .some((group) => group.lagOf(stream) > 0 || group.held.get(stream.row.id)?.lease?.isRevoked);
+
+/** One sweep over five million streams takes about this long. */
+const horizonMs = 300_000;
+const stepEveryMs = 50;
+/** The shortest rest between two sweeps. In a small table, it bounds the effect of a step of the wall clock. */
+const minRestMs = 10_000;
+/** A larger table is swept for a tenth of the time, as long as each stream is still seen once within the horizon. */
+const restMsAfter = (sweepMs: number): number => Math.max(minRestMs, Math.min(9 * sweepMs, horizonMs - 2 * sweepMs));
+/** When streams expire all the time, those of this long share an entry. Otherwise every client's batch would wait for one. */
+const gatherMs = 100;
+const minRecheckMs = 1_000;
+
+const keptMsOf = (limits: FinishLimits | null | undefined): number =>
+  limits?.keepSeconds == null ? Number.POSITIVE_INFINITY : Math.max(finishGraceMs, limits.keepSeconds * 1000);
+
+interface Check {
+  readonly id: StreamId;
+  readonly at: number;
+}
+
+export class Expiry {
+  readonly #table: StreamTable;
+  readonly #sweepRows: number;
+  /** Before format 6, rows cannot say when they were used, so each leader remembers that for itself. */
+  readonly #usedAt: Map<StreamId, number> | undefined;
+  readonly #checks = new Map<StreamId, Check>();
+  readonly #heap = new Heap<Check>(
+    (a, b) => a.at < b.at,
+    (check) => this.#checks.get(check.id) === check,
+  );
+  readonly #surplus = new Surplus();
+  #unswept: NameRange | null = null;
+  #stepAt = 0;
+  #sweepBeganAt = 0;
+  #gathersUntil = 0;
+  /** Whether a stream with a time to live has been seen since the last sweep began, and whether the sweep before that saw one. */
+  #seesTtl = true;
+  #sawTtl = true;
+
+  constructor(table: StreamTable, sweepRows: number, isUseLogged: boolean) {
+    this.#table = table;
+    this.#sweepRows = sweepRows;
+    this.#usedAt = isUseLogged ? undefined : new Map();
+  }
+
+  /** The stream was created, changed, written to or read. */
+  used(row: StreamRow, clocks: Clocks): void {
+    if (canExpire(row)) this.#usedAt?.set(row.id, clocks.clock);
+    this.#watch(row, clocks);
+  }
+  /** This is `used` for a plain job that has got its outcome. */
+  ended({ id, prefix, time, tail, keep }: PlainJob, clocks: Clocks): void {
+    this.#checkIn(id, keptMsOf(keep) + time - clocks.wallNow, clocks.clock);
+    this.#surplus.note({ id, name: prefix, time, job: null }, tail, keep?.keepStreams, clocks.clock);
+  }
+  /** The stream got an append that does not finish it. If that had no message, the next sweep counts the stream again. */
+  appended(id: StreamId): void {
+    this.#surplus.forget(id);
+  }
+  deleted(id: StreamId): void {
+    this.#usedAt?.delete(id);
+    this.#checks.delete(id);
+    this.#surplus.forget(id);
+  }
+
+  /** Only a time to live runs on the stream clock. Finished streams and fixed expiry times go by the wall clock. */
+  get needsClock(): boolean {
+    return this.#table.expiring > 0 && (this.#seesTtl || (this.#sawTtl && this.#unswept !== null));
+  }
+
+  /** How long it is until `isDue` may hold, but at least the time between two steps of a sweep. */
+  idleMs(clocks: Clocks): number {
+    const { clock } = clocks;
+    const dueAt = Math.min(this.#stepAt, this.#heap.first?.at ?? this.#stepAt, clock + this.#surplus.idleMs(clocks));
+    return Math.max(stepEveryMs, dueAt - clock, this.#gathersUntil - clock);
+  }
+
+  isDue(clocks: Clocks): boolean {
+    const { clock } = clocks;
+    if (this.#table.expiring === 0 || clock < this.#gathersUntil) return false;
+    if (this.#surplus.firstAt(clocks) !== undefined) return true;
+    return clock >= Math.min(this.#stepAt, this.#heap.first?.at ?? this.#stepAt);
+  }
+
+  /** Looks at up to `max` streams, and returns those that have expired. Only a fixed expiry time ignores a group's lag. */
+  takeExpired(clocks: Clocks, max: number, format = formatOfSharedLeases): StreamId[] {
+    const [table, { clock }] = [this.#table, clocks];
+    const expired: StreamId[] = [];
+    if (!this.isDue(clocks)) return expired;
+    if (clock >= this.#stepAt) this.#sweep(clocks);
+    for (let seen = 0; seen < max && (this.#heap.first?.at ?? Number.POSITIVE_INFINITY) <= clock; seen++) {
+      const { id } = this.#heap.takeFirst() as Check;
+      this.#checks.delete(id);
+      const stream = table.streams.get(id);
+      if (!stream) continue;
+      const { row } = stream;
+      const { expiresAt } = row.settings;
+      const waitsForLag = expiresAt === null || Date.parse(expiresAt) > clocks.wallNow;
+      if (this.#leftMsOf(row, clocks) > 0) this.#watch(row, clocks);
+      else if (waitsForLag ? isBusy(table, stream, format) : isPinned(table, row, format)) this.#checkAgain(row, clock);
+      else {
+        this.#surplus.forget(id);
+        expired.push(id);
+      }
+    }
+    this.#takeSurplus(expired, clocks, max, format);
+    if (expired.length > 0 && !this.isDue(clocks)) this.#gathersUntil = clock + gatherMs;
+    return expired;
+  }
+
+  /** A stream that is only finished is left to the next sweep, because millions of those may wait for their timers. */
+  #checkAgain(row: StreamRow, clock: number): void {
+    if (canExpire(row)) this.#checkIn(row.id, Math.max(minRecheckMs, (row.settings.ttlSeconds ?? 0) * 1000), clock);
+  }
+
+  /** If a stream stays, the next sweep counts it again. */
+  #takeSurplus(expired: StreamId[], clocks: Clocks, max: number, format: number): void {
+    for (let seen = expired.length; seen < max; seen++) {
+      const first = this.#surplus.firstAt(clocks);
+      if (!first) return;
+      this.#surplus.forget(first.id);
+      if (this.#mayDelete(first, format)) expired.push(first.id);
+    }
+  }
+  /** It must be idle, and its queue must not have raised the limit since it was counted. */
+  #mayDelete({ id, list }: Counted, format: number): boolean {
+    const table = this.#table;
+    const queue = queueOfRecord(table, list.folder);
+    if (!canCountJobs(queue, format)) return false;
+    const job = table.streams.plainJob(id);
+    if (job?.keep && table.groups.soleReaderOf(job.prefix)?.letters.countWaitingIn(id) === 0)
+      return raisedLimits(queue, job.keep, job.tail).keepStreams === list.max;
+    const stream = table.streams.get(id);
+    return !!stream && limitsOf(table, stream.row)?.keepStreams === list.max && !isBusy(table, stream, format);
+  }
+
+  #sweep(clocks: Clocks): void {
+    if (!this.#unswept) {
+      this.#sweepBeganAt = clocks.clock;
+      this.#sawTtl = this.#seesTtl;
+      this.#seesTtl = false;
+    }
+    const { streams, rest } = this.#table.streams.step(this.#unswept ?? rangeBelow(''), this.#sweepRows);
+    for (const { row } of streams) this.#watch(row, clocks);
+    this.#unswept = rest;
+    this.#stepAt = clocks.clock + (rest ? stepEveryMs : restMsAfter(clocks.clock - this.#sweepBeganAt));
+  }
+
+  #leftMsOf(row: StreamRow, clocks: Clocks): number {
+    const keptMs = keptMsOf(limitsOf(this.#table, row));
+    return Math.min(row.time + keptMs - clocks.wallNow, this.#lifeLeftMsOf(row, clocks));
+  }
+  #lifeLeftMsOf(row: StreamRow, { clock, wallNow }: Clocks): number {
+    if (!canExpire(row)) return Number.POSITIVE_INFINITY;
+    const { ttlSeconds, expiresAt } = row.settings;
+    if (ttlSeconds === null) return Date.parse(expiresAt ?? '') - wallNow;
+    return (this.#usedAt?.get(row.id) ?? row.usedAt) + ttlSeconds * 1000 + slackMsOf(ttlSeconds) - clock;
+  }
+  #watch(row: StreamRow, clocks: Clocks): void {
+    const { clock } = clocks;
+    // A stream stays while it has a timer, and the end of that is a use. So its time to live is not running.
+    if (canExpire(row) && row.settings.ttlSeconds !== null && !this.#table.timers.hasAny(row.id)) this.#seesTtl = true;
+    this.#checkIn(row.id, this.#leftMsOf(row, clocks), clock);
+    if (row.finish && !row.isDeleted)
+      this.#surplus.note(row, row.finish.at, limitsOf(this.#table, row)?.keepStreams, clock);
+  }
+  /** A check that comes too early does no harm, so an earlier one stays. */
+  #checkIn(id: StreamId, ms: number, clock: number): void {
+    const check = { id, at: clock + Math.max(0, ms) };
+    if (ms > horizonMs || (this.#checks.get(id)?.at ?? Number.POSITIVE_INFINITY) <= check.at) return;
+    this.#checks.set(id, check);
+    this.#heap.add(check);
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * The limits by which a finished job is deleted (R103). Pure.
+ *
+ * A record holds the limits that its queue had when the job finished. Rewriting millions of records would take a long time, so a queue
+ * remembers when its limits were raised instead.
+ */
+import type { Lamport } from '../../protocol/epoch.ts';
+import { type FinishLimits, finishOf } from '../schema/finish.ts';
+import type { Moment } from '../schema/groupRows.ts';
+import { maxRaises, type QueueSettings, type Raise } from '../schema/jobMarks.ts';
+import { folderOf, queueNameOf } from '../schema/jobNames.ts';
+import { formatOfQueueCleanup } from '../schema/limits.ts';
+import type { StreamRow } from '../schema/rows.ts';
+import { queueNamed, type Table } from './jobState.ts';
+
+const higher = (a: number | null, b: number | null): number | null =>
+  a === null || b === null ? null : Math.max(a, b);
+
+const higherLimits = (a: FinishLimits, b: FinishLimits): FinishLimits => ({
+  keepSeconds: higher(a.keepSeconds, b.keepSeconds),
+  keepStreams: higher(a.keepStreams, b.keepStreams),
+});
+
+/** Whether either limit of `a` is higher than that of `b`. */
+const exceeds = (a: FinishLimits, b: FinishLimits): boolean =>
+  higher(a.keepSeconds, b.keepSeconds) !== b.keepSeconds || higher(a.keepStreams, b.keepStreams) !== b.keepStreams;
+
+/** A queue's settings once it has been given these limits. */
+export function withLimits(queue: QueueSettings, keep: FinishLimits, { at, format }: Moment): QueueSettings {
+  if (format < formatOfQueueCleanup || !exceeds(keep, queue.keep)) return { ...queue, keep };
+  const stillHigher = queue.raises?.filter((raise) => exceeds(raise.keep, keep)) ?? [];
+  return { ...queue, keep, raises: bounded([...stillHigher, { at, keep }]) };
+}
+
+/** Joining the two oldest raises keeps some jobs for longer than was asked, but none for less. */
+function bounded(raises: readonly Raise[]): readonly Raise[] {
+  if (raises.length <= maxRaises) return raises;
+  const [first, second] = raises as [Raise, Raise];
+  return [{ at: second.at, keep: higherLimits(first.keep, second.keep) }, ...raises.slice(2)];
+}
+
+/** The settings of the queue in which this stream is a job's record. The record need not have its mark yet. */
+export const queueOfRecord = (table: Pick<Table, 'groups'>, stream: string): QueueSettings | undefined =>
+  folderOf(stream) ? undefined : queueNamed(table, queueNameOf(stream))?.row.queue;
+
+/** The limits that hold for a stream which was finished with `own` at that time. */
+export function raisedLimits(queue: QueueSettings | undefined, own: FinishLimits, finishedAt: Lamport): FinishLimits {
+  let limits = own;
+  for (const { at, keep } of queue?.raises ?? []) if (at > finishedAt) limits = higherLimits(limits, keep);
+  return limits;
+}
+
+/** The limits that hold for any stream now, or null unless it is finished. */
+export function limitsOf(table: Pick<Table, 'groups'>, row: StreamRow): FinishLimits | null {
+  const finish = row.isDeleted ? null : finishOf(row);
+  return finish && raisedLimits(queueOfRecord(table, row.name), finish, finish.at);
+}
+
+/** The records that a restore writes have no marks at first, so the runs of schedules cannot be told from the other jobs. */
+export const canCountJobs = (queue: QueueSettings | undefined, format: number): boolean =>
+  format < formatOfQueueCleanup || (queue?.phase !== 'suspended' && queue?.phase !== 'restored');
+
+/** What a run of a schedule has in its mark, in this log format. */
+export const runFlagIn = (format: number): { readonly isRun?: true } =>
+  format >= formatOfQueueCleanup ? { isRun: true } : {};

@@ -1,0 +1,252 @@
+/**
+ * A group's limits on concurrency and rate, and the holds that its workers ask for (R84). Times are on the stream clock (R47).
+ *
+ * A message counts against a rate from its grant until `perMs` after its start. Until a worker has told us that start, the message is
+ * *reserved*. So no window has more starts than the limit, however long a lease travels or waits in a worker.
+ */
+import type { Lamport } from '../../protocol/epoch.ts';
+import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import {
+  readList,
+  readNumber,
+  readOptional,
+  readText,
+  writeList,
+  writeNumber,
+  writeOptional,
+  writeText,
+} from './rows.ts';
+
+/** A field that is 0 sets no limit. `max` and `perMs` go together. */
+export interface Limit {
+  readonly concurrency: number;
+  readonly max: number;
+  readonly perMs: number;
+}
+export const noLimit: Limit = { concurrency: 0, max: 0, perMs: 0 };
+export const limitBounds = {
+  concurrency: 1_000_000,
+  max: 1_000_000_000,
+  minPerMs: 10,
+  maxPerMs: 31 * 86_400_000,
+} as const;
+export const isLimit = ({ concurrency, max }: Limit): boolean => concurrency + max > 0;
+
+export interface Limits {
+  readonly limit: Limit;
+  /** It holds for each tenant, but not for the streams without one. */
+  readonly tenantLimit: Limit;
+}
+
+/** The leases of a group or a tenant, and their reserved messages. */
+export interface Usage {
+  leased: number;
+  reserved: number;
+}
+
+export const holdScopes = ['group', 'tenant'] as const;
+export type HoldScope = (typeof holdScopes)[number];
+
+/** What an operation on a lease adds to the windows. */
+export interface Charge {
+  readonly clock: number;
+  readonly tenant: string;
+  /** This many messages have started, the last of them no later than `at`. */
+  readonly count: number;
+  readonly at: number;
+  readonly hold: { readonly scope: HoldScope; readonly until: number } | null;
+}
+
+/** The recent starts of a tenant, or with null, of the whole group. */
+export interface WindowRow {
+  readonly group: Lamport;
+  readonly tenant: string | null;
+  readonly heldUntil: number;
+  /** Pairs of a time and a number of starts, oldest first. */
+  readonly starts: readonly number[];
+}
+
+/** What keeps a lease from being granted, and until when at the latest. */
+export interface Obstacle {
+  readonly kind: 'concurrency' | 'rate' | 'hold';
+  readonly until: number;
+}
+
+/** Starts are rounded up to this share of the window, which bounds its size. */
+const slotsInWindow = 128;
+/** All messages of a lease count from the start of its last one. So a lease gets only a small share of a rate. */
+const leasesInWindow = 32;
+
+class Window {
+  heldUntil: number;
+  readonly starts: number[];
+  #total = 0;
+
+  constructor(row?: WindowRow) {
+    this.heldUntil = row?.heldUntil ?? 0;
+    this.starts = [...(row?.starts ?? [])];
+    for (let i = 1; i < this.starts.length; i += 2) this.#total += this.starts[i] as number;
+  }
+
+  /** The place of the oldest starts that still count. */
+  #firstAfter(time: number): number {
+    let i = 0;
+    while ((this.starts[i] ?? Infinity) <= time) i += 2;
+    return i;
+  }
+  countAfter(time: number): number {
+    let count = this.#total;
+    for (let i = this.#firstAfter(time); i > 0; i -= 2) count -= this.starts[i - 1] as number;
+    return count;
+  }
+  oldestAfter(time: number): number {
+    return this.starts[this.#firstAfter(time)] ?? Infinity;
+  }
+  endOf({ perMs }: Limit): number {
+    return Math.max(this.heldUntil, this.starts.length > 0 ? (this.starts.at(-2) as number) + perMs : 0);
+  }
+
+  add({ clock, count, at }: Charge, { perMs }: Limit): void {
+    const { starts } = this;
+    this.#total = this.countAfter(clock - perMs) + count;
+    starts.splice(0, this.#firstAfter(clock - perMs));
+    const slotMs = Math.ceil(perMs / slotsInWindow);
+    const time = Math.ceil(at / slotMs) * slotMs;
+    let i = starts.length;
+    while (i > 0 && (starts[i - 2] as number) > time) i -= 2;
+    if (starts[i - 2] === time) starts[i - 1] = (starts[i - 1] as number) + count;
+    else starts.splice(i, 0, time, count);
+  }
+}
+
+export class Limiter {
+  readonly #group: Lamport;
+  readonly #limits: () => Limits;
+  readonly #noteChange: () => void;
+  readonly #windows = new Map<string | null, Window>();
+  #tidyAt = 1_000;
+  /** When the last window closes, and when the last hold ends. */
+  openUntil = 0;
+  heldUntil = 0;
+
+  constructor(group: Lamport, limits: () => Limits, noteChange: () => void = () => {}) {
+    this.#group = group;
+    this.#limits = limits;
+    this.#noteChange = noteChange;
+  }
+
+  limitOf(tenant: string | null): Limit {
+    if (tenant === null) return this.#limits().limit;
+    return tenant === '' ? noLimit : this.#limits().tenantLimit;
+  }
+  startsOf(tenant: string | null, clock: number): number {
+    return this.#windows.get(tenant)?.countAfter(clock - this.limitOf(tenant).perMs) ?? 0;
+  }
+
+  /** The most messages that the next lease may have, or what it must wait for. */
+  allowanceOf(tenant: string | null, { leased, reserved }: Usage, clock: number): number | Obstacle {
+    const { concurrency, max, perMs } = this.limitOf(tenant);
+    const window = this.#windows.get(tenant);
+    if (window && window.heldUntil > clock) return { kind: 'hold', until: window.heldUntil };
+    if (concurrency > 0 && leased >= concurrency) return { kind: 'concurrency', until: Infinity };
+    if (max === 0) return Infinity;
+    const free = max - reserved - (window?.countAfter(clock - perMs) ?? 0);
+    if (free > 0) return Math.min(free, Math.ceil(max / leasesInWindow));
+    return { kind: 'rate', until: (window?.oldestAfter(clock - perMs) ?? Infinity) + perMs };
+  }
+
+  charge(charge: Charge): void {
+    const { tenant, count, hold, clock } = charge;
+    for (const scope of count > 0 ? [null, tenant] : []) {
+      const limit = this.limitOf(scope);
+      if (limit.max > 0) this.#change(scope, (window) => window.add(charge, limit));
+    }
+    if (hold)
+      this.#change(hold.scope === 'group' ? null : tenant, (window) => {
+        window.heldUntil = Math.max(window.heldUntil, hold.until);
+      });
+    if (this.#windows.size >= this.#tidyAt) this.tidy(clock);
+  }
+
+  #change(
+    tenant: string | null,
+    change: (window: Window) => void,
+    window = this.#windows.get(tenant) ?? new Window(),
+  ): void {
+    this.#noteChange();
+    change(window);
+    this.#windows.set(tenant, window);
+    this.openUntil = Math.max(this.openUntil, window.endOf(this.limitOf(tenant)));
+    this.heldUntil = Math.max(this.heldUntil, window.heldUntil);
+  }
+
+  endHolds(): void {
+    for (const window of this.#windows.values()) window.heldUntil = 0;
+    this.heldUntil = 0;
+  }
+
+  /** Forgets the windows that have closed, so that an idle tenant costs nothing. */
+  tidy(clock: number): void {
+    for (const [tenant, window] of this.#windows)
+      if (window.endOf(this.limitOf(tenant)) <= clock) this.#windows.delete(tenant);
+    this.#tidyAt = 2 * this.#windows.size + 1_000;
+    this.#noteChange();
+  }
+
+  get hasWindows(): boolean {
+    return this.#windows.size > 0;
+  }
+  get tenants(): (string | null)[] {
+    return [...this.#windows.keys()];
+  }
+  rowOf(tenant: string | null): WindowRow {
+    const window = this.#windows.get(tenant);
+    return { group: this.#group, tenant, heldUntil: window?.heldUntil ?? 0, starts: window?.starts.slice() ?? [] };
+  }
+  restore(row: WindowRow): void {
+    this.#change(row.tenant, () => {}, new Window(row));
+  }
+}
+
+// ------------------------------------------------------------------------------------------------------- encoding
+
+export const writeLimit = (out: ByteWriter, { concurrency, max, perMs }: Limit): void =>
+  void out.varint(concurrency).varint(max).varint(perMs);
+export function readLimit(from: ByteReader): Limit {
+  const limit = { concurrency: from.varint(), max: from.varint(), perMs: from.varint() };
+  if ((limit.max === 0) !== (limit.perMs === 0)) from.fail();
+  return limit;
+}
+
+export function readHoldScope(from: ByteReader): HoldScope {
+  const scope = holdScopes[from.u8()];
+  if (!scope) from.fail();
+  return scope ?? 'group';
+}
+
+export function writeCharge(out: ByteWriter, { clock, tenant, count, at, hold }: Charge): void {
+  out.varint(clock).text(tenant).varint(count).varint(at);
+  writeOptional(out, hold, (_, { scope, until }) => out.u8(holdScopes.indexOf(scope)).varint(until));
+}
+export const readCharge = (from: ByteReader): Charge => ({
+  clock: from.varint(),
+  tenant: readText(from),
+  count: from.varint(),
+  at: from.varint(),
+  hold: readOptional(from, () => ({ scope: readHoldScope(from), until: from.varint() })),
+});
+
+export function writeWindow(out: ByteWriter, { group, tenant, heldUntil, starts }: WindowRow): void {
+  writeOptional(out.varint(group), tenant, writeText);
+  writeList(out.varint(heldUntil), starts, writeNumber);
+}
+export function readWindow(from: ByteReader): WindowRow {
+  const row = {
+    group: from.varint(),
+    tenant: readOptional(from, readText),
+    heldUntil: from.varint(),
+    starts: readList(from, readNumber),
+  };
+  if (row.starts.length % 2 > 0) from.fail();
+  return row;
+}

@@ -1,0 +1,392 @@
+/**
+ * The operations that the leader logs for streams. They are results: their conditions have been checked and left out (R43).
+ *
+ * An operation says everything about its effect on each row, so applying it never looks at another row. A node that starts in
+ * the middle of a checkpoint knows only some of the streams, and must still keep those right (R49).
+ *
+ * The fields of format 6 come last, and are left out while they are empty. So an operation without them is one of format 5.
+ */
+
+import type { Lamport } from '../../protocol/epoch.ts';
+import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { type Erasures, readErasures, writeErasures } from './erasures.ts';
+import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
+import { readWindow, type WindowRow, writeWindow } from './groupLimits.ts';
+import { type GroupOperation, groupOperationCodecs, groupRefusalReasons } from './groupOperations.ts';
+import {
+  type GroupRow,
+  type Position,
+  readGroup,
+  readPoint,
+  readPosition,
+  writeGroup,
+  writePoint,
+  writePosition,
+} from './groupRows.ts';
+import { type JobMark, readMark, writeMark } from './jobMarks.ts';
+import { type GroupsSummary, readLettersRow, writeLettersRow } from './letters.ts';
+import {
+  type Copy,
+  given,
+  type Producer,
+  type ProducerRow,
+  type Routing,
+  readCopy,
+  readList,
+  readNumber,
+  readOptional,
+  readProducer,
+  readProducerRow,
+  readRouting,
+  readRow,
+  readSettings,
+  readText,
+  type Settings,
+  type StreamId,
+  type StreamRow,
+  writeCopy,
+  writeList,
+  writeNumber,
+  writeOptional,
+  writeProducer,
+  writeProducerRow,
+  writeRouting,
+  writeRow,
+  writeSettings,
+  writeText,
+} from './rows.ts';
+import { type Shorthand, shorthandCodecs } from './slotOperations.ts';
+import { StepCodec } from './steps.ts';
+import {
+  noTimers,
+  readTimer,
+  readTimerChange,
+  type Timer,
+  type TimerChange,
+  writeTimer,
+  writeTimerChange,
+} from './timers.ts';
+
+export interface AppendOperation {
+  readonly kind: 'append';
+  readonly name: string;
+  readonly id: StreamId;
+  /** The stream's tail and message count before this write. Readers follow them to find earlier writes and gaps (R50). */
+  readonly previous: Lamport;
+  readonly earlier: number;
+  /** Set if this operation creates the stream. */
+  readonly settings: Settings | null;
+  readonly close: boolean;
+  readonly producer: Producer | null;
+  readonly seq: string | null;
+  /** The leader's wall time in milliseconds, or 0 before format 6 (R75). */
+  readonly time: number;
+  readonly timers: readonly TimerChange[];
+  /** The stream clock, if the stream has a time to live (R47). */
+  readonly usedAt: number;
+  /** Set if this operation makes an existing stream a kept one. */
+  readonly keeps: boolean;
+  /** Set if this operation changes the routing of an existing stream. */
+  readonly routing?: Routing | undefined;
+  /** If a schedule appends the message, the time for which it was planned. */
+  readonly due?: number | undefined;
+  /** Set if this operation finishes the stream (R86). */
+  readonly finish?: FinishLimits | undefined;
+  /** The mark that the stream has from now on. Without one, messages remove the old mark, which may no longer be true (R89). */
+  readonly job?: JobMark | undefined;
+}
+
+export interface DeleteOperation {
+  readonly kind: 'delete';
+  readonly id: StreamId;
+  /** The rows that leave the table: none if the stream has forks, otherwise its own and those of deleted sources it held. */
+  readonly removed: readonly StreamId[];
+  readonly time: number;
+}
+
+export interface TruncateOperation extends Pick<StreamRow, 'id' | 'cut' | 'bytes'> {
+  readonly kind: 'truncate';
+  readonly time: number;
+  /** The leader has measured the stream's finished dead letters. It needs log format 8. */
+  readonly settledBytes?: number;
+}
+
+/** The order of these reasons is part of the log format. The first three mean that there was nothing to do. */
+export const refusalReasons = [
+  'alreadyCreated',
+  'alreadyClosed',
+  'alreadyAppended',
+  'notFound',
+  'deleted',
+  'settingsDiffer',
+  'closed',
+  'typeDiffers',
+  'staleEpoch',
+  'epochNotFromZero',
+  'sequenceGap',
+  'seqNotHigher',
+  'offsetConflict',
+  'sourceNotFound',
+  'sourceDeleted',
+  'forkBeyondTail',
+  'tooManyStreams',
+  'forkTooDeep',
+  'streamFull',
+  ...groupRefusalReasons,
+  'tooManyTimers',
+  'partlyGone',
+  'hasForks',
+  'notIdle',
+  'tenantDiffers',
+  'timerNotPending',
+  'queueNotReady',
+  'queueUnavailable',
+  'notJob',
+] as const;
+export type RefusalReason = (typeof refusalReasons)[number];
+
+/** A refusal is logged too, so that it is answered from the committed log like any result (R44). */
+export interface Refusal {
+  readonly kind: 'refused';
+  readonly reason: RefusalReason;
+  /** The first stream of the write that failed. It is empty if a request to a group did. */
+  readonly name: string;
+  /** That stream as the leader saw it, or null if it was missing. */
+  readonly stream: Pick<StreamRow, 'id' | 'tail' | 'isClosed'> | null;
+  /** The last accepted position of the write's producer, if it has one. */
+  readonly producer: Producer | null;
+}
+
+export interface CheckpointedStream {
+  readonly row: StreamRow;
+  readonly producers: readonly ProducerRow[];
+  readonly positions: readonly Position[];
+}
+
+/** What the table holds besides its rows. */
+export interface Summary extends GroupsSummary {
+  readonly clock: number;
+  readonly firstTime: number;
+  readonly erasures: readonly Erasures[];
+}
+
+/** A part of a checkpoint (checkpoint.ts). The first has the groups and the summary. Format 5 has `streams`, and format 6 `packed`. */
+export interface CheckpointOperation {
+  readonly kind: 'checkpoint';
+  readonly groups: readonly GroupRow[];
+  readonly streams: readonly CheckpointedStream[];
+  readonly summary: Summary | null;
+  readonly packed: Buffer;
+  readonly timers: readonly Timer[];
+  /** Only format 7 has these. */
+  readonly windows?: readonly WindowRow[];
+}
+
+export type Operation =
+  | CheckpointOperation
+  | TruncateOperation
+  | ({ readonly kind: 'change' } & Pick<StreamRow, 'id' | 'settings' | 'usedAt'>)
+  | AppendOperation
+  | DeleteOperation
+  | Refusal
+  | GroupOperation
+  /** With the id 0, it only records the stream clock. */
+  | { readonly kind: 'touch'; readonly id: StreamId; readonly usedAt: number }
+  | { readonly kind: 'forget'; readonly id: StreamId; readonly producer: string }
+  | { readonly kind: 'mark'; readonly id: StreamId; readonly job: JobMark }
+  /** It changes nothing. Its first message is the answer to a request, and can be read again if the request's key is repeated (R92). */
+  | { readonly kind: 'reply' }
+  /** A part of a kept stream's copy. Its one message holds the encoded chunks (chunks.ts). */
+  | { readonly kind: 'copy' }
+  | { readonly kind: 'copied'; readonly id: StreamId; readonly copy: Copy };
+
+/** What the log holds. Nearly all code sees only the expansion of the shorthand (R97). */
+export type LoggedOperation = Operation | Shorthand;
+
+function readReason(from: ByteReader): RefusalReason {
+  const reason = refusalReasons[from.u8()];
+  if (!reason) from.fail();
+  return reason ?? 'notFound';
+}
+
+function writeSummary(out: ByteWriter, { fromNow, letters, clock, firstTime, erasures }: Summary): void {
+  writeList(out.varint(clock).varint(firstTime), fromNow, writeNumber);
+  writeList(out, letters, writeLettersRow);
+  writeList(out, erasures, writeErasures);
+}
+const readSummary = (from: ByteReader): Summary => ({
+  clock: from.varint(),
+  firstTime: from.varint(),
+  fromNow: readList(from, readNumber),
+  letters: readList(from, readLettersRow),
+  erasures: readList(from, readErasures),
+});
+
+const noBytes = Buffer.alloc(0);
+const readLastNumber = (from: ByteReader): number => (from.left > 0 ? given(from, from.varint()) : 0);
+
+/** In format 6, this byte is only `keeps`. */
+const appendFlags = { keeps: 1, hasRouting: 2, hasDue: 4, finishes: 8, hasMark: 16 };
+
+/** A due time of 0 is left out, together with its flag. */
+function readDue(from: ByteReader): number {
+  const due = from.varint();
+  if (due === 0) from.fail();
+  return due;
+}
+
+function readAppend(from: ByteReader): AppendOperation {
+  const append: { -readonly [Name in keyof AppendOperation]: AppendOperation[Name] } = {
+    kind: 'append',
+    name: readText(from),
+    id: from.varint(),
+    previous: from.varint(),
+    earlier: from.varint(),
+    close: from.bool(),
+    settings: readOptional(from, readSettings),
+    producer: readOptional(from, readProducer),
+    seq: readOptional(from, readText),
+    time: readLastNumber(from),
+    usedAt: readLastNumber(from),
+    timers: from.left > 0 ? given(from, readList(from, readTimerChange)) : noTimers,
+    keeps: false,
+  };
+  if (from.left === 0) return append;
+  const flags = from.u8();
+  if (flags === 0 || flags >= 2 * appendFlags.hasMark) from.fail();
+  append.keeps = (flags & appendFlags.keeps) > 0;
+  if (flags & appendFlags.hasRouting) append.routing = readRouting(from);
+  if (flags & appendFlags.hasDue) append.due = readDue(from);
+  if (flags & appendFlags.finishes) append.finish = readFinishLimits(from);
+  if (flags & appendFlags.hasMark) append.job = readMark(from);
+  return append;
+}
+
+export const operationCodec = new StepCodec<LoggedOperation>({
+  ...groupOperationCodecs,
+  ...shorthandCodecs,
+  append: {
+    code: 1,
+    hasMessages: true,
+    write: (out, append) => {
+      out.text(append.name).varint(append.id).varint(append.previous).varint(append.earlier).bool(append.close);
+      writeOptional(out, append.settings, writeSettings);
+      writeOptional(out, append.producer, writeProducer);
+      writeOptional(out, append.seq, writeText);
+      const { time, usedAt, timers, keeps, routing, due, finish, job } = append;
+      const flags =
+        (keeps ? appendFlags.keeps : 0) |
+        (routing ? appendFlags.hasRouting : 0) |
+        (due ? appendFlags.hasDue : 0) |
+        (finish ? appendFlags.finishes : 0) |
+        (job ? appendFlags.hasMark : 0);
+      if (time > 0 || usedAt > 0 || timers.length > 0 || flags > 0) out.varint(time);
+      if (usedAt > 0 || timers.length > 0 || flags > 0) out.varint(usedAt);
+      if (timers.length > 0 || flags > 0) writeList(out, timers, writeTimerChange);
+      if (flags > 0) out.u8(flags);
+      if (routing) writeRouting(out, routing);
+      if (due) out.varint(due);
+      if (finish) writeFinishLimits(out, finish);
+      if (job) writeMark(out, job);
+    },
+    read: readAppend,
+  },
+  delete: {
+    code: 2,
+    write: (out, { id, removed, time }) => {
+      writeList(out.varint(id), removed, writeNumber);
+      if (time > 0) out.varint(time);
+    },
+    read: (from) => ({
+      kind: 'delete',
+      id: from.varint(),
+      removed: readList(from, readNumber),
+      time: readLastNumber(from),
+    }),
+  },
+  touch: {
+    code: 3,
+    write: (out, { id, usedAt }) => (usedAt > 0 ? out.varint(id).varint(usedAt) : out.varint(id)),
+    read: (from) => ({ kind: 'touch', id: from.varint(), usedAt: readLastNumber(from) }),
+  },
+  truncate: {
+    code: 13,
+    write: (out, { id, time, bytes, cut, settledBytes }) => {
+      writePoint(out.varint(id).varint(time).varint(bytes), cut);
+      if (settledBytes !== undefined) out.varint(settledBytes);
+    },
+    read: (from) => ({
+      kind: 'truncate',
+      id: from.varint(),
+      time: from.varint(),
+      bytes: from.varint(),
+      cut: readPoint(from),
+      ...(from.left > 0 && { settledBytes: from.varint() }),
+    }),
+  },
+  change: {
+    code: 14,
+    write: (out, { id, usedAt, settings }) => writeSettings(out.varint(id).varint(usedAt), settings),
+    read: (from) => ({ kind: 'change', id: from.varint(), usedAt: from.varint(), settings: readSettings(from) }),
+  },
+  forget: {
+    code: 4,
+    write: (out, { id, producer }) => out.varint(id).text(producer),
+    read: (from) => ({ kind: 'forget', id: from.varint(), producer: readText(from) }),
+  },
+  refused: {
+    code: 5,
+    write: (out, { reason, name, stream, producer }) => {
+      out.u8(refusalReasons.indexOf(reason)).text(name);
+      writeOptional(out, stream, (_, { id, tail, isClosed }) => out.varint(id).varint(tail).bool(isClosed));
+      writeOptional(out, producer, writeProducer);
+    },
+    read: (from) => ({
+      kind: 'refused',
+      reason: readReason(from),
+      name: readText(from),
+      stream: readOptional(from, () => ({ id: from.varint(), tail: from.varint(), isClosed: from.bool() })),
+      producer: readOptional(from, readProducer),
+    }),
+  },
+  mark: {
+    code: 15,
+    write: (out, { id, job }) => writeMark(out.varint(id), job),
+    read: (from) => ({ kind: 'mark', id: from.varint(), job: readMark(from) }),
+  },
+  reply: { code: 16, hasMessages: true, write: () => {}, read: () => ({ kind: 'reply' }) },
+  copy: { code: 7, hasMessages: true, write: () => {}, read: () => ({ kind: 'copy' }) },
+  copied: {
+    code: 8,
+    write: (out, { id, copy }) => writeCopy(out.varint(id), copy),
+    read: (from) => ({ kind: 'copied', id: from.varint(), copy: readCopy(from) }),
+  },
+  checkpoint: {
+    code: 6,
+    write: (out, { groups, streams, summary, packed, timers, windows = [] }) => {
+      writeList(out, groups, writeGroup);
+      writeList(out, streams, (_, { row, producers, positions }) => {
+        writeRow(out, row);
+        writeList(out, producers, writeProducerRow);
+        writeList(out, positions, writePosition);
+      });
+      if (summary || packed.length + timers.length + windows.length > 0) writeOptional(out, summary, writeSummary);
+      if (packed.length + timers.length + windows.length > 0) out.bytes(packed);
+      if (timers.length + windows.length > 0) writeList(out, timers, writeTimer);
+      if (windows.length > 0) writeList(out, windows, writeWindow);
+    },
+    read: (from) => ({
+      kind: 'checkpoint',
+      groups: readList(from, readGroup),
+      streams: readList(from, () => ({
+        row: readRow(from),
+        producers: readList(from, readProducerRow),
+        positions: readList(from, readPosition),
+      })),
+      summary: from.left > 0 ? given(from, readOptional(from, readSummary)) : null,
+      packed: from.left > 0 ? given(from, from.bytes()) : noBytes,
+      timers: from.left > 0 ? given(from, readList(from, readTimer)) : noTimers,
+      ...(from.left > 0 && { windows: given(from, readList(from, readWindow)) }),
+    }),
+  },
+});

@@ -1,0 +1,277 @@
+/**
+ * The rows of the stream table, and their encoding. Rows are immutable.
+ *
+ * An offset is a Lamport time. A stream's id is the time of its creation, so a stream that is deleted and created again under
+ * the same name is a different stream.
+ */
+
+import type { Lamport } from '../../protocol/epoch.ts';
+import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import type { Finish } from './finish.ts';
+import type { JobMark } from './jobMarks.ts';
+import { maxTextBytes } from './limits.ts';
+
+export type StreamId = Lamport;
+
+/** A fork refers to the beginning of another stream instead of copying it (R48). */
+export interface Fork {
+  readonly source: StreamId;
+  /** The fork inherits the source's messages up to this offset. */
+  readonly upTo: Lamport;
+  /** The offset of the first inherited message, or 0 if there is none. */
+  readonly first: Lamport;
+  /** The fork point as the client gave it. A repeated request to create the fork must give the same one. */
+  readonly offset: Lamport;
+  readonly subOffset: number;
+}
+
+export const defaultPriority = 3;
+/** Priority 1 goes first. */
+export const worstPriority = 5;
+export const maxTenantBytes = 128;
+
+/** Where a stream waits in the ready queues of its groups (R83). Most streams have neither field. */
+export interface Routing {
+  readonly tenant?: string | undefined;
+  readonly priority?: number | undefined;
+}
+export const hasRouting = ({ tenant, priority }: Routing): boolean => tenant !== undefined || priority !== undefined;
+/** The settings with the fields that `routing` gives. */
+export const withRouting = (settings: Settings, { tenant, priority }: Routing): Settings => ({
+  ...settings,
+  ...(tenant !== undefined && { tenant }),
+  ...(priority !== undefined && { priority }),
+});
+
+/** What a stream is created with. Only `keep`, the expiry and the routing can change later. */
+export interface Settings extends Routing {
+  readonly contentType: string;
+  /** The stream expires after this long without a read or write (R47). */
+  readonly ttlSeconds: number | null;
+  /** The stream expires at this wall time, in RFC 3339 notation as the client wrote it. */
+  readonly expiresAt: string | null;
+  /** The messages outlive retention (R51). */
+  readonly keep: boolean;
+  readonly fork: Fork | null;
+}
+
+/** A copy of a kept stream's first messages (R51). All its parts, and the stream's other messages, lie after the time `upTo` in the log. */
+export interface Copy {
+  readonly upTo: Lamport;
+  readonly parts: readonly CopyPart[];
+}
+/** `at` is the time of the part's `copy` operation, and `last` is the offset of its last message. */
+export interface CopyPart {
+  readonly at: Lamport;
+  readonly last: Lamport;
+}
+
+export interface StreamRow {
+  readonly id: StreamId;
+  readonly name: string;
+  readonly settings: Settings;
+  /** The offset of the first message, including inherited ones, or 0 if there is none. */
+  readonly first: Lamport;
+  /** The offset of the last message. Without one of its own, it is the stream's id or, for a fork, the fork point. */
+  readonly tail: Lamport;
+  /** The number of the stream's own messages, including truncated ones, and the size of the others. */
+  readonly count: number;
+  readonly bytes: number;
+  /** The part of that size which a copy leaves out: the contents of finished dead letters (R74). It is 0 before log format 8. */
+  readonly settledBytes: number;
+  /** The offset of the last truncated message, and how many there are (R77). */
+  readonly cut: { readonly offset: Lamport; readonly count: number };
+  /** The wall time of the last write, or 0 if that was before format 6. */
+  readonly time: number;
+  /** With a time to live, the stream clock at the last read or write (R47). */
+  readonly usedAt: number;
+  readonly isClosed: boolean;
+  /** A deleted stream stays in the table for as long as it has forks. */
+  readonly isDeleted: boolean;
+  /** The last `Stream-Seq` that a writer gave. */
+  readonly seq: string | null;
+  readonly copy: Copy | null;
+  /** Where the stream was last finished, if ever (R86). */
+  readonly finish: Finish | null;
+  /** If the stream is the record of a job, its state (R89). */
+  readonly job: JobMark | null;
+}
+
+export const unsettledBytesOf = ({ bytes, settledBytes }: StreamRow): number => bytes - settledBytes;
+
+/** Every lease of a job passes here. Every field is named, because spreading the row takes several times as long. */
+export const withMark = (row: StreamRow, job: JobMark): StreamRow => ({
+  id: row.id,
+  name: row.name,
+  time: row.time,
+  first: row.first,
+  tail: row.tail,
+  count: row.count,
+  bytes: row.bytes,
+  settledBytes: row.settledBytes,
+  settings: row.settings,
+  usedAt: row.usedAt,
+  copy: row.copy,
+  cut: row.cut,
+  seq: row.seq,
+  finish: row.finish,
+  job,
+  isClosed: row.isClosed,
+  isDeleted: row.isDeleted,
+});
+
+export const uncut: StreamRow['cut'] = { offset: 0, count: 0 };
+
+/** An idempotent producer's position in one stream. */
+export interface Producer {
+  readonly id: string;
+  readonly epoch: number;
+  readonly sequence: number;
+}
+export interface ProducerRow extends Producer {
+  /** The time of its last write. When there are too many producers, the one that has been silent longest is forgotten. */
+  readonly writtenAt: Lamport;
+}
+
+/** Compares content types without case and parameters, so `application/json; charset=utf-8` is JSON. */
+export const mediaTypeOf = (contentType: string): string => (contentType.split(';')[0] ?? '').trim().toLowerCase();
+
+// ------------------------------------------------------------------------------------------------------- encoding
+
+export function writeOptional<T>(out: ByteWriter, value: T | null, write: (out: ByteWriter, value: T) => void): void {
+  out.bool(value !== null);
+  if (value !== null) write(out, value);
+}
+export const readOptional = <T>(from: ByteReader, read: (from: ByteReader) => T): T | null =>
+  from.bool() ? read(from) : null;
+
+export function writeList<T>(out: ByteWriter, list: readonly T[], write: (out: ByteWriter, value: T) => void): void {
+  out.varint(list.length);
+  for (const value of list) write(out, value);
+}
+export function readList<T>(from: ByteReader, read: (from: ByteReader) => T): T[] {
+  const list: T[] = [];
+  for (let left = from.varint(); left > 0 && from.ok; left--) list.push(read(from));
+  return list;
+}
+
+/** Each value has one encoding, so a field that may be left out at the end must not be empty there. */
+export function given<T>(from: ByteReader, value: T): T {
+  if (from.left === 0 && (!value || (value as { length?: number }).length === 0)) from.fail();
+  return value;
+}
+
+export const writeText = (out: ByteWriter, text: string): void => void out.text(text);
+export const readText = (from: ByteReader): string => from.text(maxTextBytes);
+export const writeNumber = (out: ByteWriter, value: number): void => void out.varint(value);
+export const readNumber = (from: ByteReader): number => from.varint();
+
+function writeFork(out: ByteWriter, { source, upTo, first, offset, subOffset }: Fork): void {
+  out.varint(source).varint(upTo).varint(first).varint(offset).varint(subOffset);
+}
+const readFork = (from: ByteReader): Fork => ({
+  source: from.varint(),
+  upTo: from.varint(),
+  first: from.varint(),
+  offset: from.varint(),
+  subOffset: from.varint(),
+});
+
+export function writeRouting(out: ByteWriter, { tenant = '', priority = 0 }: Routing): void {
+  out.text(tenant).u8(priority);
+}
+export function readRouting(from: ByteReader): Routing {
+  const tenant = from.text(maxTenantBytes);
+  const priority = from.u8();
+  if (priority > worstPriority || (tenant === '' && priority === 0)) from.fail();
+  if (priority === 0) return { tenant };
+  return tenant === '' ? { priority } : { tenant, priority };
+}
+
+/** Before format 7, this byte is only `keep`. */
+const settingsFlags = { keep: 1, hasRouting: 2 };
+
+export function writeSettings(out: ByteWriter, settings: Settings): void {
+  const { contentType, ttlSeconds, expiresAt, keep, fork } = settings;
+  out.text(contentType).u8((keep ? settingsFlags.keep : 0) | (hasRouting(settings) ? settingsFlags.hasRouting : 0));
+  writeOptional(out, ttlSeconds, writeNumber);
+  writeOptional(out, expiresAt, writeText);
+  writeOptional(out, fork, writeFork);
+  if (hasRouting(settings)) writeRouting(out, settings);
+}
+export function readSettings(from: ByteReader): Settings {
+  const contentType = readText(from);
+  const flags = from.u8();
+  if (flags >= 2 * settingsFlags.hasRouting) from.fail();
+  const keep = (flags & settingsFlags.keep) > 0;
+  const ttlSeconds = readOptional(from, readNumber);
+  const expiresAt = readOptional(from, readText);
+  const fork = readOptional(from, readFork);
+  const settings = { contentType, keep, ttlSeconds, expiresAt, fork };
+  if (flags & settingsFlags.hasRouting) return Object.assign(settings, readRouting(from));
+  return isUsual(settings) ? usualSettings[keep ? 'kept' : 'plain'] : settings;
+}
+export function isUsual(settings: Settings): boolean {
+  const { contentType, ttlSeconds, expiresAt, fork } = settings;
+  return (
+    contentType === 'application/json' &&
+    ttlSeconds === null &&
+    expiresAt === null &&
+    fork === null &&
+    !hasRouting(settings)
+  );
+}
+/** Most streams have one of these, so their rows share them. */
+const plain = { contentType: 'application/json', keep: false, ttlSeconds: null, expiresAt: null, fork: null };
+export const usualSettings = { plain, kept: { ...plain, keep: true } };
+
+export function writeProducer(out: ByteWriter, { id, epoch, sequence }: Producer): void {
+  out.text(id).varint(epoch).varint(sequence);
+}
+export const readProducer = (from: ByteReader): Producer => ({
+  id: readText(from),
+  epoch: from.varint(),
+  sequence: from.varint(),
+});
+
+export function writeProducerRow(out: ByteWriter, row: ProducerRow): void {
+  writeProducer(out, row);
+  out.varint(row.writtenAt);
+}
+export const readProducerRow = (from: ByteReader): ProducerRow => ({ ...readProducer(from), writtenAt: from.varint() });
+
+export function writeCopy(out: ByteWriter, { upTo, parts }: Copy): void {
+  writeList(out.varint(upTo), parts, (_, { at, last }) => out.varint(at).varint(last));
+}
+export const readCopy = (from: ByteReader): Copy => ({
+  upTo: from.varint(),
+  parts: readList(from, () => ({ at: from.varint(), last: from.varint() })),
+});
+
+/** The encoding in checkpoints of format 5. */
+export function writeRow(out: ByteWriter, row: StreamRow): void {
+  out.varint(row.id).text(row.name);
+  writeSettings(out, row.settings);
+  out.varint(row.first).varint(row.tail).varint(row.count).varint(row.bytes).bool(row.isClosed).bool(row.isDeleted);
+  writeOptional(out, row.seq, writeText);
+  writeOptional(out, row.copy, writeCopy);
+}
+export const readRow = (from: ByteReader): StreamRow => ({
+  id: from.varint(),
+  name: readText(from),
+  settings: readSettings(from),
+  first: from.varint(),
+  tail: from.varint(),
+  count: from.varint(),
+  bytes: from.varint(),
+  isClosed: from.bool(),
+  isDeleted: from.bool(),
+  seq: readOptional(from, readText),
+  copy: readOptional(from, readCopy),
+  cut: uncut,
+  settledBytes: 0,
+  finish: null,
+  job: null,
+  time: 0,
+  usedAt: 0,
+});

@@ -1,0 +1,185 @@
+/** What a failure or a crash costs a message, and how long its stream then backs off (R55, R56, R70, R87). Pure. */
+
+import type { Failure } from '../../schema/groupRequests.ts';
+import {
+  crashError,
+  defaultSettings,
+  type GroupRow,
+  type GroupSettings,
+  isCrashBeforeFormat7,
+  type Lease,
+  type Moment,
+  type Position,
+} from '../../schema/groupRows.ts';
+import {
+  formatOfChosenWaits,
+  formatOfJobs,
+  formatOfSharedLeases,
+  formatOfSupervision,
+  shortened,
+} from '../../schema/limits.ts';
+
+/** After this many crashes a message is a *suspect*. Further ones count only if its worker has confirmed that it had begun. */
+const crashesOfSuspect = 2;
+/** Under a supervised lease, a message runs alone after this many crashes. */
+const crashesBeforeAlone = 4;
+
+/**
+ * The position after a worker has reported a failure. `suspects` is the number of messages after the position that may have caused
+ * it. If there are several, the failure counts against the first, which may be healthy, and so never uses its last try (R56).
+ */
+export function afterFailure(
+  settings: GroupSettings,
+  position: Position,
+  suspects: number,
+  { error, retryAfterMs, isPermanent = false }: Failure,
+  moment: Moment,
+): Position {
+  const isSpared = suspects > 1 && isLastFailure(settings, position.failures + 1);
+  const failures = isSpared ? position.failures : position.failures + 1;
+  const hasCrashed = moment.format < formatOfSharedLeases && isCrashBeforeFormat7(error);
+  const failed = { ...position, failures, error, hasCrashed, isDead: isPermanent };
+  return backingOff(settings, failed, suspects, moment, retryAfterMs);
+}
+
+/** Ends the lease of a position whose failure has been counted. The suspects are then leased one by one (R55). */
+function backingOff(
+  settings: GroupSettings,
+  failed: Position,
+  suspects: number,
+  { at, now, format }: Moment,
+  retryAfterMs?: number | null,
+): Position {
+  const isLast = hasUsedAllTries(settings, failed);
+  const waitMs = isLast ? 0 : (retryAfterMs ?? backoffMsOf(settings, Math.max(1, setbacksOf(failed)), at));
+  const position = {
+    ...failed,
+    lease: null,
+    place: 0,
+    singleTo: Math.max(failed.singleTo, failed.count + suspects),
+    isBackingOff: waitMs > 0,
+    backoff: now > 0 && (isLast || waitMs > 0) ? { ms: waitMs, until: now + waitMs } : null,
+  };
+  return isLast && format >= formatOfJobs ? dying(position) : position;
+}
+
+/** Notes that the worker has chosen the position's back-off, if it has one. Only a queue keeps that. */
+export function withChosenWait({ queue }: GroupRow, position: Position, { format }: Pick<Moment, 'format'>): Position {
+  const { backoff, isBackingOff } = position;
+  if (!queue || format < formatOfChosenWaits || !backoff || isBackingOff !== true) return position;
+  return { ...position, backoff: { ...backoff, isChosen: true } };
+}
+
+/** The stream is ready at once, and goes ahead of others as a retry (R72). */
+export const withoutBackoff = (position: Position, now: number): Position => ({
+  ...position,
+  isBackingOff: false,
+  backoff: { ms: 0, until: now },
+});
+
+/** The stream stays out of the ready queue until the leader has written the dead letter (R90). */
+export const dying = (position: Position): Position => ({
+  ...position,
+  isDead: true,
+  isBackingOff: 'forLetter',
+  backoff: null,
+});
+
+/** Uncharged crashes cost no try, but they lengthen the back-off and raise suspicion just as failures do. */
+const setbacksOf = ({ failures, unchargedCrashes }: Position): number => failures + unchargedCrashes;
+
+const maxJitter = 0.2;
+
+/** Jitter keeps streams that failed together from retrying together. Multiples of the golden ratio spread it evenly. */
+export function backoffMsOf({ backoffMs, maxBackoffMs }: GroupSettings, failures: number, seed = 0): number {
+  const jitter = maxJitter * ((seed * 0.618_033_988_75) % 1);
+  const ms = backoffMs * 2 ** Math.min(failures - 1, 40);
+  return Math.ceil(ms < maxBackoffMs ? Math.min(maxBackoffMs, ms * (1 + jitter)) : maxBackoffMs * (1 - jitter));
+}
+
+/** Whether the settings can give a back-off of this length. */
+export const isUsualBackoff = (settings: GroupSettings, failures: number, ms: number): boolean =>
+  ms <= backoffMsOf(settings, failures) * (1 + maxJitter);
+
+const isLastFailure = ({ tries }: GroupSettings, failures: number): boolean => tries > 0 && failures >= tries;
+export const hasUsedAllTries = (settings: GroupSettings, { failures, isDead }: Position): boolean =>
+  isDead || isLastFailure(settings, failures);
+
+/** What the leader logs when a position's deadline has passed: its lease has run out, or its back-off is over (R55). */
+export function afterDeadline(settings: GroupSettings, position: Position, moment: Moment): Position {
+  const { lease, error, failures } = position;
+  // A stream that has rested after a hold is not a retry, so it does not go ahead of the others (R84).
+  if (!lease) return { ...position, isBackingOff: false, ...(failures === 0 && error === null && { backoff: null }) };
+  if (lease.isRevoked) return givenBack(position, lease);
+  // No worker got this lease: a node was going to write the dead letter (R56). That must still name the worker's last error.
+  if (hasUsedAllTries(settings, position)) return { ...position, lease: null, place: 0 };
+  const crashed = {
+    ...position,
+    ...countsAfterCrash(settings, position, lease),
+    error: crashErrorOf(position),
+    hasCrashed: moment.format >= formatOfSupervision && hasCrashedAlone(position, lease) ? ('alone' as const) : true,
+  };
+  // A long back-off is meant for a job that fails. This one was probably a bystander, so it need not wait as long (R87).
+  const isBystander = lease.isSupervised && lease.sharing !== 'alone';
+  const brief = { ...settings, backoffMs: Math.min(settings.backoffMs, defaultSettings.backoffMs) };
+  const waitMs = isBystander ? backoffMsOf(brief, Math.max(1, crashed.unchargedCrashes), moment.at) : null;
+  return backingOff(settings, crashed, lease.size, moment, waitMs);
+}
+
+/** The worker has been restarted since its crash. That was pause enough, unless the message is proven to be the cause. */
+export function afterKnownCrash(settings: GroupSettings, position: Position, moment: Moment): Position {
+  const crashed = afterDeadline(settings, position, moment);
+  const isBystander = crashed.isBackingOff === true && position.lease?.sharing !== 'alone';
+  return isBystander ? withoutBackoff(crashed, moment.now) : crashed;
+}
+
+/** The stream returns to its place in the ready queue (R72). A suspect that has run without a crash is a suspect no longer (R87). */
+export function givenBack(position: Position, { number, sharing, isSupervised }: Lease): Position {
+  const hasCrashed = isSupervised && sharing !== 'shared' ? false : position.hasCrashed;
+  return { ...position, lease: null, place: position.place || number, hasCrashed };
+}
+
+/** A lease that runs out before its message has begun changes nothing about that. */
+const hasCrashedAlone = ({ hasCrashed }: Position, { sharing, size }: Lease): boolean =>
+  sharing === 'alone' ? size === 1 : hasCrashed === 'alone';
+
+/** Anything else in its worker may have caused a crash, so what a crash costs depends on what else the worker held (R70). */
+function countsAfterCrash(
+  settings: GroupSettings,
+  position: Position,
+  { sharing, size, isSupervised }: Lease,
+): Pick<Position, 'failures' | 'unchargedCrashes'> {
+  const { failures, unchargedCrashes, hasCrashed } = position;
+  if (sharing === 'shared' || sharing === 'suspect') {
+    const max = sharing === 'suspect' ? crashesBeforeAlone : crashesOfSuspect;
+    const counts = unchargedCrashes < max && !(isSupervised && hasCrashed === 'alone');
+    return { failures, unchargedCrashes: unchargedCrashes + Number(counts) };
+  }
+  // Only a message that ran by itself can lose its last try. If the worker has not said so, we trust that it heeded the mark.
+  const ranAlone = sharing === 'alone' ? size === 1 : mustRunAlone(settings, position);
+  const maxFailures = settings.tries === 0 ? Number.POSITIVE_INFINITY : settings.tries - (ranAlone ? 0 : 1);
+  if (sharing === 'unstated') return { failures: Math.min(failures + 1, maxFailures), unchargedCrashes };
+  return { failures: Math.min(failures + unchargedCrashes + 1, maxFailures), unchargedCrashes: 0 };
+}
+
+/** The handler's last error usually says more, so it is kept. */
+function crashErrorOf({ error, hasCrashed }: Position): string {
+  if (!error || error === crashError) return crashError;
+  return hasCrashed ? error : shortened(`${crashError}; before that: ${error}`);
+}
+
+/** How far the suspicion against the next message has come: from 0, if its last run did not crash, to 5, if it crashed alone (R87). */
+export function crashesOf({ hasCrashed, unchargedCrashes }: Position): number {
+  if (hasCrashed === 'alone') return crashesBeforeAlone + 1;
+  return hasCrashed ? Math.max(1, unchargedCrashes) : 0;
+}
+
+/**
+ * Whether the next message is suspected of killing its workers, and must run alone under its lease. Unless that is supervised (R87),
+ * it is enough that the message has just crashed, and has failed before or has one try left (R70).
+ */
+export function mustRunAlone(settings: GroupSettings, position: Position): boolean {
+  if (position.lease?.isSupervised) return crashesOf(position) >= crashesBeforeAlone;
+  const setbacks = setbacksOf(position);
+  return position.hasCrashed !== false && (setbacks >= crashesOfSuspect || isLastFailure(settings, setbacks + 1));
+}

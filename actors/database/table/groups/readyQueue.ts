@@ -1,0 +1,145 @@
+/**
+ * The streams of a group that can be leased, and whose turn it is (R83). The best priority goes first. Within it, the tenants take turns,
+ * one lease each. The streams without a tenant count as one tenant, whose name is empty.
+ *
+ * Only the leader's draft checks limits. It *parks* a lane whose tenant is at its limit, so that it need not look at that lane again
+ * until one of the tenant's leases has changed, or its time has come.
+ *
+ * Invariants:
+ * - A lane that has streams is either parked or in the turns of its priority. An empty lane is in neither, and has no backlog.
+ * - `#tenants` has only tenants with lag, leases or ready streams, besides the one without a name.
+ */
+
+import type { Lamport } from '../../../protocol/epoch.ts';
+import { Heap } from '../../collections/heap.ts';
+import type { Usage } from '../../schema/groupLimits.ts';
+import { defaultPriority, type Routing, type StreamId, worstPriority } from '../../schema/rows.ts';
+import { Lane, type LaneImage, Line } from './lane.ts';
+
+export class Tenant implements Usage {
+  readonly name: string;
+  /** By priority. */
+  readonly lanes: (Lane | undefined)[] = [];
+  lag = 0;
+  leased = 0;
+  reserved = 0;
+  /** While any lane is parked, when to look at it again. */
+  wakesAt: number | undefined;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+}
+
+export interface ReadyImage {
+  readonly tenants: readonly (readonly [name: string, lag: number])[];
+  readonly lanes: readonly LaneImage[];
+}
+
+export class ReadyQueue {
+  size = 0;
+  readonly #nameless = new Tenant('');
+  readonly #tenants = new Map([['', this.#nameless]]);
+  readonly #turns = Array.from({ length: worstPriority + 1 }, () => new Line<Lane>());
+  readonly #alarms = new Heap<{ readonly tenant: Tenant; readonly at: number }>(
+    (a, b) => a.at < b.at,
+    ({ tenant, at }) => tenant.wakesAt === at,
+  );
+
+  image(): ReadyImage {
+    const tenants = Array.from(this.#tenants.values(), ({ name, lag }) => [name, lag] as const);
+    return { tenants, lanes: Array.from(this.lanes(), (lane) => lane.image()) };
+  }
+  load({ tenants, lanes }: ReadyImage): void {
+    for (const [name, lag] of tenants) this.tenantOf({ tenant: name }).lag = lag;
+    for (const image of lanes) {
+      const lane = this.laneOf(image);
+      lane.load(image);
+      this.size += lane.size;
+      this.#turnsOf(lane).add(lane);
+    }
+  }
+
+  get tenants(): ReadonlyMap<string, Tenant> {
+    return this.#tenants;
+  }
+  /** Call `tidy` after changing what it returns. */
+  tenantOf({ tenant: name }: Routing): Tenant {
+    if (!name) return this.#nameless;
+    const known = this.#tenants.get(name);
+    const tenant = known ?? new Tenant(name);
+    if (!known) this.#tenants.set(name, tenant);
+    return tenant;
+  }
+  laneOf(routing: Routing): Lane {
+    const { name, lanes } = this.tenantOf(routing);
+    const { priority = defaultPriority } = routing;
+    lanes[priority] ??= new Lane(name, priority);
+    return lanes[priority];
+  }
+  tidy(tenant: Tenant): void {
+    if (tenant === this.#nameless || tenant.lag + tenant.leased > 0 || tenant.lanes.some((lane) => lane?.size)) return;
+    tenant.wakesAt = undefined;
+    this.#tenants.delete(tenant.name);
+  }
+
+  /** The lanes that have streams: first in the order of their turns, and then those that are parked. */
+  *lanes(): Iterable<Lane> {
+    for (const turns of this.#turns) yield* turns.items;
+    for (const { lanes, wakesAt } of this.#tenants.values())
+      if (wakesAt !== undefined)
+        for (const lane of lanes) if (lane?.size && !this.#turnsOf(lane).items.has(lane)) yield lane;
+  }
+  *[Symbol.iterator](): Iterator<StreamId> {
+    for (const lane of this.lanes()) yield* lane;
+  }
+  /** The lane whose turn it is. */
+  get firstLane(): Lane | undefined {
+    for (const turns of this.#turns) if (turns.items.size > 0) return turns.first;
+    return undefined;
+  }
+  get first(): StreamId | undefined {
+    return this.firstLane?.first;
+  }
+  hasLessUrgentThan(priority: number): boolean {
+    return this.#turns.some((turns, each) => each > priority && turns.items.size > 0);
+  }
+
+  add(lane: Lane, id: StreamId, isRetry: boolean, place: Lamport): void {
+    const before = lane.size;
+    lane.add(id, isRetry, place);
+    this.size += lane.size - before;
+    if (before === 0) this.#turnsOf(lane).add(lane);
+  }
+  /** A lane that has got a lease goes to the back. */
+  remove(lane: Lane, id: StreamId, isLeased: boolean): void {
+    lane.remove(id);
+    this.size--;
+    const turns = this.#turnsOf(lane);
+    if (lane.size === 0) turns.remove(lane);
+    else if (isLeased && turns.items.size > 1 && turns.remove(lane)) turns.add(lane);
+  }
+
+  /** @param until On the stream clock. With Infinity, only a change of the tenant's leases wakes it. */
+  park(lane: Lane, until: number): void {
+    const tenant = this.tenantOf(lane);
+    this.#turnsOf(lane).remove(lane);
+    tenant.wakesAt = until;
+    if (until < Infinity) this.#alarms.add({ tenant, at: until });
+  }
+  wake(tenant: Tenant): void {
+    if (tenant.wakesAt === undefined) return;
+    tenant.wakesAt = undefined;
+    for (const lane of tenant.lanes) if (lane?.size) this.#turnsOf(lane).add(lane);
+  }
+  wakeDue(clock: number): void {
+    for (let next = this.#alarms.first; next && next.at <= clock; next = this.#alarms.first) this.wake(next.tenant);
+  }
+  get nextAlarmAt(): number {
+    return this.#alarms.first?.at ?? Infinity;
+  }
+
+  #turnsOf({ priority }: Lane): Line<Lane> {
+    return this.#turns[priority] as Line<Lane>;
+  }
+}

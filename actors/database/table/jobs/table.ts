@@ -1,0 +1,143 @@
+/**
+ * The part of the stream table that follows from the marks of jobs. `StreamTable` owns it, and tells it of every change to a mark.
+ *
+ * Invariants, over the rows that this node knows (R49):
+ * - `#counts` has the number of marks in each state, for exactly the queues that have any.
+ * - `#index` leads to an open job from its unique key, from its copy in a line, and from the letter that is replayed in a line.
+ */
+import type { Lamport } from '../../../protocol/epoch.ts';
+import { invariant } from '../../../protocol/logicalLog.ts';
+import { Overlay } from '../../collections/overlay.ts';
+import { PackedMap, type Packing, type PageImage, type Snapshot, type SortedMap } from '../../collections/packedMap.ts';
+import type { Position } from '../../schema/groupRows.ts';
+import { isOpen, type StoredState, storedStates, withState } from '../../schema/jobMarks.ts';
+import { queueNameOf } from '../../schema/jobNames.ts';
+import { compareTextAt, textAt } from '../../schema/packing.ts';
+import { type StreamId, type StreamRow, withMark } from '../../schema/rows.ts';
+import { QueueStats } from './stats.ts';
+
+/** The state of the open job whose turn it is at this position. */
+export function stateAt({ isDead, lease, isBackingOff, failures, hasCrashed }: Position): StoredState {
+  if (isDead) return 'dying';
+  if (lease && !lease.isRevoked) return 'running';
+  return isBackingOff === true && (failures > 0 || hasCrashed) ? 'retrying' : 'waiting';
+}
+
+/** A job that is delivered from its record follows its queue's position there, so its leases need no further operation. */
+export function rowAt(row: StreamRow, position: Position, at: Lamport): StreamRow {
+  const { job } = row;
+  if (!job || !isOpen(job) || job.line !== undefined || job.state === 'delayed') return row;
+  const state = stateAt(position);
+  return state === job.state ? row : withMark(row, withState(job, state, at));
+}
+
+interface IndexEntry {
+  readonly key: string;
+  readonly record: StreamId;
+}
+const indexPacking: Packing<string, IndexEntry> = {
+  keyOf: ({ key }) => key,
+  keyAt: textAt,
+  compareAt: compareTextAt,
+  write: (out, { key, record }) => void out.text(key).varint(record),
+  read: (from) => ({ key: from.text(), record: from.varint() }),
+};
+
+const uniqueKeyOf = (queue: string, unique: string): string => `${queue}/${unique}`;
+const copyKeyOf = (line: StreamId, count: number): string => `${line.toString(36)} ${count.toString(36)}`;
+const letterKeyOf = (offset: Lamport): string => offset.toString(36);
+
+const noKeys: readonly string[] = [];
+
+function keysOf(queue: string, row: StreamRow | undefined): readonly string[] {
+  if (!row?.job) return noKeys;
+  const { unique, line, copy, letter } = row.job;
+  const keys = unique === undefined ? noKeys : [uniqueKeyOf(queue, unique)];
+  if (line && copy) return [...keys, copyKeyOf(line, copy.count)];
+  return line && letter ? [...keys, letterKeyOf(letter.offset)] : keys;
+}
+
+export interface JobsImage {
+  readonly counts: readonly (readonly [queue: string, byState: readonly number[]])[];
+  readonly index: readonly PageImage[];
+}
+
+export class JobTable {
+  readonly #counts = new Map<string, number[]>();
+  readonly #index: SortedMap<string, IndexEntry>;
+  /** The figures of each queue. A draft shares them with its committed table. */
+  readonly stats: Map<string, QueueStats>;
+
+  /** With `base`, this is a draft of that table. */
+  constructor(base?: JobTable) {
+    this.#index = base ? new Overlay(base.#index, indexPacking) : new PackedMap(indexPacking);
+    this.stats = base?.stats ?? new Map();
+    for (const [queue, counts] of base ? base.#counts : []) this.#counts.set(queue, [...counts]);
+  }
+  begin(at: Lamport, appliedTo: Lamport): void {
+    if (this.#index instanceof Overlay) this.#index.begin(at, appliedTo);
+  }
+
+  /** Only a committed table has an image, or loads one. */
+  image(): Snapshot<JobsImage> {
+    const index = (this.#index as PackedMap<string, IndexEntry>).snapshot();
+    const counts = Array.from(this.#counts, ([queue, byState]) => [queue, [...byState]] as const);
+    return { image: { counts, index: index.pages }, release: () => index.release() };
+  }
+  load({ counts, index }: JobsImage): void {
+    for (const [queue, byState] of counts) this.#counts.set(queue, [...byState]);
+    (this.#index as PackedMap<string, IndexEntry>).load(index);
+  }
+
+  get isEmpty(): boolean {
+    return this.#counts.size === 0;
+  }
+  countOf(queue: string, state: StoredState): number {
+    return this.#counts.get(queue)?.[storedStates.indexOf(state)] ?? 0;
+  }
+
+  statsOf(queue: string): QueueStats {
+    const known = this.stats.get(queue);
+    const stats = known ?? new QueueStats();
+    if (!known) this.stats.set(queue, stats);
+    return stats;
+  }
+
+  /** These three return the id of an open job's record. */
+  withKey(queue: string, unique: string): StreamId | undefined {
+    return this.#index.get(uniqueKeyOf(queue, unique))?.record;
+  }
+  withCopy(line: StreamId, count: number): StreamId | undefined {
+    return this.#index.get(copyKeyOf(line, count))?.record;
+  }
+  withLetter(offset: Lamport): StreamId | undefined {
+    return this.#index.get(letterKeyOf(offset))?.record;
+  }
+
+  changed(before: StreamRow | undefined, after: StreamRow | undefined): void {
+    const { id, name } = after ?? (before as StreamRow);
+    const queue = queueNameOf(name) ?? '';
+    this.moved(queue, before?.job?.state, after?.job?.state);
+    const oldKeys = keysOf(queue, before);
+    const newKeys = keysOf(queue, after);
+    // A job that replaces another takes its unique key just before that one is cancelled.
+    for (const key of oldKeys)
+      if (!newKeys.includes(key) && this.#index.get(key)?.record === id) this.#index.delete(key);
+    for (const key of newKeys) if (!oldKeys.includes(key)) this.#index.set({ key, record: id });
+  }
+  /** This is all that `changed` does for a job without keys. */
+  moved(queue: string, from: StoredState | undefined, to: StoredState | undefined): void {
+    if (to) this.#count(queue, to, 1);
+    if (from) this.#count(queue, from, -1);
+  }
+  #count(queue: string, state: StoredState, sign: 1 | -1): void {
+    const known = this.#counts.get(queue);
+    const counts = known ?? storedStates.map(() => 0);
+    const i = storedStates.indexOf(state);
+    const count = (counts[i] as number) + sign;
+    invariant(count >= 0, 'R89', 'a queue has lost a job that it did not have');
+    counts[i] = count;
+    if (!known) this.#counts.set(queue, counts);
+    else if (count === 0 && counts.every((each) => each === 0)) this.#counts.delete(queue);
+  }
+}

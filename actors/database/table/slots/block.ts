@@ -1,0 +1,235 @@
+/**
+ * Up to about a thousand slots of one queue, as columns of numbers. A slot's *place* is its index in these columns.
+ *
+ * Invariants:
+ * - Ids ascend with the places. A place is used once: a slot that leaves is only marked as gone.
+ * - `#order` has all used places, sorted by their keys. A slot's *rank* is its index there.
+ * - All slots that have ended have the limits `keep`.
+ */
+
+import type { FinishLimits } from '../../schema/finish.ts';
+import type { Position } from '../../schema/groupRows.ts';
+import type { StreamId } from '../../schema/rows.ts';
+import { type Slot, type SlotState, slotStates } from '../../schema/slotShape.ts';
+
+const gone = slotStates.length;
+const firstEnded = slotStates.indexOf('done');
+/** The columns of the sizes and of the distances to the tails have 32 bits. */
+const maxUint32 = 2 ** 32 - 1;
+/** The widths of the columns add up to this. */
+export const bytesPerPlace = 31;
+
+/** A block as an image of the table stores it (R79). It is full, and none of its slots is gone. */
+export interface BlockImage {
+  readonly columns: Buffer;
+  readonly keys: Buffer;
+  readonly keep: FinishLimits | undefined;
+}
+
+export class Block {
+  readonly capacity: number;
+  /** The number of places that have been used, and of the slots that are not gone. */
+  used = 0;
+  size = 0;
+  /** A block that a snapshot may still read must be copied before it is changed. */
+  isShared = false;
+  #keep: FinishLimits | undefined;
+  readonly #ids: Float64Array;
+  readonly #times: Float64Array;
+  /** The distance from each id to its tail. */
+  readonly #tails: Uint32Array;
+  readonly #bytes: Uint32Array;
+  readonly #keyEnds: Uint32Array;
+  readonly #order: Uint16Array;
+  readonly #states: Uint8Array;
+  #keys: Buffer;
+
+  constructor(capacity: number, keyBytes: number) {
+    const columns = new ArrayBuffer(bytesPerPlace * capacity);
+    this.capacity = capacity;
+    this.#ids = new Float64Array(columns, 0, capacity);
+    this.#times = new Float64Array(columns, 8 * capacity, capacity);
+    this.#tails = new Uint32Array(columns, 16 * capacity, capacity);
+    this.#bytes = new Uint32Array(columns, 20 * capacity, capacity);
+    this.#keyEnds = new Uint32Array(columns, 24 * capacity, capacity);
+    this.#order = new Uint16Array(columns, 28 * capacity, capacity);
+    this.#states = new Uint8Array(columns, 30 * capacity, capacity);
+    this.#keys = Buffer.allocUnsafeSlow(keyBytes);
+  }
+
+  static of({ columns, keys, keep }: BlockImage): Block {
+    const block = new Block(columns.length / bytesPerPlace, keys.length);
+    new Uint8Array(block.#ids.buffer).set(columns);
+    block.#keys.set(keys);
+    block.#keep = keep;
+    block.used = block.capacity;
+    block.size = block.capacity;
+    return block;
+  }
+  /** It has nothing of the slots that are gone, whose jobs may have been erased (R78). */
+  image(): BlockImage {
+    if (this.size < this.capacity) return this.copy(this.size).image();
+    const keys = this.#keys.subarray(0, this.keyStartAt(this.used));
+    return { columns: Buffer.from(this.#ids.buffer), keys, keep: this.#keep };
+  }
+
+  /** A block with room for `capacity` slots, which has those of this one that are not gone. */
+  copy(capacity: number): Block {
+    const copy = new Block(capacity, Math.ceil((capacity * this.keyStartAt(this.used)) / this.used));
+    const newPlaces = new Uint16Array(this.used);
+    for (let place = 0; place < this.used; place++) {
+      if (this.isGone(place)) continue;
+      const to = copy.used++;
+      const start = this.keyStartAt(place);
+      const length = this.keyLengthAt(place);
+      const at = copy.#reserveKey(to, length);
+      for (let i = 0; i < length; i++) copy.#keys[at + i] = this.#keys[start + i] as number;
+      copy.#ids[to] = this.idAt(place);
+      copy.#times[to] = this.#times[place] as number;
+      copy.#tails[to] = this.#tails[place] as number;
+      copy.#bytes[to] = this.#bytes[place] as number;
+      copy.#states[to] = this.#states[place] as number;
+      newPlaces[place] = to;
+    }
+    for (let rank = 0; rank < this.used; rank++) {
+      const place = this.placeAtRank(rank);
+      if (!this.isGone(place)) copy.#order[copy.size++] = newPlaces[place] as number;
+    }
+    copy.#keep = this.#keep;
+    return copy;
+  }
+
+  // -------------------------------------------------------------------------------------------------------- reading
+
+  idAt(place: number): StreamId {
+    return this.#ids[place] as StreamId;
+  }
+  isGone(place: number): boolean {
+    return this.#states[place] === gone;
+  }
+  stateAt(place: number): SlotState | undefined {
+    return slotStates[this.#states[place] as number];
+  }
+  hasAny(state: SlotState): boolean {
+    return this.#states.subarray(0, this.used).includes(slotStates.indexOf(state));
+  }
+  /** `running` has the positions of the slots that run. */
+  slotAt(place: number, prefix: string, running: ReadonlyMap<StreamId, Position>): Slot {
+    const id = this.idAt(place);
+    const code = this.#states[place] as number;
+    const state = slotStates[code] as SlotState;
+    return {
+      prefix,
+      id,
+      state,
+      time: this.#times[place] as number,
+      bytes: this.#bytes[place] as number,
+      tail: id + (this.#tails[place] as number),
+      position: state === 'running' ? running.get(id) : undefined,
+      keep: code >= firstEnded ? this.#keep : undefined,
+    };
+  }
+
+  /** Returns -1 if no slot has this id. Neighbours are often wanted one after another, so the places around `near` come first. */
+  placeOf(id: StreamId, near: number): number {
+    const ids = this.#ids;
+    let low = ids[near + 1] === id ? near + 1 : near;
+    if (ids[low] !== id) {
+      low = 0;
+      for (let high = this.used; low < high; ) {
+        const middle = (low + high) >>> 1;
+        if ((ids[middle] as StreamId) < id) low = middle + 1;
+        else high = middle;
+      }
+    }
+    return low < this.used && ids[low] === id && !this.isGone(low) ? low : -1;
+  }
+
+  // ----------------------------------------------------------------------------------------------------------- keys
+
+  get keys(): Buffer {
+    return this.#keys;
+  }
+  keyStartAt(place: number): number {
+    return place === 0 ? 0 : (this.#keyEnds[place - 1] as number);
+  }
+  keyLengthAt(place: number): number {
+    return this.keyStartAt(place + 1) - this.keyStartAt(place);
+  }
+  keyAt(place: number): string {
+    return this.#keys.toString('latin1', this.keyStartAt(place), this.keyStartAt(place + 1));
+  }
+  placeAtRank(rank: number): number {
+    return this.#order[rank] as number;
+  }
+
+  /** The number of keys that come before this text. */
+  rankOf(text: string): number {
+    let low = 0;
+    let high = this.used;
+    // Generated ids begin with their time, so a text usually comes after all keys of a block, or before them.
+    if (high === 0 || this.compare(text, this.placeAtRank(high - 1)) > 0) return high;
+    if (this.compare(text, this.placeAtRank(0)) <= 0) return 0;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.compare(text, this.placeAtRank(middle)) > 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+  /** Negative if the text comes before the key at this place, positive if it comes after it, and otherwise 0. */
+  compare(text: string, place: number): number {
+    const keys = this.#keys;
+    const start = this.keyStartAt(place);
+    const length = this.keyLengthAt(place);
+    for (let i = 0; i < length && i < text.length; i++) {
+      const order = text.charCodeAt(i) - (keys[start + i] as number);
+      if (order !== 0) return order;
+    }
+    return text.length - length;
+  }
+
+  /** Returns where the key of a new place begins. */
+  #reserveKey(place: number, length: number): number {
+    const start = this.keyStartAt(place);
+    if (start + length > this.#keys.length) {
+      const keys = Buffer.allocUnsafeSlow(Math.ceil(1.25 * (start + length)));
+      this.#keys.copy(keys, 0, 0, start);
+      this.#keys = keys;
+    }
+    this.#keyEnds[place] = start + length;
+    return start;
+  }
+
+  // ------------------------------------------------------------------------------------------------------- changing
+
+  canHold({ id, tail, bytes, keep }: Slot): boolean {
+    if (tail - id > maxUint32 || bytes > maxUint32) return false;
+    const own = this.#keep;
+    return !keep || !own || (keep.keepSeconds === own.keepSeconds && keep.keepStreams === own.keepStreams);
+  }
+
+  /** The block must have room, and only lower ids. */
+  add(key: string, slot: Slot): void {
+    const rank = this.rankOf(key);
+    const place = this.used++;
+    const start = this.#reserveKey(place, key.length);
+    for (let i = 0; i < key.length; i++) this.#keys[start + i] = key.charCodeAt(i);
+    if (rank < place) this.#order.copyWithin(rank + 1, rank, place);
+    this.#order[rank] = place;
+    this.#ids[place] = slot.id;
+    this.size++;
+    this.put(place, slot);
+  }
+  put(place: number, { id, state, time, bytes, tail, keep }: Slot): void {
+    this.#states[place] = slotStates.indexOf(state);
+    this.#times[place] = time;
+    this.#bytes[place] = bytes;
+    this.#tails[place] = tail - id;
+    if (keep) this.#keep ??= { keepSeconds: keep.keepSeconds, keepStreams: keep.keepStreams };
+  }
+  remove(place: number): void {
+    this.#states[place] = gone;
+    this.size--;
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Runs the leader's chores: writing dead letters (R90), measuring them (R74), and sweeping queues (R93). Each has one batch in flight at a time.
+ *
+ * A chore goes on after a write or a pause only when the leader asks for its next entry. So it ends with the leader's term, and the next
+ * leader finds what is left in its table.
+ */
+
+import { recordDeaths } from '../../../database/decide/jobs/deaths.ts';
+import { declareIfPair, isUndeclaredPair } from '../../../database/decide/jobs/declaring.ts';
+import { measureLetters } from '../../../database/decide/jobs/measuring.ts';
+import { needsSweep, Sweep } from '../../../database/decide/jobs/sweep.ts';
+import type { ChorePorts, Journal } from '../../../database/decide/streams/journal.ts';
+import { hasGapBefore, messagesIn, rangeFor, type StreamMessage } from '../../../database/reading/reading.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import type { GroupId } from '../../../database/schema/groupRows.ts';
+import { formatOfJobs } from '../../../database/schema/limits.ts';
+import type { StreamId } from '../../../database/schema/rows.ts';
+import type { Index, Lamport } from '../../../protocol/epoch.ts';
+import { run, type Task, wait } from '../../../protocol/task.ts';
+import { tell } from '../../../runtime/system.ts';
+import type { Core } from '../../core.ts';
+
+type Write = (journal: Journal) => void;
+/** A sweep is named by its queue's group. */
+type ChoreName = 'deaths' | 'measuring' | GroupId;
+
+export class Chores {
+  readonly #core: Core;
+  readonly #ports: ChorePorts;
+  readonly #draft: Journal['table'];
+  #hasQueues = false;
+  readonly #running = new Set<ChoreName>();
+  readonly #writes: Write[] = [];
+  /** The chores that go on once the log is committed up to an index. */
+  #waiting: { readonly index: Index; readonly resume: () => void }[] = [];
+
+  /** `draft` is the table at the end of the log. */
+  constructor(core: Core, draft: Journal['table']) {
+    this.#core = core;
+    this.#draft = draft;
+    this.#ports = {
+      committed: core.streams.table,
+      sizes: core.streamSizes,
+      limits: core.streamLimits,
+      read: (id, after, maxBytes) => this.#read(id, after, maxBytes),
+      write: (write) => wait((resume) => this.#write(write, resume)),
+      pause: (ms) => wait((resume) => this.#pause(ms, resume)),
+    };
+  }
+
+  /** Call this once the log format has queues. From then on, a pair of groups is declared when it is created. */
+  #declarePairs(): void {
+    const draft = this.#draft;
+    this.#hasQueues = true;
+    if (draft.groups.all.some((group) => isUndeclaredPair(draft, group)))
+      this.#writes.push((journal) => {
+        for (const group of draft.groups.all) declareIfPair(journal, group);
+      });
+  }
+
+  get isDue(): boolean {
+    return this.#writes.length > 0 || this.#waiting.some(({ index }) => index <= this.#core.log.commit);
+  }
+
+  /** Returns the next write of a chore, which must go into the next batch. */
+  next(): Write | undefined {
+    if (!this.#hasQueues && this.#core.configuration.format >= formatOfJobs) this.#declarePairs();
+    const { commit } = this.#core.log;
+    const due = this.#waiting.filter(({ index }) => index <= commit);
+    if (due.length > 0) this.#waiting = this.#waiting.filter(({ index }) => index > commit);
+    for (const { resume } of due) resume();
+    this.#startNew();
+    return this.#writes.shift();
+  }
+
+  #startNew(): void {
+    const { shortlists } = this.#ports.committed.groups;
+    if (shortlists.get('dying').size > 0) this.#start('deaths', () => recordDeaths(this.#ports));
+    if (this.#hasQueues && shortlists.get('withLetters').size > 0)
+      this.#start('measuring', () => measureLetters(this.#ports));
+    for (const group of shortlists.get('unreadyQueues'))
+      if (needsSweep(group)) this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
+  }
+
+  #start(name: ChoreName, chore: () => Task): void {
+    if (this.#running.has(name)) return;
+    this.#running.add(name);
+    run(chore(), () => void this.#running.delete(name));
+  }
+
+  #write(write: Write, resume: () => void): void {
+    this.#writes.push((journal) => {
+      const { at } = journal.moment;
+      write(journal);
+      this.#waiting.push({ index: this.#core.log.last.index + journal.moment.at - at, resume });
+    });
+    tell(this.#core.scope, 'pipeline', { type: 'writes.due' });
+  }
+
+  #pause(ms: number, resume: () => void): void {
+    this.#core.clock.setTimeout(() => {
+      this.#waiting.push({ index: 0, resume });
+      tell(this.#core.scope, 'pipeline', { type: 'writes.due' });
+    }, ms);
+  }
+
+  get #logStart(): Lamport {
+    const { log } = this.#core;
+    return log.configurations.committedAt(log.commit).startLamport;
+  }
+
+  *#read(id: StreamId, after: Lamport, maxBytes: number): Task<readonly StreamMessage[]> {
+    const { scope, log } = this.#core;
+    const start = this.#logStart;
+    const row = this.#ports.committed.get(id);
+    if (!row || row.isDeleted || row.count === 0 || after < row.cut.offset) return [];
+    const range = rangeFor(row, after, start, maxBytes);
+    if (range.after >= range.tail) return [];
+    const chunks = yield* wait<readonly StreamChunk[]>((reply) =>
+      tell(scope, 'writer', { type: 'stream.read', range, commit: log.commit, reply }),
+    );
+    if (!hasGapBefore(chunks[0], after)) return messagesIn(row, chunks, after, row.tail);
+    // A kept stream may have moved to a new copy during the read.
+    return this.#logStart > start ? yield* this.#read(id, after, maxBytes) : [];
+  }
+}

@@ -1,0 +1,88 @@
+/** Collects the operations that the leader adds to a batch for jobs, dead letters and expired streams (R89, R90, R47), and makes writes of them. */
+
+import type { Journal } from '../../../database/decide/streams/journal.ts';
+import { momentAt, type StreamMoment } from '../../../database/decide/streams/lifetime.ts';
+import { formatOfShorthand, type StreamLimits } from '../../../database/schema/limits.ts';
+import { followUpTag } from '../../../database/schema/loggedWrites.ts';
+import { type Operation, operationCodec } from '../../../database/schema/operations.ts';
+import { fold } from '../../../database/schema/shorthand.ts';
+import { bytesOf, type Step } from '../../../database/schema/steps.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
+import {
+  beginWrite,
+  type EncodedWrite,
+  streamsMark,
+  type Write,
+  type WriteKey,
+} from '../../../protocol/formats/write.ts';
+
+const followUp = { tag: followUpTag, seen: 0, physicalSeconds: 0 };
+/** No step has more than a few messages, so this many fit into one write. */
+const stepsInWrite = 1_000;
+const usualHeadBytes = 96;
+
+type Apply = (steps: readonly Step<Operation>[], at: Lamport) => void;
+
+export class FollowUps implements Journal {
+  readonly table: StreamTable;
+  readonly limits: StreamLimits;
+  moment: StreamMoment;
+  readonly #firstAt: Lamport;
+  readonly #apply: Apply;
+  readonly #steps: Step<Operation>[] = [];
+
+  constructor(table: StreamTable, limits: StreamLimits, moment: StreamMoment, apply: Apply) {
+    this.table = table;
+    this.limits = limits;
+    this.moment = moment;
+    this.#firstAt = moment.at;
+    this.#apply = apply;
+  }
+
+  log(head: Operation, messages: readonly Buffer[] = []): void {
+    const step = { head, messages };
+    this.#apply([step], this.moment.at);
+    this.#steps.push(step);
+    this.moment = momentAt(this.moment, this.moment.at + 1 + messages.length);
+  }
+
+  get writes(): EncodedWrite[] {
+    const writes: EncodedWrite[] = [];
+    let at = this.#firstAt;
+    for (let i = 0; i < this.#steps.length; i += stepsInWrite) {
+      const write = encodedWriteOf(
+        followUp,
+        undefined,
+        this.#steps.slice(i, i + stepsInWrite),
+        momentAt(this.moment, at),
+      );
+      writes.push(write);
+      at += write.count;
+    }
+    return writes;
+  }
+}
+
+/** The moment is that of the first step. */
+export function encodedWriteOf(
+  submitted: Pick<Write, 'tag' | 'seen' | 'physicalSeconds'>,
+  key: WriteKey | undefined,
+  steps: readonly Step<Operation>[],
+  { at, now, format }: StreamMoment,
+): EncodedWrite {
+  const { tag, seen } = submitted;
+  const physicalSeconds = now > 0 ? now / 1000 : submitted.physicalSeconds; // A search by time compares these (R75).
+  let count = 0;
+  let bytes = 0;
+  for (const { messages } of steps) {
+    count += 1 + messages.length;
+    bytes += usualHeadBytes + bytesOf(messages);
+  }
+  const out = beginWrite({ tag, stream: streamsMark, seen, physicalSeconds, key, run: undefined }, count, bytes);
+  const storedSteps = format >= formatOfShorthand ? fold(steps, at) : steps;
+  // A checkpoint may share lists with the draft, which goes on changing them.
+  const decided = steps[0]?.head.kind === 'checkpoint' ? undefined : { steps, storedSteps, contentsAt: out.length };
+  operationCodec.write(out, storedSteps);
+  return { bytes: out.finish(), tag, count, key, decided };
+}

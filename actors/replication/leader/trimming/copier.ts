@@ -1,0 +1,150 @@
+/**
+ * Copies kept streams to the end of the log before a trim passes their messages (R51). streamCopy.ts decides which messages.
+ *
+ *   find the streams that are due --> read them --> append `copy` parts --> append `copied`, which points to them
+ *
+ * A part takes effect only with a `copied` operation, so a copy that a leader leaves unfinished does no harm. Small streams share
+ * an entry, and one entry is in flight at a time. A copy leaves out truncated messages, and the contents of finished dead letters (R78).
+ */
+
+import { type CopyWrite, needsCopy, StreamCopy } from '../../../database/decide/streams/streamCopy.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import { erasedLetter } from '../../../database/schema/letters.ts';
+import type { StreamId, StreamRow } from '../../../database/schema/rows.ts';
+import { copyBytesOf, tightPartBytesOf } from '../../../database/table/space.ts';
+import { type NameRange, rangeBelow } from '../../../database/table/streams/streamMap.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
+import { all, run, type Task, wait } from '../../../protocol/task.ts';
+import { tell } from '../../../runtime/system.ts';
+import type { Core } from '../../core.ts';
+import type { OwnWrite, StreamWriter } from '../streams/streamWriter.ts';
+import type { Errand } from './errand.ts';
+
+const maxWritesInEntry = 1_000;
+const readsAtOnce = 16;
+const erasure: OwnWrite = { head: ({ now }) => ({ kind: 'delete', id: 0, removed: [], time: now }) };
+
+/** The streams that are due. `bytes` counts them whole, so their copies may be much smaller. */
+export interface Survey {
+  readonly bytes: number;
+  readonly largest: StreamId;
+}
+
+/** In each method, `start` is the Lamport time at which the log is going to start. It must be committed. */
+export class Copier {
+  readonly #core: Core;
+  readonly #writer: StreamWriter;
+  readonly #errand: Errand;
+  /** The names among which the survey has found streams. */
+  #names: NameRange | null = null;
+
+  constructor(core: Core, writer: StreamWriter, errand: Errand) {
+    this.#core = core;
+    this.#writer = writer;
+    this.#errand = errand;
+  }
+
+  /** Call this first, with the latest start that the other methods may get. It stops once it has found over `maxBytes`. */
+  *survey(start: Lamport, maxBytes: number): Task<Survey> {
+    let bytes = 0;
+    let largest = { id: 0, bytes: 0 };
+    const everything = rangeBelow('');
+    for (const rows of this.#dueIn(this.#core.streams.table.copyOverhead > 0 ? everything : null, start)) {
+      for (const row of rows) {
+        const own = copyBytesOf(row);
+        bytes += own;
+        if (own > largest.bytes) largest = { id: row.id, bytes: own };
+        this.#names ??= { ...everything, low: row.name };
+      }
+      if (bytes > maxBytes) break;
+      yield* this.#errand.pause();
+    }
+    return { bytes, largest: largest.id };
+  }
+
+  /** Returns the size of the tight copies, without writing them. */
+  measure(start: Lamport): Task<number> {
+    return this.#walk(start, true, () => this.#errand.pause());
+  }
+
+  /** Tight copies take less room for now, but have more parts. */
+  *copy(start: Lamport, isTight: boolean): Task {
+    if (!this.#names) return;
+    const writer = this.#writer;
+    const { erasures } = writer.table;
+    // The rows that are read from now on must show those erasures.
+    while (this.#core.streams.table.appliedTo < (erasures.at(-1)?.to ?? 0)) yield* this.#errand.pause(1);
+    yield* this.#walk(start, isTight, (writes) =>
+      // These copies may hold messages that have been deleted since they were read, so that erasure must count from here.
+      this.#errand.append(() => writer.entryOf(writer.table.erasures === erasures ? writes : [...writes, erasure])),
+    );
+  }
+
+  /** Passes the writes of each entry to `deliver`, and returns the size of all. */
+  *#walk(start: Lamport, isTight: boolean, deliver: (writes: readonly CopyWrite[]) => Task): Task<number> {
+    const { log, streamSizes } = this.#core;
+    const { partBytes } = streamSizes;
+    const entry: CopyWrite[] = [];
+    let bytes = 0;
+    let deliveredBytes = 0;
+    for (const rows of this.#dueIn(this.#names, start)) {
+      const copies = rows.map((row) => {
+        const fillBytes = isTight ? tightPartBytesOf(row, streamSizes) : partBytes;
+        return new StreamCopy(row, { start, commit: log.commitLamport, partBytes, fillBytes });
+      });
+      while (copies.length > 0)
+        for (const write of yield* this.#goOnWith(copies)) {
+          entry.push(write);
+          bytes += write.bytes;
+          if (bytes - deliveredBytes < partBytes && entry.length < maxWritesInEntry) continue;
+          deliveredBytes = bytes;
+          yield* deliver(entry.splice(0));
+        }
+      yield* this.#errand.pause();
+    }
+    if (entry.length > 0) yield* deliver(entry);
+    return bytes;
+  }
+
+  /** Yields the streams that are due, a page of the table at a time (R76). */
+  *#dueIn(names: NameRange | null, start: Lamport): Iterable<StreamRow[]> {
+    const { streams, streamSizes } = this.#core;
+    for (let range = names; range; ) {
+      const { streams: found, rest } = streams.table.streams.step(range, streamSizes.sweepRows);
+      range = rest;
+      yield found.map(({ row }) => row).filter((row) => needsCopy(row, start));
+    }
+  }
+
+  /** Reads once for each of the first copies, removes those that are done, and returns their new writes. */
+  *#goOnWith(copies: StreamCopy[]): Task<CopyWrite[]> {
+    const some = copies.splice(0, readsAtOnce);
+    const reads = some.filter(({ isDone }) => !isDone).map((copy) => this.#read(copy));
+    yield* all(reads, run);
+    copies.unshift(...some.filter(({ isDone }) => !isDone));
+    return some.flatMap(({ writes }) => writes.splice(0));
+  }
+
+  *#read(copy: StreamCopy): Task {
+    const { scope, log, configuration } = this.#core;
+    const range = copy.rangeIn(configuration.startLamport);
+    const chunks = yield* wait<readonly StreamChunk[]>((done) => {
+      // Never skip writes that should be in the log. They are missing only while the node stops.
+      const reply = (read: readonly StreamChunk[]): void => {
+        if (read.length > 0 || range.tail < configuration.startLamport) done(read);
+      };
+      tell(scope, 'writer', { type: 'stream.read', range, commit: log.commit, reply });
+    });
+    copy.take(this.#withoutFinishedLetters(copy.row, chunks));
+  }
+
+  #withoutFinishedLetters({ id, name }: StreamRow, chunks: readonly StreamChunk[]): readonly StreamChunk[] {
+    const groups = this.#core.streams.table.groups.covering(name);
+    const letters = groups.find((group) => group.letters.stream === id)?.letters;
+    if (!letters) return chunks;
+    return chunks.map((chunk) => ({
+      ...chunk,
+      messages: chunk.messages.map((value, i) => (letters.isFinished(chunk.earlier + 1 + i) ? erasedLetter : value)),
+    }));
+  }
+}
