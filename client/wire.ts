@@ -16,10 +16,10 @@ import type { streamLine } from '../http/api/messageShapes.ts';
 import type { getMessage } from '../http/api/messages.ts';
 import type { putQueue } from '../http/api/queueControls.ts';
 import type { getQueue } from '../http/api/queues.ts';
-import type { Parsed, TypeOf } from '../http/api/shapes.ts';
 import type { listStreams } from '../http/api/streamReads.ts';
 import type { changeStream, deleteStreams } from '../http/api/streams.ts';
 import type { listTimers } from '../http/api/timers.ts';
+import type { Parsed, TypeOf } from '../http/schema/shapes.ts';
 import type { StoredError } from './types.ts';
 
 type WithOptional<T, Name extends keyof T> = Omit<T, Name> & Partial<Pick<T, Name>>;

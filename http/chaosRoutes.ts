@@ -4,13 +4,14 @@
  * These routes exist only if chaos is enabled. The dispatcher has already answered 404 to callers on other machines, and
  * auth/guards.ts has refused pages from other sites.
  */
-import { HttpError, invalid } from './answer/errors.ts';
-import type { Exchange } from './answer/exchange.ts';
+
 import type { AnswerOf } from './api/call.ts';
 import * as api from './api/chaos.ts';
 import { writeAuditLog } from './auth/auditLog.ts';
 import type { ChaosOrder } from './chaos.ts';
 import type { Edge } from './edge.ts';
+import { HttpError, invalid } from './errors.ts';
+import type { Exchange } from './exchange.ts';
 import { hasBody } from './request/body.ts';
 import { JsonText, route } from './routing/route.ts';
 

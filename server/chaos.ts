@@ -10,7 +10,7 @@ import type { ActiveFault } from '../http/live/protocol.ts';
 import { isToNode, type ToCluster, type ToNode } from './cluster/chaosMessages.ts';
 import { Faults } from './cluster/faults.ts';
 import type { CuttableLinks } from './cuttableLinks.ts';
-import type { Logger } from './logger.ts';
+import type { Logger } from './logging/logger.ts';
 
 const answerMs = 5_000;
 /** The delay before a node kills or pauses itself, so that the response can still be sent. */

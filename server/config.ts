@@ -12,8 +12,8 @@
 
 import { type StreamLimits, streamLimits } from '../actors/database/schema/limits.ts';
 import { defaultTiming, type TimingConfig } from '../actors/protocol/election/timing.ts';
-import type { TokenFor } from '../http/auth/rights.ts';
-import { defaultLimits } from '../http/limits.ts';
+import type { TokenFor } from '../http/api/rights.ts';
+import { defaultLimits } from '../http/load/limits.ts';
 import {
   type ArchiveConfig,
   type ConfigFault,

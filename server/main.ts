@@ -13,13 +13,13 @@
 import type { NodeFacade } from '../actors/facade.ts';
 import type { NodeReport } from './cluster/leader.ts';
 import { faultLines, logFormatOf, readConfig } from './config.ts';
-import { letHeapGrow } from './engine.ts';
-import { createLogger } from './logger.ts';
+import { createLogger } from './logging/logger.ts';
 import { messageOf } from './messageOf.ts';
+import { letHeapGrow } from './node/engine.ts';
+import { type Serving, startNode } from './node/startNode.ts';
 import { blockedPortWarning, portAdvice } from './portAdvice.ts';
 import { neverWaitFor } from './program/standardOutput.ts';
 import { StartFault } from './startFault.ts';
-import { type Serving, startNode } from './startNode.ts';
 import { textIn } from './textFile.ts';
 
 /** The deadline for leadership transfer, pending writes and responses together. A stuck disk must not block a shutdown. */

@@ -1,10 +1,10 @@
 /** Runs a node with a full configuration in the caller's own thread. */
 import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
-import type { Logger } from './logger.ts';
+import type { Logger } from './logging/logger.ts';
+import type { NodeListeners, Serving } from './node/startNode.ts';
 import { requirePackageFile } from './packageFile.ts';
 import type { serveNode } from './serveNode.ts';
-import type { NodeListeners, Serving } from './startNode.ts';
 
 /**
  * Starts the node. On failure it closes what it had opened, and rejects with a `StartFault`.

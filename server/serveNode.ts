@@ -1,10 +1,10 @@
 /** The part of `serve()` that contains the node. The build bundles it as `dist/library/serveNode.cjs`. */
 import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
-import type { Logger } from './logger.ts';
-import { problemsOnStderr, withoutPeers } from './problemsOnStderr.ts';
+import type { Logger } from './logging/logger.ts';
+import { problemsOnStderr, withoutPeers } from './logging/problemsOnStderr.ts';
+import { type NodeListeners, type Serving, startNode } from './node/startNode.ts';
 import { StartFault } from './startFault.ts';
-import { type NodeListeners, type Serving, startNode } from './startNode.ts';
 import { untilWritable } from './writable.ts';
 
 export async function serveNode(

@@ -1,6 +1,6 @@
 /** Reads files of settings and secrets, in whichever Unicode encoding an editor saved them. */
 import { readFileSync } from 'node:fs';
-import { HttpError } from '../http/answer/errors.ts';
+import { HttpError } from '../http/errors.ts';
 import { utf8Of } from '../http/request/text.ts';
 import { explainDiskError } from '../storage/diskErrors.ts';
 

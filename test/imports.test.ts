@@ -47,7 +47,7 @@ const pure = ['actors/protocol/', 'actors/database/'];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', ...pure];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
-  ...['http/api/', 'http/auth/rights.ts'],
+  ...['http/api/', 'http/api/rights.ts'],
   ...['actors/status.ts', 'actors/observation.ts', ...pure],
   ...['http/live/protocol.ts', 'diagnosis/incidents/view.ts'],
 ];
@@ -55,7 +55,7 @@ const shown = [
 const atBothEnds = [
   jobNames,
   jobWording,
-  'http/auth/covers.ts',
+  'http/api/covers.ts',
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts'],
   ...['actors/protocol/election/fitness.ts', 'diagnosis/cluster/sickness.ts', 'diagnosis/incidents/sickSpells.ts'],
@@ -95,7 +95,7 @@ const rules: readonly Rule[] = [
   {
     of: 'http/api/',
     may: [
-      ...['http/api/', 'http/answer/errors.ts', 'http/auth/covers.ts', 'http/auth/rights.ts', 'diagnosis/', ...edge],
+      ...['http/api/', 'http/errors.ts', 'http/api/covers.ts', 'http/api/rights.ts', 'diagnosis/', ...edge],
       ...['json', 'offsets', 'query', 'span', 'times'].map((name) => `http/request/${name}.ts`),
       'http/live/protocol.ts',
     ],

@@ -19,7 +19,7 @@ import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { historyResponder } from '../diagnosis/incidents/recalled.ts';
 import { createHttpServer, type HttpOptions, type HttpServer } from '../http/server.ts';
 import { CuttableLinks } from '../server/cuttableLinks.ts';
-import { noFailpoints, realRandom } from '../server/realPorts.ts';
+import { noFailpoints, realRandom } from '../server/node/realPorts.ts';
 import { release } from '../server/release.ts';
 import { memoryDisk } from '../storage/memoryDisk.ts';
 import { MemoryNetwork } from './memoryNetwork.ts';

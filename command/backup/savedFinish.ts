@@ -2,7 +2,7 @@
 
 import { parseOffset } from '../../actors/database/schema/envelopes.ts';
 import type { ListedStream } from '../../client/node.ts';
-import { finishLimitsOf } from '../../http/request/finish.ts';
+import { finishLimitsOf } from '../../http/streams/finish.ts';
 
 export type KeepLimits = NonNullable<ListedStream['finish']>;
 export interface ListedFinish {

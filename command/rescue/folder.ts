@@ -9,7 +9,7 @@ import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
 import { IdentityFile } from '../../actors/store/identityFile.ts';
 import { beginRescue } from '../../actors/store/rescue.ts';
 import { recoverNode } from '../../actors/store/startup.ts';
-import { noFailpoints, realRandom } from '../../server/realPorts.ts';
+import { noFailpoints, realRandom } from '../../server/node/realPorts.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';
 import { fileSystemAt } from '../../storage/fileSystem.ts';

@@ -6,7 +6,7 @@
  */
 import { objectIn } from '../../client/raw.ts';
 import type { errorShape } from '../../http/api/errorShape.ts';
-import type { TypeOf } from '../../http/api/shapes.ts';
+import type { TypeOf } from '../../http/schema/shapes.ts';
 import type { Target } from './target.ts';
 
 export interface NodeCall<T> {

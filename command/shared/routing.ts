@@ -1,6 +1,6 @@
 /** The options `--tenant` and `--priority`, which `append` and `streams --change` share. */
 import { maxTenantBytes, type Routing, worstPriority } from '../../actors/database/schema/rows.ts';
-import { routingOf } from '../../http/request/routing.ts';
+import { routingOf } from '../../http/streams/routing.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 
 export const routingOptions = ['tenant', 'priority'] as const;

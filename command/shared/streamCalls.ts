@@ -34,8 +34,8 @@ import {
 } from '../../client/raw.ts';
 import type { LineOf, SentBodyOf } from '../../http/api/call.ts';
 import type { restoreGroups } from '../../http/api/restore.ts';
-import type { TypeOf } from '../../http/api/shapes.ts';
 import type { listTimers, newTimer } from '../../http/api/timers.ts';
+import type { TypeOf } from '../../http/schema/shapes.ts';
 import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';

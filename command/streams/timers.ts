@@ -2,8 +2,8 @@
 
 import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
 import { nameError, timerLimits } from '../../actors/database/schema/limits.ts';
-import { timersIn } from '../../http/request/timers.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
+import { timersIn } from '../../http/streams/timerFields.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';

@@ -4,11 +4,11 @@
  */
 
 import type { Lamport } from '../../actors/protocol/epoch.ts';
+import type { ErrorCode, HttpError } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
+import { offHeapIfLarge } from '../load/answerTurn.ts';
 import { isEventSource } from '../request/accept.ts';
 import { discardRest } from '../request/body.ts';
-import { offHeapIfLarge } from './answerTurn.ts';
-import type { ErrorCode, HttpError } from './errors.ts';
-import type { Exchange } from './exchange.ts';
 import { signInPageFor, signInPolicy } from './signInPage.ts';
 
 export const jsonType = 'application/json; charset=utf-8';

@@ -5,7 +5,7 @@
  * cause. The next warning reports how many were suppressed.
  */
 import type { LogLines } from '../../actors/ports.ts';
-import type { Exchange } from './exchange.ts';
+import type { Exchange } from '../exchange.ts';
 
 export const maxWarningsPerSecond = 20;
 

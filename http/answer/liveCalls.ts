@@ -1,6 +1,6 @@
 /** The calls that stay open until there is news. They do not count as load, and shutdown ends them at once. */
 import { ClientRequest } from '../connections/upgrades.ts';
-import type { Exchange } from './exchange.ts';
+import type { Exchange } from '../exchange.ts';
 
 export class LiveCalls {
   /** Live tails of the log, the live readers of streams together with waiting claims, and waits for jobs. Each kind has its own limit. */

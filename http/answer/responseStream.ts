@@ -1,8 +1,8 @@
 /** A streaming response, with backpressure. A client that reads nothing for `stallMs` is disconnected. */
 
-import type { Turns } from '../connections/turns.ts';
 import type { Edge } from '../edge.ts';
-import type { LiveExchange } from './exchange.ts';
+import type { LiveExchange } from '../exchange.ts';
+import type { Turns } from '../load/turns.ts';
 
 /** Messages that are encoded piece by piece, until `at` has reached `lastId`. */
 interface Pieces {

@@ -1,10 +1,10 @@
 /** The page that a person gets instead of JSON when a URL needs a token. It links to the dashboard's sign-in, which leads back. */
 import type { IncomingMessage } from 'node:http';
-import { html, Markup } from '../docs/markup.ts';
+import type { HttpError } from '../errors.ts';
 import { negotiate } from '../request/accept.ts';
 import { languageOf } from '../request/language.ts';
-import type { HttpError } from './errors.ts';
 import { policyForStyle } from './fixedAnswer.ts';
+import { html, Markup } from './markup.ts';
 
 const words = {
   en: { 401: 'This page requires a token.', 403: 'Your token may not open this page.', signIn: 'Sign in' },

@@ -1,5 +1,5 @@
 /** Response headers, each described once. */
-import type { Schema } from './jsonSchema.ts';
+import type { Schema } from '../schema/jsonSchema.ts';
 
 type Header = { readonly description: string; readonly schema: Schema };
 const text = (description: string): Header => ({ description, schema: { type: 'string' } });

@@ -1,7 +1,7 @@
 /**
  * Appends to several streams, as `POST /v1/append` and the acknowledgements of a group carry them. Pure.
  *
- * These calls are hot, so ../request/appends.ts parses them by hand. A test checks that it accepts the same as these fields.
+ * These calls are hot, so ../streams/appends.ts parses them by hand. A test checks that it accepts the same as these fields.
  */
 
 import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
@@ -9,18 +9,18 @@ import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import { maxStreamsInWrite, maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
 import { defaultPriority, maxTenantBytes } from '../../actors/database/schema/rows.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import type { ErrorCode } from '../answer/errors.ts';
+import type { ErrorCode } from '../errors.ts';
+import { Fault } from '../schema/faults.ts';
+import * as field from '../schema/fields.ts';
+import type { Schema } from '../schema/jsonSchema.ts';
+import { atMostOne, type Rule } from '../schema/rules.ts';
+import * as shape from '../schema/shapes.ts';
 import { call } from './call.ts';
 import { offset, priority, streamName, tenant, writeQuery } from './common.ts';
 import { jsonAnswer, maxBodyBytes, unparsedJsonBody } from './content.ts';
 import { shownOffset } from './envelopes.ts';
 import { example } from './examples.ts';
-import { Fault } from './faults.ts';
-import * as field from './fields.ts';
 import { finishLimits } from './finish.ts';
-import type { Schema } from './jsonSchema.ts';
-import { atMostOne, type Rule } from './rules.ts';
-import * as shape from './shapes.ts';
 import { handledBy, takenBy, takenLeases } from './shortcuts.ts';
 import { newTimer, timerText } from './timers.ts';
 

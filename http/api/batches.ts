@@ -1,16 +1,16 @@
 /** The calls that add or complete many jobs in one write (R95). Pure. */
 import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import { maxJobsInBatch } from '../../actors/database/schema/jobRequests.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { jsonAnswer, jsonBody } from './content.ts';
 import { example } from './examples.ts';
-import * as field from './fields.ts';
 import { jobHeaders, jobKey, jobPriority, jobTenant, jobValue } from './jobStatus.ts';
 import { ann } from './jobs.ts';
 import { jobResult, receipt } from './leases.ts';
 import { changingQueue, mails, needsToWork } from './queues.ts';
 import { receiptText } from './receipts.ts';
-import * as shape from './shapes.ts';
 
 const batching = { ...changingQueue, effect: 'append', isKeyed: true, isTimed: true, errors: [] } as const;
 

@@ -4,14 +4,14 @@
  * The routers, the checks of rights and options, the parsers, `/openapi.json`, `/docs` and the clients' types all follow from it.
  * To add a call, declare it in the file of its topic, and export its `route` from a file that ../routes.ts lists.
  */
-import type { ErrorCode } from '../answer/errors.ts';
-import type { Grant, Right } from '../auth/rights.ts';
+import type { ErrorCode } from '../errors.ts';
+import type { Fields, ValuesOf } from '../schema/fields.ts';
+import type { Schema } from '../schema/jsonSchema.ts';
+import type { ObjectOf } from '../schema/shapes.ts';
 import type { Answer, Body, JsonAnswer, LinesAnswer } from './content.ts';
 import type { Example } from './examples.ts';
-import type { Fields, ValuesOf } from './fields.ts';
 import type { Header } from './headers.ts';
-import type { Schema } from './jsonSchema.ts';
-import type { ObjectOf } from './shapes.ts';
+import type { Grant, Right } from './rights.ts';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 

@@ -1,14 +1,14 @@
 /** The calls that inject faults for tests. They exist only if chaos is enabled, and only for clients on the same machine. */
 import type { ActiveFault } from '../live/protocol.ts';
+import { UnknownField } from '../schema/faults.ts';
+import type { Field, Fields, ValuesOf } from '../schema/fields.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
+import { view } from '../schema/views.ts';
 import { type Call, call } from './call.ts';
 import { type Body, jsonAnswer, jsonBody } from './content.ts';
 import { type Example, refused, sentJson } from './examples.ts';
-import { UnknownField } from './faults.ts';
-import type { Field, Fields, ValuesOf } from './fields.ts';
-import * as field from './fields.ts';
 import { nodeId } from './nodeShapes.ts';
-import * as shape from './shapes.ts';
-import { view } from './views.ts';
 
 const faultMsByDefault = 30_000;
 const faultMsMin = 100;

@@ -2,18 +2,18 @@
 
 import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import { groupLimits } from '../../actors/database/schema/groupRows.ts';
-import type { ErrorCode } from '../answer/errors.ts';
+import type { ErrorCode } from '../errors.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { waitTimeout, writeQuery } from './common.ts';
 import { emptyAnswer, jsonAnswer, jsonBody } from './content.ts';
 import { envelopeContent, envelopePlace, listedRouting } from './envelopes.ts';
 import { example, exampleTime } from './examples.ts';
-import * as field from './fields.ts';
 import { audit, changingGroup, cutText, needsToUse } from './groupSettings.ts';
 import { failures } from './groupStatus.ts';
 import { due, jobId } from './jobStatus.ts';
 import { receiptText } from './receipts.ts';
-import * as shape from './shapes.ts';
 
 export const defaultLeaseMessages = 100;
 

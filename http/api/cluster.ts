@@ -8,16 +8,16 @@ import type {
   MemberView,
   RescueView,
 } from '../../diagnosis/cluster/clusterView.ts';
+import * as field from '../schema/fields.ts';
+import { atLeastOne, atMostOne } from '../schema/rules.ts';
+import * as shape from '../schema/shapes.ts';
+import { view } from '../schema/views.ts';
 import { type Call, call } from './call.ts';
 import { jsonAnswer, jsonBody } from './content.ts';
 import { refused, sentJson } from './examples.ts';
-import * as field from './fields.ts';
 import { ifMatch, sessionHeaders } from './headers.ts';
 import { amount, nodeId } from './nodeShapes.ts';
-import { atLeastOne, atMostOne } from './rules.ts';
-import * as shape from './shapes.ts';
 import { spaceAdvice } from './spaceShapes.ts';
-import { view } from './views.ts';
 
 /** These calls show nodes and their state but no messages, so operators who may not read the log can use them too. */
 export const showsNodes = {

@@ -4,9 +4,9 @@ import { maxTextBytes, nameError } from '../../actors/database/schema/limits.ts'
 import { maxTenantBytes, worstPriority } from '../../actors/database/schema/rows.ts';
 import { defaultTimeoutMs, maxTimeoutMs } from '../request/query.ts';
 import { aTime, parseTime, timeForm } from '../request/times.ts';
-import { Fault } from './faults.ts';
-import type { Field, ValuesOf } from './fields.ts';
-import * as field from './fields.ts';
+import { Fault } from '../schema/faults.ts';
+import type { Field, ValuesOf } from '../schema/fields.ts';
+import * as field from '../schema/fields.ts';
 
 // -------------------------------------------------------------------------------------------------------- queries
 

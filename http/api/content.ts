@@ -1,10 +1,10 @@
 /** The bodies of requests and answers: their media types and shapes, and who reads or writes them. Pure. */
-import { HttpError } from '../answer/errors.ts';
+import { HttpError } from '../errors.ts';
+import type { Field } from '../schema/fields.ts';
+import { resolved, type Schema } from '../schema/jsonSchema.ts';
+import { parseBody } from '../schema/parse.ts';
+import type { Shape } from '../schema/shapes.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
-import type { Field } from './fields.ts';
-import { resolved, type Schema } from './jsonSchema.ts';
-import { parseBody } from './parse.ts';
-import type { Shape } from './shapes.ts';
 
 export const mediaTypes = {
   json: 'application/json',

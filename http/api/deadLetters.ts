@@ -1,16 +1,16 @@
 /** The calls that list, replay and discard the dead letters of a consumer group. Pure. */
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { lineLimit, offset, readQuery } from './common.ts';
 import { jsonAnswer, jsonBody, linesAnswer, mediaTypes } from './content.ts';
 import { envelopeContent, envelopePlace, shownOffset } from './envelopes.ts';
 import { example } from './examples.ts';
-import * as field from './fields.ts';
 import { anyText, audit, changingGroup, needsToUse, readingGroup } from './groupSettings.ts';
 import { failures } from './groupStatus.ts';
 import { chosenStream } from './groups.ts';
 import { addedAt, attempt, due, jobId, jobPriority, jobTenant } from './jobStatus.ts';
-import * as shape from './shapes.ts';
 
 export const lettersInWrite = 1_000;
 const maxListedLetters = 1_000;

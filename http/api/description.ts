@@ -1,10 +1,11 @@
 /** The calls that serve the API reference. */
+
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { type Call, call, languages } from './call.ts';
 import { jsonContents, otherAnswer } from './content.ts';
 import { refused } from './examples.ts';
-import * as field from './fields.ts';
 import { ifNoneMatch } from './headers.ts';
-import * as shape from './shapes.ts';
 
 const describing = {
   method: 'GET',

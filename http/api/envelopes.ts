@@ -1,7 +1,7 @@
 /** The shapes in which answers show a stream's messages, and their places in the log. Pure. */
 import { defaultPriority, worstPriority } from '../../actors/database/schema/rows.ts';
-import type { Shape, TypeOf } from './shapes.ts';
-import * as shape from './shapes.ts';
+import type { Shape, TypeOf } from '../schema/shapes.ts';
+import * as shape from '../schema/shapes.ts';
 
 const anyOffset = shape.named<Shape<string>>('Offset', {
   schema: {

@@ -1,7 +1,7 @@
-/** The body of every error response. Its codes and their texts are in ../answer/errors.ts. Pure. */
-import { type ErrorCode, errors } from '../answer/errors.ts';
+/** The body of every error response. Its codes and their texts are in ../errors.ts. Pure. */
+import { type ErrorCode, errors } from '../errors.ts';
+import * as shape from '../schema/shapes.ts';
 import { shownOffset } from './envelopes.ts';
-import * as shape from './shapes.ts';
 
 const optionalInteger = (description: string) => shape.optional(shape.integer(description));
 const optionalText = (description: string) => shape.optional(shape.text(description));

@@ -4,7 +4,7 @@
  * Every example can be sent to a node unchanged, in the order of the calls, and a test does so. Its answer has the same fields as
  * the real one. Only a receipt must be replaced by the one that the claim really returned.
  */
-import { type ErrorCode, errors } from '../answer/errors.ts';
+import { type ErrorCode, errors } from '../errors.ts';
 import { mediaTypes } from './content.ts';
 
 export interface ExampleBody {

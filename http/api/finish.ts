@@ -1,8 +1,8 @@
 /** The limits that say when a finished stream is deleted (R86). Pure. */
 import { finishGraceMs } from '../../actors/database/schema/finish.ts';
 import { streamLimits, timerLimits } from '../../actors/database/schema/limits.ts';
-import * as field from './fields.ts';
-import * as shape from './shapes.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 
 export const maxKeepSeconds = timerLimits.delayMs / 1000;
 export const maxKeepStreams = streamLimits.streams;

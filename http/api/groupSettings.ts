@@ -5,16 +5,16 @@ import { deadLettersOf, defaultSettings, groupLimits } from '../../actors/databa
 import { queueOfDeathsGroup } from '../../actors/database/schema/jobNames.ts';
 import { maxTextBytes } from '../../actors/database/schema/limits.ts';
 import { membersOf } from '../../actors/protocol/formats/json.ts';
-import type { Grant } from '../auth/rights.ts';
+import type { Field, ValuesOf } from '../schema/fields.ts';
+import * as field from '../schema/fields.ts';
+import type { Schema } from '../schema/jsonSchema.ts';
+import * as shape from '../schema/shapes.ts';
 import type { Need } from './call.ts';
 import { readQuery, writeQuery } from './common.ts';
 import { maxBodyBytes } from './content.ts';
-import type { Field, ValuesOf } from './fields.ts';
-import * as field from './fields.ts';
-import type { Schema } from './jsonSchema.ts';
 import { maxNameBytes, nameAccepted, namePattern } from './names.ts';
 import { groupQueue, keepFinished } from './queues.ts';
-import * as shape from './shapes.ts';
+import type { Grant } from './rights.ts';
 
 export const groupName = field.text('The name of the group.', {
   maxBytes: maxNameBytes,
@@ -22,7 +22,7 @@ export const groupName = field.text('The name of the group.', {
   accepted: nameAccepted,
 });
 
-/** One of these lets a caller use a group. The group for a queue's `onDead` needs no right of its own (../queues/rights.ts). */
+/** One of these lets a caller use a group. The group for a queue's `onDead` needs no right of its own (../streams/queueRights.ts). */
 export function rightsToUse(name: string): readonly [Grant, ...Grant[]] {
   const own: Grant = `write=${deadLettersOf(name)}`;
   const queue = queueOfDeathsGroup(name);

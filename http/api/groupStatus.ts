@@ -1,9 +1,9 @@
 /** The shapes in which answers show the progress of consumer groups. Pure. */
 import { limitCauses } from '../../actors/database/table/groups/waits.ts';
+import type { Shape, TypeOf } from '../schema/shapes.ts';
+import * as shape from '../schema/shapes.ts';
 import { envelopePlace, listedRouting, shownOffset } from './envelopes.ts';
 import { groupName, shownSettings } from './groupSettings.ts';
-import type { Shape, TypeOf } from './shapes.ts';
-import * as shape from './shapes.ts';
 
 export const shownStreams = 20;
 /** The limit for each of the lists of leases, back-offs and pauses. */

@@ -1,14 +1,15 @@
 /** The calls that create, show, pause and delete a consumer group. Pure. */
-import { grantFor } from '../auth/covers.ts';
+
+import * as field from '../schema/fields.ts';
+import { atLeastOne, atMostOne } from '../schema/rules.ts';
+import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { readQuery, streamName } from './common.ts';
 import { emptyAnswer, jsonAnswer, jsonBody, linesAnswer, mediaTypes } from './content.ts';
+import { grantFor } from './covers.ts';
 import { example, exampleTime } from './examples.ts';
-import * as field from './fields.ts';
 import { anyText, audit, changingGroup, groupSettings, needsToUse, newGroup, readingGroup } from './groupSettings.ts';
 import { groupDetails, groupSummary } from './groupStatus.ts';
-import { atLeastOne, atMostOne } from './rules.ts';
-import * as shape from './shapes.ts';
 
 export const committed = emptyAnswer('The change is committed.', 'Lamport-Time');
 

@@ -1,6 +1,6 @@
 /** The request headers that several calls share. Their handlers parse them, so these only name and describe them. Pure. */
 import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
-import type { Schema } from './jsonSchema.ts';
+import type { Schema } from '../schema/jsonSchema.ts';
 
 export interface Header {
   readonly name: string;

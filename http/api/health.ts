@@ -2,13 +2,13 @@
 import type { Recovery } from '../../diagnosis/cluster/fitnessProblems.ts';
 import { type HealthProblem, problemCodes } from '../../diagnosis/cluster/healthProblem.ts';
 import { sicknesses } from '../../diagnosis/cluster/sickness.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
+import { view } from '../schema/views.ts';
 import { type Call, call } from './call.ts';
 import { rescue, showsOwnView } from './cluster.ts';
 import { jsonAnswer, mediaTypes, otherAnswer } from './content.ts';
-import * as field from './fields.ts';
 import { amount, nodeId, nodeIds, nonEmpty, uptime } from './nodeShapes.ts';
-import * as shape from './shapes.ts';
-import { view } from './views.ts';
 
 /** Load balancers and orchestrators make these calls, and have no token. */
 const probing = { method: 'GET', topic: 'node', effect: 'read', rights: 'none', errors: [] } as const;

@@ -2,8 +2,7 @@
 import { sicknesses } from '../../diagnosis/cluster/sickness.ts';
 import type * as past from '../../diagnosis/incidents/view.ts';
 import { eventKinds, whys } from '../../diagnosis/incidents/view.ts';
-import { referenceTo } from './jsonSchema.ts';
-import { nodeId, nodeIds } from './nodeShapes.ts';
+import { referenceTo } from '../schema/jsonSchema.ts';
 import {
   about,
   constant,
@@ -17,8 +16,9 @@ import {
   optional,
   type Shape,
   text,
-} from './shapes.ts';
-import { view } from './views.ts';
+} from '../schema/shapes.ts';
+import { view } from '../schema/views.ts';
+import { nodeId, nodeIds } from './nodeShapes.ts';
 
 const id = nodeId();
 const ids = nodeIds();

@@ -1,11 +1,11 @@
 /** The call that reports the incident history. */
 import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../request/span.ts';
 import { restoreZonePlus } from '../request/times.ts';
+import * as field from '../schema/fields.ts';
 import { call } from './call.ts';
 import { showsNodes } from './cluster.ts';
 import { jsonAnswer } from './content.ts';
 import { refused } from './examples.ts';
-import * as field from './fields.ts';
 import { incidents } from './incidentShapes.ts';
 
 /** No valid time or duration is this long. */

@@ -4,11 +4,11 @@ import { jobStates } from '../../actors/database/schema/jobNames.ts';
 import { maxTextBytes } from '../../actors/database/schema/limits.ts';
 import { defaultPriority } from '../../actors/database/schema/rows.ts';
 import { limitCauses } from '../../actors/database/table/groups/waits.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { priority, tenant } from './common.ts';
 import { maxBodyBytes } from './content.ts';
 import { shownOffset } from './envelopes.ts';
-import * as field from './fields.ts';
-import * as shape from './shapes.ts';
 
 /** A text that becomes a part of a stream's name, or that the table holds. */
 export const jobKey = (description: string): field.Field<string, string> =>

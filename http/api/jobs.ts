@@ -6,11 +6,13 @@ import { choicesFor, type JobState, prefixOf, streamOf } from '../../actors/data
 import { type ActionRequest, maxJobsInStep } from '../../actors/database/schema/jobRequests.ts';
 import { maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
 import { aTime, parseTime } from '../request/times.ts';
+import * as field from '../schema/fields.ts';
+import { atLeastOne, atMostOne, needs } from '../schema/rules.ts';
+import * as shape from '../schema/shapes.ts';
 import { type Call, call, type Need } from './call.ts';
 import { readQuery, waitTimeout } from './common.ts';
 import { jsonAnswer, jsonBody } from './content.ts';
 import { example, exampleTime } from './examples.ts';
-import * as field from './fields.ts';
 import {
   job,
   jobHeaders,
@@ -25,8 +27,6 @@ import {
   uniqueKey,
 } from './jobStatus.ts';
 import { changingQueue, jobErrors, mails, needsToRead, needsToWork, queueErrors, readingQueue } from './queues.ts';
-import { atLeastOne, atMostOne, needs } from './rules.ts';
-import * as shape from './shapes.ts';
 
 export const maxAwaitedJobs = 1_000;
 export const maxPageSize = 1_000;

@@ -8,20 +8,20 @@ import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import { holdScopes, limitBounds } from '../../actors/database/schema/groupLimits.ts';
 import { groupLimits, type Receipt } from '../../actors/database/schema/groupRows.ts';
 import { elementsOf } from '../../actors/protocol/formats/json.ts';
-import type { ErrorCode } from '../answer/errors.ts';
+import type { ErrorCode } from '../errors.ts';
+import { mismatch } from '../schema/faults.ts';
+import type { Field, Optional } from '../schema/fields.ts';
+import * as field from '../schema/fields.ts';
+import { atMostOne, excludes, needs } from '../schema/rules.ts';
+import * as shape from '../schema/shapes.ts';
 import { appendList, appendOutcome } from './appends.ts';
 import { type Call, call } from './call.ts';
 import { appendErrors, firstLease, grantedTime, secondLease } from './claims.ts';
 import { jsonAnswer, maxBodyBytes, unparsedJsonBody } from './content.ts';
 import { shownOffset } from './envelopes.ts';
 import { example, refused, sentJson } from './examples.ts';
-import { mismatch } from './faults.ts';
-import type { Field, Optional } from './fields.ts';
-import * as field from './fields.ts';
 import { audit, changingGroup, cutText } from './groupSettings.ts';
 import { parseReceipt } from './receipts.ts';
-import { atMostOne, excludes, needs } from './rules.ts';
-import * as shape from './shapes.ts';
 
 export const receipt = (description: string): Field<Receipt, string> =>
   field.parsedText(description, { maxBytes: 64, accepted: 'a receipt from a claim' }, parseReceipt);

@@ -1,10 +1,10 @@
 /** What is sent to and from the calls on plain messages. Pure. */
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { maxBodyBytes } from './content.ts';
 import { errorMembers } from './errorShape.ts';
-import * as field from './fields.ts';
 import { nodeId, nonEmpty } from './nodeShapes.ts';
-import * as shape from './shapes.ts';
 
 export const maxMessageBytes = 1024 * 1024;
 /** A message of 1 MiB can be larger as JSON: "é" takes two bytes, but six as "\u00e9". */

@@ -1,13 +1,13 @@
 /** The calls that append and read plain messages, which belong to no stream. */
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { consistency, timeout } from './common.ts';
 import { emptyAnswer, jsonAnswer, maxBodyBytes, mediaTypes, otherAnswer, unreadBody } from './content.ts';
 import { refused, sentJson } from './examples.ts';
-import * as field from './fields.ts';
 import { lastEventId, sessionHeaders } from './headers.ts';
 import * as shapes from './messageShapes.ts';
-import * as shape from './shapes.ts';
 
 // --------------------------------------------------------------------------------------------------------- writes
 

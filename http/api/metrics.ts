@@ -1,10 +1,11 @@
 /** The call that reports a node's metrics. */
-import { rights } from '../auth/rights.ts';
+
+import * as shape from '../schema/shapes.ts';
 import { call } from './call.ts';
 import { type Content, jsonAnswer, mediaTypes } from './content.ts';
 import { refused } from './examples.ts';
 import { amount, nodeId, uptime } from './nodeShapes.ts';
-import * as shape from './shapes.ts';
+import { rights } from './rights.ts';
 
 const metrics = shape.object('Metrics since the process started or since the last reset.', {
   uptime_seconds: uptime,

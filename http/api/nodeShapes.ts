@@ -1,9 +1,9 @@
 /** The small shapes and fields that the calls about nodes and plain messages share. Pure. */
 import { maxNodeId } from '../../actors/protocol/epoch.ts';
-import type { Field } from './fields.ts';
-import * as field from './fields.ts';
-import type { Shape } from './shapes.ts';
-import * as shape from './shapes.ts';
+import type { Field } from '../schema/fields.ts';
+import * as field from '../schema/fields.ts';
+import type { Shape } from '../schema/shapes.ts';
+import * as shape from '../schema/shapes.ts';
 
 export const nodeId = (description = ''): Field<number, number> => field.integer(description, 1, maxNodeId);
 

@@ -1,14 +1,14 @@
 /** The calls that declare, change, pause and resume a queue. Pure. */
 import { prefixOf } from '../../actors/database/schema/jobNames.ts';
-import { type ErrorCode, invalid } from '../answer/errors.ts';
+import { type ErrorCode, invalid } from '../errors.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { type Body, jsonAnswer, jsonBody } from './content.ts';
 import { example } from './examples.ts';
-import * as field from './fields.ts';
 import { settingFields } from './groupSettings.ts';
 import { committed } from './groups.ts';
 import { changingQueue, keepFinished, mailSettings, mails, needsToWork, queue } from './queues.ts';
-import * as shape from './shapes.ts';
 
 const declaringErrors: readonly ErrorCode[] = ['GROUP_DIFFERS', 'GROUP_LIMIT'];
 

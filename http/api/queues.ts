@@ -10,14 +10,14 @@ import {
   queueNamePattern,
 } from '../../actors/database/schema/jobNames.ts';
 import { type ActivityRange, activityRanges, maxRecentFailures } from '../../actors/database/table/jobs/activity.ts';
-import type { ErrorCode } from '../answer/errors.ts';
+import type { ErrorCode } from '../errors.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { type Call, call, type Need } from './call.ts';
 import { readQuery, writeQuery } from './common.ts';
 import { jsonAnswer, linesAnswer, mediaTypes } from './content.ts';
 import { exampleTime } from './examples.ts';
-import * as field from './fields.ts';
 import { maxKeepSeconds, maxKeepStreams } from './finish.ts';
-import * as shape from './shapes.ts';
 
 export const queueName = field.text('The name of the queue.', {
   maxBytes: 59,

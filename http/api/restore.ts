@@ -1,18 +1,18 @@
 /** The call with which a restore sets the positions of groups, and suspends and releases queues. Pure. */
 import { groupLimits } from '../../actors/database/schema/groupRows.ts';
 import { maxFirstOffset } from '../../actors/protocol/membership/changes.ts';
+import { Fault } from '../schema/faults.ts';
+import type { Field, Optional } from '../schema/fields.ts';
+import * as field from '../schema/fields.ts';
+import { excludes, needs } from '../schema/rules.ts';
+import * as shape from '../schema/shapes.ts';
 import { call } from './call.ts';
 import { offset, streamName, wallTime, writeQuery } from './common.ts';
 import { jsonBody } from './content.ts';
 import { example } from './examples.ts';
-import { Fault } from './faults.ts';
-import type { Field, Optional } from './fields.ts';
-import * as field from './fields.ts';
 import { anyText, cutText } from './groupSettings.ts';
 import { committed } from './groups.ts';
 import { keepFinished, needsToWork, queueName } from './queues.ts';
-import { excludes, needs } from './rules.ts';
-import * as shape from './shapes.ts';
 
 export const positionsInWrite = 1_000;
 const maxRestoredCount = 2 ** 48;

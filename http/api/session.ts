@@ -1,8 +1,9 @@
 /** The calls that let a browser exchange an API token for a session cookie. */
-import { type Grant, rights } from '../auth/rights.ts';
+
+import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { jsonAnswer } from './content.ts';
-import * as shape from './shapes.ts';
+import { type Grant, rights } from './rights.ts';
 
 const signedIn = shape.flag('Whether this client is authenticated.');
 const grant: shape.Shape<Grant> = {

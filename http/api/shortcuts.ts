@@ -1,11 +1,11 @@
 /** The members of an append that save its writer a claim (R98, R99), and the leases in the answer. Pure. */
 import { membersOf } from '../../actors/protocol/formats/json.ts';
+import { Fault } from '../schema/faults.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { leaseMembers } from './claims.ts';
 import { streamName } from './common.ts';
-import { Fault } from './faults.ts';
-import * as field from './fields.ts';
 import { cutText, groupName } from './groupSettings.ts';
-import * as shape from './shapes.ts';
 
 export const maxReportBytes = 64 * 1024;
 

@@ -1,8 +1,8 @@
 /** The answer to `GET /cluster/space`. Pure. */
 import type * as space from '../../diagnosis/cluster/space/spaceView.ts';
+import { about, flag, integer, list, named, nullable, oneOf, optional, text } from '../schema/shapes.ts';
+import { view } from '../schema/views.ts';
 import { nodeIds } from './nodeShapes.ts';
-import { about, flag, integer, list, named, nullable, oneOf, optional, text } from './shapes.ts';
-import { view } from './views.ts';
 
 const command = text('The arguments to `distributed-log`.');
 

@@ -1,9 +1,9 @@
 /** The request headers of writes to one stream. ../streams/headers.ts parses them. Pure. */
 import { maxTextBytes } from '../../actors/database/schema/limits.ts';
 import { timeForm } from '../request/times.ts';
+import type { Schema } from '../schema/jsonSchema.ts';
 import { timeNotation } from './common.ts';
 import { type Header, header } from './headers.ts';
-import type { Schema } from './jsonSchema.ts';
 
 const flag: Schema = { type: 'boolean' };
 const whole: Schema = { type: 'integer', minimum: 0, maximum: Number.MAX_SAFE_INTEGER };

@@ -1,8 +1,8 @@
 /** The name of a stream in a path. Pure. */
 import { maxTextBytes, nameError } from '../../actors/database/schema/limits.ts';
-import { HttpError, orThrow } from '../answer/errors.ts';
-import type { Field } from './fields.ts';
-import * as field from './fields.ts';
+import { HttpError, orThrow } from '../errors.ts';
+import type { Field } from '../schema/fields.ts';
+import * as field from '../schema/fields.ts';
 
 /** Node presents raw bytes as Latin-1. */
 const escapeByte = (byte: string): string => `%${byte.charCodeAt(0).toString(16)}`;

@@ -1,19 +1,19 @@
 /** The calls that read the messages of streams, and list the streams. Pure. */
 import { offsetText } from '../../actors/database/schema/envelopes.ts';
-import { grantFor } from '../auth/covers.ts';
 import { parsePosition } from '../request/offsets.ts';
 import { restoreZonePlus } from '../request/times.ts';
+import type { Field } from '../schema/fields.ts';
+import * as field from '../schema/fields.ts';
+import * as shape from '../schema/shapes.ts';
 import { call } from './call.ts';
 import { lineLimit, offset, queryText, readQuery, wallTime } from './common.ts';
 import { linesAnswer, mediaTypes, otherAnswer } from './content.ts';
+import { grantFor } from './covers.ts';
 import { envelope, envelopePlace, listedRouting, shownOffset } from './envelopes.ts';
 import { exampleTime } from './examples.ts';
-import type { Field } from './fields.ts';
-import * as field from './fields.ts';
 import { finishLimits } from './finish.ts';
 import { listedGroups, listedPosition } from './groupStatus.ts';
 import { ifNoneMatch } from './headers.ts';
-import * as shape from './shapes.ts';
 import { nameOrPrefixInPath } from './streamPath.ts';
 import { listedTimer } from './timers.ts';
 

@@ -1,14 +1,14 @@
 /** The calls that write to named streams: those of the Durable Streams protocol, and our additions. Pure. */
 import { maxTextBytes } from '../../actors/database/schema/limits.ts';
+import * as field from '../schema/fields.ts';
+import { atLeastOne } from '../schema/rules.ts';
+import * as shape from '../schema/shapes.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import { appendErrors, appendToStreams, newRouting } from './appends.ts';
 import { type Call, call, type Need } from './call.ts';
 import { offset, streamName, writeQuery } from './common.ts';
 import { bytesBody, emptyAnswer, jsonAnswer, jsonBody, maxBodyBytes, mediaTypes, otherAnswer } from './content.ts';
 import { example, refused, sentJson } from './examples.ts';
-import * as field from './fields.ts';
-import { atLeastOne } from './rules.ts';
-import * as shape from './shapes.ts';
 import { appendingHeaders, closingHeader, settingConditions, settingHeaders } from './streamHeaders.ts';
 import { nameInPath } from './streamPath.ts';
 import { listStreams, readStream } from './streamReads.ts';

@@ -3,14 +3,14 @@
 import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
 import { maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
 import { oneLine } from '../../actors/protocol/formats/json.ts';
+import type { Field } from '../schema/fields.ts';
+import * as field from '../schema/fields.ts';
+import { atLeastOne, atMostOne, excludes, needs } from '../schema/rules.ts';
+import * as shape from '../schema/shapes.ts';
 import { call } from './call.ts';
 import { lineLimit, queryText, readQuery, wallTime } from './common.ts';
 import { linesAnswer, maxBodyBytes, mediaTypes } from './content.ts';
 import { envelopePlace } from './envelopes.ts';
-import type { Field } from './fields.ts';
-import * as field from './fields.ts';
-import { atLeastOne, atMostOne, excludes, needs } from './rules.ts';
-import * as shape from './shapes.ts';
 import { nameInPath } from './streamPath.ts';
 
 /** The name of a timer, a cron pattern or a time zone. */

@@ -1,19 +1,19 @@
 /** The calls of a worker that knows nothing of streams. Pure. */
 import { holdScopes } from '../../actors/database/schema/groupLimits.ts';
+import * as field from '../schema/fields.ts';
+import { atLeastOne, excludes, needs } from '../schema/rules.ts';
+import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { grantedTime } from './claims.ts';
 import { waitTimeout } from './common.ts';
 import { emptyAnswer, jsonAnswer, jsonBody, maxBodyBytes } from './content.ts';
 import { example, exampleTime, sentJson } from './examples.ts';
-import * as field from './fields.ts';
 import { anyText, cutText } from './groupSettings.ts';
 import { addedAt, due, failures, jobHeaders, jobId, jobTenant, jobValue } from './jobStatus.ts';
 import { ann, bob } from './jobs.ts';
 import { jobResult, option, receipt, renewalOutcome, resultErrors, resultOffsets, retryDelay } from './leases.ts';
 import { changingQueue, jobErrors, mails, needsToWork, queueErrors } from './queues.ts';
 import { receiptText } from './receipts.ts';
-import { atLeastOne, excludes, needs } from './rules.ts';
-import * as shape from './shapes.ts';
 
 const working = { ...changingQueue, effect: 'append', needs: needsToWork, isRepeatable: true } as const;
 const withReceipt = { ...working, isKeyed: true, errors: [...resultErrors, ...queueErrors] } as const;

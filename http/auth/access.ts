@@ -10,13 +10,13 @@
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { HttpError } from '../answer/errors.ts';
 import { calls } from '../api/calls.ts';
+import { covers, prefixWarning } from '../api/covers.ts';
+import { type Caller, type Grant, rights, type TokenFor } from '../api/rights.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import { type ClientRequest, opensWrites } from '../connections/upgrades.ts';
+import { HttpError } from '../errors.ts';
 import { requestTestOf } from '../routing/paths.ts';
-import { covers, prefixWarning } from './covers.ts';
-import { type Caller, type Grant, rights, type TokenFor } from './rights.ts';
 
 /** One line of the token file. */
 export interface NamedToken {

@@ -7,8 +7,8 @@
  */
 
 import type { LogLines } from '../../actors/ports.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import { pathOf } from '../answer/failureLog.ts';
+import type { Exchange } from '../exchange.ts';
 import type { Access } from './access.ts';
 
 const maxForwardedLength = 200;

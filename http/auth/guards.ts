@@ -11,11 +11,11 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { HttpError } from '../answer/errors.ts';
-import type { Answer } from '../answer/exchange.ts';
 import { calls } from '../api/calls.ts';
 import { keyHeaders, sessionHeaders } from '../api/headers.ts';
 import { opensReads } from '../connections/upgrades.ts';
+import { HttpError } from '../errors.ts';
+import type { Answer } from '../exchange.ts';
 import { type Access, isWrite } from './access.ts';
 
 export interface GuardOptions {

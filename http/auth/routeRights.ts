@@ -1,12 +1,12 @@
 /** Checks the rights of a valid token for each route. guards.ts has already refused callers without one. */
 
-import { type HttpError, orThrow } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import type { Need } from '../api/call.ts';
+import { covers } from '../api/covers.ts';
+import type { Grant } from '../api/rights.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
-import { covers } from './covers.ts';
-import type { Grant } from './rights.ts';
+import { type HttpError, orThrow } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 
 /** A call can name a thousand jobs. Beyond this many needs, it remembers the token's own rights that met them, which calls share. */
 const maxExactNeeds = 8;

@@ -10,8 +10,8 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { nameAccepted, namePattern } from '../api/names.ts';
+import { type Grant, rights } from '../api/rights.ts';
 import type { NamedToken } from './access.ts';
-import { type Grant, rights } from './rights.ts';
 
 const digestPattern = /^sha256:([\da-f]{64})$/i;
 /** A key prefix ends in a slash, so that it never matches a key that the library generates. */

@@ -11,7 +11,7 @@
  */
 import { IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Answer, DirectRoute } from '../answer/exchange.ts';
+import type { Answer, DirectRoute } from '../exchange.ts';
 import type { ConnectionActivity } from './connections.ts';
 
 const headEnd = Buffer.from('\r\n\r\n');

@@ -7,6 +7,7 @@
 import type { Context } from 'koa';
 import { jsonType } from '../answer/answer.ts';
 import { type FixedAnswer, fixedAnswer, policyForData, policyForStyle, sendFixed } from '../answer/fixedAnswer.ts';
+import { html, Markup } from '../answer/markup.ts';
 import { type Call, type Language, languages, type Topic, topics } from '../api/call.ts';
 import { callsOf } from '../api/calls.ts';
 import * as api from '../api/description.ts';
@@ -14,7 +15,6 @@ import { isEncrypted } from '../connections/tls.ts';
 import type { Edge } from '../edge.ts';
 import { languageOf } from '../request/language.ts';
 import { answered, koaRoute } from '../routing/route.ts';
-import { html, Markup } from './markup.ts';
 import { openApiOf, schemasOf, version } from './openapi/document.ts';
 import { allErrors, everyCall, everyWrite, ofNoCall } from './openapi/errorAnswers.ts';
 import { callPart, codesPart, errorTable, type Reader, schemaPart } from './parts.ts';

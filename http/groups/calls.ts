@@ -7,13 +7,13 @@ import { formatOfJobs, shortened } from '../../actors/database/schema/limits.ts'
 import type { Refusal } from '../../actors/database/schema/operations.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
-import { type ErrorCode, HttpError, orThrow } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
-import { grantFor } from '../auth/covers.ts';
+import { grantFor } from '../api/covers.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { objectionToGroup } from '../queues/rights.ts';
+import { type ErrorCode, HttpError, orThrow } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { type FailureReason, failureOf, setHeaders } from '../streams/answers.ts';
+import { objectionToGroup } from '../streams/queueRights.ts';
 import { viewAt } from '../streams/views.ts';
 
 type Needs = Pick<Edge, 'node' | 'access'>;

@@ -6,7 +6,7 @@ import { deadLettersOf, type GroupRow, type Position } from '../../actors/databa
 import { bytesOf } from '../../actors/database/schema/steps.ts';
 import { isError, type RequestError, type StreamsView } from '../../actors/facade.ts';
 import { all, type Task } from '../../actors/protocol/task.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../errors.ts';
 import { unreadable } from '../streams/reader.ts';
 import { errorFor } from './calls.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';

@@ -9,7 +9,7 @@ import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { RangeResult, StreamsFacade } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
 import type { Task } from '../../actors/protocol/task.ts';
-import type { HttpError } from '../answer/errors.ts';
+import type { HttpError } from '../errors.ts';
 import type { ClaimQueue } from './claimQueue.ts';
 
 export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {

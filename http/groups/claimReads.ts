@@ -6,7 +6,7 @@
 import type { StreamRange } from '../../actors/database/reading/reading.ts';
 import { isError, type RequestError } from '../../actors/facade.ts';
 import { all, type Task } from '../../actors/protocol/task.ts';
-import { beginsInArchive } from '../answer/archiveWait.ts';
+import { beginsInArchive } from '../load/archiveWait.ts';
 import type { ClaimPorts } from './claimPorts.ts';
 import type { Found, GrantedLease } from './leases.ts';
 

@@ -4,7 +4,7 @@ import type { GroupId } from '../../actors/database/schema/groupRows.ts';
 import type { StreamId } from '../../actors/database/schema/rows.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { NodeFacade, StreamsFacade } from '../../actors/facade.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError } from '../errors.ts';
 
 /** On a full disk, the leader's chores can take any time. */
 const maxWaitMs = 1_000;

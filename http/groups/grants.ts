@@ -6,7 +6,7 @@ import { formatOfHeldClaims, formatOfSupervision } from '../../actors/database/s
 import type { Operation } from '../../actors/database/schema/operations.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import { all, type Task, wait } from '../../actors/protocol/task.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError } from '../errors.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
 import { giveBackOf } from './leases.ts';
 

@@ -8,8 +8,8 @@ import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { HttpError } from '../answer/errors.ts';
 import { lettersInWrite } from '../api/deadLetters.ts';
+import { HttpError } from '../errors.ts';
 import { type Reading, StreamReader } from '../streams/reader.ts';
 
 /** Which letters a call is about. `letters` are offsets in `dead/GROUP`, and not empty. Without either, it is about all. */

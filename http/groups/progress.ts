@@ -7,8 +7,8 @@ import type { Stream } from '../../actors/database/schema/packing.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { GroupsSnapshot } from '../../actors/database/table/groups/table.ts';
 import type { ListedGroup, ListedPosition } from '../api/groupStatus.ts';
-import { queueFieldsOf } from '../queues/settings.ts';
 import { isDying } from './listing.ts';
+import { queueFieldsOf } from './queueSettings.ts';
 import { settingsOf } from './settings.ts';
 
 export function groupsLineOf({ all }: GroupsSnapshot): string {

@@ -1,7 +1,7 @@
 /** Keeps operators from resuming a group whose positions a restore has not set yet. Its workers would get finished messages again. */
 import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
-import { HttpError, orThrow } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError, orThrow } from '../errors.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { viewAt } from '../streams/views.ts';
 

@@ -6,16 +6,16 @@ import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.t
 import { formatOfJobs, formatOfRestoredGroups, shortened } from '../../actors/database/schema/limits.ts';
 import type { RefusalReason } from '../../actors/database/schema/operations.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import { HttpError, invalid, orThrow } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/restore.ts';
 import { refusalIn } from '../cluster/clusterRoutes.ts';
+import { HttpError, invalid, orThrow } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { putQueues, releasesFor } from '../queues/restoring.ts';
-import { objectionToGroup } from '../queues/rights.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import { route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { commit, type WriteNeeds } from '../streams/calls.ts';
+import { objectionToGroup } from '../streams/queueRights.ts';
 import { viewAt } from '../streams/views.ts';
 import { denialToUse, groupFailureOf } from './calls.ts';
 

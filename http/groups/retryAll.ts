@@ -8,9 +8,9 @@ import type { ControlRequest } from '../../actors/database/schema/groupRequests.
 import type { Position } from '../../actors/database/schema/groupRows.ts';
 import type { Step } from '../../actors/database/schema/steps.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
-import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
-import type { LiveExchange } from '../answer/exchange.ts';
 import type * as api from '../api/groups.ts';
+import { HttpError, orThrow, refusalOf } from '../errors.ts';
+import type { LiveExchange } from '../exchange.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { answered, type ResultOf } from '../routing/route.ts';

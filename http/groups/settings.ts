@@ -4,7 +4,7 @@ import type { PutGroupRequest } from '../../actors/database/schema/groupRequests
 import { covers, deadLettersOf, type GroupRow } from '../../actors/database/schema/groupRows.ts';
 import { maxTextBytes, nameError } from '../../actors/database/schema/limits.ts';
 import type { GivenSettings, GroupSettings, ShownLimit } from '../api/groupSettings.ts';
-import { queueFieldsOf } from '../queues/settings.ts';
+import { queueFieldsOf } from './queueSettings.ts';
 
 export function streamsError(group: string, streams: string): string | null {
   if (streams === '') return '"streams" must be the name of a stream, or a prefix such as "orders/*"';

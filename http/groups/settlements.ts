@@ -2,10 +2,10 @@
 import type { ReceiptRequest } from '../../actors/database/schema/groupRequests.ts';
 import type { GroupId, Receipt } from '../../actors/database/schema/groupRows.ts';
 import { shortened } from '../../actors/database/schema/limits.ts';
-import { orThrow } from '../answer/errors.ts';
-import type { ValueOf } from '../api/fields.ts';
 import type * as api from '../api/leases.ts';
-import { type Appends, appendsOf } from '../request/appends.ts';
+import { orThrow } from '../errors.ts';
+import type { ValueOf } from '../schema/fields.ts';
+import { type Appends, appendsOf } from '../streams/appends.ts';
 import { thrownOf } from './thrown.ts';
 
 /** What a worker asks for with a receipt. */

@@ -3,15 +3,15 @@ import type { ControlRequest } from '../../actors/database/schema/groupRequests.
 import type { GroupId } from '../../actors/database/schema/groupRows.ts';
 import { streamsOf } from '../../actors/database/schema/jobNames.ts';
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
-import { invalid, orThrow } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/groups.ts';
+import { invalid, orThrow } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { putQueues, suspensionFor } from '../queues/restoring.ts';
-import { noRoomForQueue } from '../queues/room.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { route, WithStatus } from '../routing/route.ts';
 import { commit, type WriteNeeds } from '../streams/calls.ts';
 import { errorFor, groupFor, sayFormat } from './calls.ts';
+import { noRoomForQueue } from './queueRoom.ts';
 import { requireNoRestore } from './restoreGuard.ts';
 import { retryAll } from './retryAll.ts';
 import { putRequestOf, settingsOf, streamsError } from './settings.ts';

@@ -13,9 +13,9 @@ import { fileURLToPath } from 'node:url';
 import type { Context, Middleware, Next } from 'koa';
 import serveStatic from 'koa-static';
 import { refuse, send } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
 import { fixedAnswer, sendFixed } from '../answer/fixedAnswer.ts';
-import { html } from '../docs/markup.ts';
+import { html } from '../answer/markup.ts';
+import { HttpError } from '../errors.ts';
 import { negotiate } from '../request/accept.ts';
 import { FileCache } from './fileShelf.ts';
 

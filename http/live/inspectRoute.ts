@@ -2,10 +2,11 @@
  * The WebSocket at `GET /inspect`. It exists only if inspection is enabled, and only for callers on this machine. Other callers
  * get 404.
  */
-import { HttpError } from '../answer/errors.ts';
+
 import * as api from '../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
+import { HttpError } from '../errors.ts';
 import { answered, koaRoute } from '../routing/route.ts';
 import { brokenBy, outletOf } from './route.ts';
 

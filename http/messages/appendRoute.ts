@@ -1,14 +1,14 @@
 /** The WebSocket route `GET /append`. It validates the upgrade request, runs an append stream, and records how that ended. */
 import type { IncomingMessage } from 'node:http';
-import { HttpError, invalid, orThrow, refusalOf } from '../answer/errors.ts';
 import type { QueryOf } from '../api/call.ts';
 import * as api from '../api/messages.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensWrites } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError, invalid, orThrow, refusalOf } from '../errors.ts';
+import { Holding } from '../load/callMemory.ts';
 import { lamportTimeOf } from '../request/lamportTime.ts';
-import { Holding } from '../routing/callMemory.ts';
 import { answered, koaRoute } from '../routing/route.ts';
 import { AppendStream, type StreamSettings } from './appendStream.ts';
 

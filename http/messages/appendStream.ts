@@ -15,15 +15,15 @@ import { type Appended, isError, type RequestError, type RunOutcomes } from '../
 import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { type ErrorCode, HttpError, refusalOf } from '../answer/errors.ts';
 import { maxMessageBytes } from '../api/messageShapes.ts';
 import { bytesUnderWay } from '../connections/liveness.ts';
 import type { ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { type ErrorCode, HttpError, refusalOf } from '../errors.ts';
+import type { Holding } from '../load/callMemory.ts';
 import { largeBodyBytes } from '../request/body.ts';
 import { checkForReplacedLog } from '../request/lamportTime.ts';
 import { utf8Of } from '../request/text.ts';
-import type { Holding } from '../routing/callMemory.ts';
 import { parseBatch } from './requests.ts';
 
 export type AppendStreamNeeds = Pick<

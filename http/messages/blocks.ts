@@ -1,10 +1,10 @@
 /** A block is the part of the log that is read for a client at once. It is encoded piece by piece, as the client consumes it. */
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { archiveRead } from '../answer/archiveWait.ts';
-import { type HttpError, refusalOf } from '../answer/errors.ts';
-import type { LimitedReads } from '../answer/limitedReads.ts';
-import type { Turns } from '../connections/turns.ts';
+import { type HttpError, refusalOf } from '../errors.ts';
+import { archiveRead } from '../load/archiveWait.ts';
+import type { LimitedReads } from '../load/limitedReads.ts';
+import type { Turns } from '../load/turns.ts';
 import { maxTimeoutMs } from '../request/query.ts';
 import { encodePieces, type Form, type Piece, type Range } from './encode.ts';
 

@@ -9,9 +9,9 @@
 
 import { elementsOf, namesOf } from '../../actors/protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { type ErrorFields, HttpError, invalid } from '../answer/errors.ts';
 import { maxBodyBytes } from '../api/content.ts';
 import { maxMessageBytes } from '../api/messageShapes.ts';
+import { type ErrorFields, HttpError, invalid } from '../errors.ts';
 import { hasMorePunctuationThan, jsonFaultAt } from '../request/jsonFault.ts';
 import { ampersandAdvice, nameIn, parseForm } from '../request/query.ts';
 import { loneSurrogate, utf8Of } from '../request/text.ts';

@@ -2,12 +2,12 @@
 import { type Appended, isError } from '../../actors/facade.ts';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { refuse, sendMessages } from '../answer/answer.ts';
-import { HttpError, invalid, orThrow, refusalOf } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import { maxBodyBytes } from '../api/content.ts';
 import { maxMessageBytes, maxSingleBodyBytes } from '../api/messageShapes.ts';
 import * as api from '../api/messages.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError, invalid, orThrow, refusalOf } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { hasBody } from '../request/body.ts';
 import { checkForReplacedLog, nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';

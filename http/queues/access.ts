@@ -6,8 +6,8 @@ import { isActive, queueNamed } from '../../actors/database/reading/jobState.ts'
 import { formatOfJobs } from '../../actors/database/schema/limits.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError, refusalOf } from '../errors.ts';
 import { waitForChore, waitForLetters } from '../groups/deaths.ts';
 
 /** The `restore` of 0.10.0 suspends a queue by pausing its second group, so an operator who pauses that group does the same (R93). */

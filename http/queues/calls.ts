@@ -6,16 +6,16 @@ import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
-import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError, orThrow, refusalOf } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { denialToUse, errorFor } from '../groups/calls.ts';
+import { noRoomForQueue } from '../groups/queueRoom.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { write } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
 import { notReady, queueNotFound, requireQueueFormat } from './access.ts';
-import { noRoomForQueue } from './room.ts';
 
 export interface Queue {
   readonly view: StreamsView;

@@ -4,13 +4,13 @@ import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { BodyOf } from '../api/call.ts';
 import * as api from '../api/queueControls.ts';
 import { sayFormat } from '../groups/calls.ts';
+import { queueSettingsOf } from '../groups/queueSettings.ts';
 import { putRequestOf } from '../groups/settings.ts';
 import { control } from '../groups/writes.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import { route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { changeQueue, declareQueue, findQueue } from './calls.ts';
-import { queueSettingsOf } from './settings.ts';
 
 export const putQueue = route(api.putQueue, async ({ edge, ctx, params: { name }, body, write }) => {
   try {

@@ -7,12 +7,12 @@ import { mediaTypes } from '../api/content.ts';
 import * as api from '../api/queues.ts';
 import { denialToLook } from '../groups/calls.ts';
 import { summaryBytes } from '../groups/listing.ts';
+import { queueSettingsOf } from '../groups/queueSettings.ts';
 import { answered, route } from '../routing/route.ts';
 import { viewToRead } from '../streams/views.ts';
 import { requireQueueFormat } from './access.ts';
 import type { Queue } from './calls.ts';
 import { finishRead, queueToRead } from './reads.ts';
-import { queueSettingsOf } from './settings.ts';
 
 const summaryOf = ({ view, group }: Queue): AnswerOf<typeof api.getQueue> => ({
   ...queueSettingsOf(group.row),

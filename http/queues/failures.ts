@@ -17,8 +17,8 @@ import { maxRecentFailures } from '../../actors/database/table/jobs/activity.ts'
 import type { StreamsFacade } from '../../actors/facade.ts';
 import { objectIn, parsed } from '../../actors/protocol/formats/json.ts';
 import type { recentFailure } from '../api/queues.ts';
-import type { TypeOf } from '../api/shapes.ts';
 import { deadRowOf, openCountOf } from '../groups/letters.ts';
+import type { TypeOf } from '../schema/shapes.ts';
 import type { Queue } from './calls.ts';
 import { lastOf } from './snapshots.ts';
 

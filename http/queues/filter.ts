@@ -4,7 +4,7 @@ import type { JobState } from '../../actors/database/schema/jobMarks.ts';
 import type { ActionRequest } from '../../actors/database/schema/jobRequests.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { objectIn } from '../../actors/protocol/formats/json.ts';
-import { invalid } from '../answer/errors.ts';
+import { invalid } from '../errors.ts';
 
 export interface Filter {
   readonly queue: string;

@@ -9,7 +9,7 @@ import { folderOf, keyOf } from '../../actors/database/schema/jobNames.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { membersIn, membersOf } from '../../actors/protocol/formats/json.ts';
 import type { job as jobShape } from '../api/jobStatus.ts';
-import type { TypeOf } from '../api/shapes.ts';
+import type { TypeOf } from '../schema/shapes.ts';
 import { objectJson, type TextsOf } from './objectJson.ts';
 import type { Contents, Snapshot } from './snapshots.ts';
 

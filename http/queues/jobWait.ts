@@ -10,9 +10,9 @@ import { type JobRow, statusOf } from '../../actors/database/reading/jobState.ts
 import { lastOffsetOf, type StreamChunk } from '../../actors/database/schema/chunks.ts';
 import { isOpen } from '../../actors/database/schema/jobMarks.ts';
 import type { StreamId } from '../../actors/database/schema/rows.ts';
-import { HttpError } from '../answer/errors.ts';
 import { recordToFind } from '../api/jobs.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError } from '../errors.ts';
 import { pieceBytes } from '../streams/reader.ts';
 import { type Queue, readyQueue } from './calls.ts';
 import { recordNamed, recordWithId, type Snapshot } from './snapshots.ts';

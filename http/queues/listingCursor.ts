@@ -4,8 +4,8 @@ import type { JobState } from '../../actors/database/schema/jobMarks.ts';
 import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { objectIn } from '../../actors/protocol/formats/json.ts';
-import { invalid } from '../answer/errors.ts';
 import { includesDead } from '../api/jobs.ts';
+import { invalid } from '../errors.ts';
 
 /** The dead letters after an offset. A listing ends at `upTo`, so that it does not chase jobs that are retried and die again. */
 export interface LetterRange {

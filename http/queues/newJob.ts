@@ -7,10 +7,10 @@ import { type AppendRequest, noMessage } from '../../actors/database/schema/requ
 import type { Step } from '../../actors/database/schema/steps.ts';
 import { noTimers, type TimerRequest } from '../../actors/database/schema/timers.ts';
 import { oneLine } from '../../actors/protocol/formats/json.ts';
-import { HttpError } from '../answer/errors.ts';
 import type { BodyOf } from '../api/call.ts';
 import { maxBodyBytes } from '../api/content.ts';
 import type { addJob } from '../api/jobs.ts';
+import { HttpError } from '../errors.ts';
 import { objectJson } from './objectJson.ts';
 
 type NewJob = BodyOf<typeof addJob>;

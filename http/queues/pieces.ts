@@ -1,5 +1,5 @@
 /** Reads many jobs for one answer, with a bound on the reads in progress and on the size of the answer. */
-import type { AnswerTurn } from '../answer/answerTurn.ts';
+import type { AnswerTurn } from '../load/answerTurn.ts';
 import { pieceBytes } from '../streams/reader.ts';
 
 const maxReadsAtOnce = 32;

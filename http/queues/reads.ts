@@ -1,12 +1,12 @@
 /** How every read of a queue begins and ends. */
 
 import { isError, type StreamsFacade } from '../../actors/facade.ts';
-import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
-import type { Exchange, LiveExchange } from '../answer/exchange.ts';
 import type { ReadQuery } from '../api/common.ts';
 import { recordToFind } from '../api/jobs.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError, refusalOf } from '../errors.ts';
+import type { Exchange, LiveExchange } from '../exchange.ts';
+import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { viewToRead } from '../streams/views.ts';
 import { activeQueue } from './access.ts';

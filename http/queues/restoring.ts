@@ -10,15 +10,15 @@ import { companionOf, prefixOf, queueNamePattern } from '../../actors/database/s
 import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.ts';
 import { formatOfJobs } from '../../actors/database/schema/limits.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import { orThrow } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import type { QueueInBackup } from '../api/groupSettings.ts';
+import { orThrow } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { errorFor } from '../groups/calls.ts';
+import { noRoomForQueue } from '../groups/queueRoom.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { commit, type WriteNeeds } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
 import { denialToWork } from './calls.ts';
-import { noRoomForQueue } from './room.ts';
 
 /** Each queue takes a write of its own, because the leader checks the limit on groups against the table before a write. */
 export async function putQueues(

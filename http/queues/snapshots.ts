@@ -18,7 +18,7 @@ import { isOpen } from '../../actors/database/schema/jobMarks.ts';
 import { siblingOf } from '../../actors/database/schema/jobNames.ts';
 import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
-import { type ErrorCode, HttpError, orThrow, refusalOf } from '../answer/errors.ts';
+import { type ErrorCode, HttpError, orThrow, refusalOf } from '../errors.ts';
 import { messagesBefore } from '../streams/scrollback.ts';
 import type { Queue } from './calls.ts';
 

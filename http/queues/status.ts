@@ -1,10 +1,10 @@
 /** `GET /v1/queues/NAME/job`: the status of one job. */
 import { siblingOf } from '../../actors/database/schema/jobNames.ts';
 import { shortened } from '../../actors/database/schema/limits.ts';
-import { HttpError, invalid, orThrow } from '../answer/errors.ts';
-import type { LiveExchange } from '../answer/exchange.ts';
 import * as api from '../api/jobs.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError, invalid, orThrow } from '../errors.ts';
+import type { LiveExchange } from '../exchange.ts';
 import { waitForLetters } from '../groups/deaths.ts';
 import { maxTimeoutMs } from '../request/query.ts';
 import { answered, JsonText, route } from '../routing/route.ts';

@@ -6,18 +6,18 @@ import { folderOf, isLine, siblingOf } from '../../actors/database/schema/jobNam
 import { nameError } from '../../actors/database/schema/limits.ts';
 import { keptAppend } from '../../actors/database/schema/requests.ts';
 import { oneLine } from '../../actors/protocol/formats/json.ts';
-import { HttpError, orThrow } from '../answer/errors.ts';
 import { defaultLeaseMessages } from '../api/claims.ts';
 import * as api from '../api/workers.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError, orThrow } from '../errors.ts';
 import { runClaim } from '../groups/claimRoute.ts';
 import { endLeases, failLeases, renewLeases, type Settle } from '../groups/receiptRoutes.ts';
 import { acknowledgementOf, failureOf, renewalOf, type Settlement } from '../groups/settlements.ts';
-import type { Appends } from '../request/appends.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
+import type { Appends } from '../streams/appends.ts';
 import { activeQueue, notReady } from './access.ts';
 import { declareForWorker, findQueue, type Queue } from './calls.ts';
 

@@ -16,9 +16,9 @@
 
 import type { IncomingMessage } from 'node:http';
 import { gunzipSync } from 'node:zlib';
-import { HttpError } from '../answer/errors.ts';
-import type { Answer } from '../answer/exchange.ts';
-import { Turns } from '../connections/turns.ts';
+import { HttpError } from '../errors.ts';
+import type { Answer } from '../exchange.ts';
+import { Turns } from '../load/turns.ts';
 
 export interface BodyBounds {
   readonly maxBytes: number;

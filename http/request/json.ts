@@ -1,5 +1,5 @@
 /** Checks that a request's body is JSON. */
-import { HttpError } from '../answer/errors.ts';
+import { HttpError } from '../errors.ts';
 import { hasMorePunctuationThan, jsonFaultAt } from './jsonFault.ts';
 import { utf8Of } from './text.ts';
 

@@ -12,7 +12,7 @@
 import type { IncomingMessage } from 'node:http';
 import { errorKind, isError, type NodeFacade, type RequestError } from '../../actors/facade.ts';
 import { type Lamport, lamportGuard } from '../../actors/protocol/epoch.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError } from '../errors.ts';
 import { parseInteger } from './query.ts';
 
 /** Parses the request's `Lamport-Time`, after checking that its `Log-Id`, if any, names this log. */

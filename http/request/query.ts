@@ -5,7 +5,7 @@
  * number. Calls that read or write messages also refuse unknown parameters, so that a misspelled `limit` does not return the
  * whole log.
  */
-import { HttpError, invalid } from '../answer/errors.ts';
+import { HttpError, invalid } from '../errors.ts';
 import { utf8Of } from './text.ts';
 
 export type Query = ReadonlyMap<string, string>;

@@ -7,7 +7,7 @@
  *   client that really means those characters can send them as JSON, or start with a UTF-8 byte order mark.
  */
 import { isUtf8 } from 'node:buffer';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError } from '../errors.ts';
 
 /** Matches a lone surrogate. JSON and UTF-16 can express one, but UTF-8 cannot. */
 export const loneSurrogate = /\p{Surrogate}/u;

@@ -3,8 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import type { NodeFacade } from '../../actors/facade.ts';
 import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { HttpError, orThrow } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
+import { HttpError, orThrow } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { lamportTimeOf } from './lamportTime.ts';
 import { parseInteger } from './query.ts';
 

@@ -1,9 +1,10 @@
 /** Reads the body of a call, and counts it in the call's holding. */
-import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
+
 import type { Edge } from '../edge.ts';
+import { HttpError, orThrow, refusalOf } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
+import type { Holding } from '../load/callMemory.ts';
 import { largeBodyBytes, readBody } from '../request/body.ts';
-import type { Holding } from './callMemory.ts';
 
 /** Returns a promise only if the body has yet to arrive. That resolves to undefined if the client has disconnected. */
 export function bodyOf(

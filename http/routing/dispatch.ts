@@ -7,21 +7,21 @@
  */
 
 import { abandon, jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
-import { AnswerTurn } from '../answer/answerTurn.ts';
-import { HttpError, invalid, orThrow, refusalOf } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import { type Call, writesToLog } from '../api/call.ts';
 import { maxBodyBytes } from '../api/content.ts';
-import { parseParameters } from '../api/parse.ts';
 import { writeAuditLog } from '../auth/auditLog.ts';
 import { isLocal } from '../auth/guards.ts';
 import { requireNeeds, requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { wordedFor } from '../queues/wording.ts';
+import { HttpError, invalid, orThrow, refusalOf } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
+import { AnswerTurn } from '../load/answerTurn.ts';
+import { Holding } from '../load/callMemory.ts';
 import { parametersOf, parseQuery, type Query, withOnly } from '../request/query.ts';
 import { type Write, type WriteOptions, writeOptionsOf } from '../request/writes.ts';
+import { parseParameters } from '../schema/parse.ts';
 import { bodyOf } from './body.ts';
-import { Holding } from './callMemory.ts';
+import { wordedFor } from './jobWording.ts';
 import { optionCheck } from './options.ts';
 import { answered, JsonText, type Route, WithStatus } from './route.ts';
 

@@ -1,13 +1,13 @@
 /** Joins a declared call with its handler. A handler gets checked, typed input, and returns its answer or throws an `HttpError`. */
 
 import type { Context } from 'koa';
-import type { AnswerTurn } from '../answer/answerTurn.ts';
-import type { Exchange, LiveExchange } from '../answer/exchange.ts';
 import type { BodyOf, Call, ParamsOf, QueryOf } from '../api/call.ts';
 import type { JsonAnswer } from '../api/content.ts';
 import type { Edge } from '../edge.ts';
+import type { Exchange, LiveExchange } from '../exchange.ts';
+import type { AnswerTurn } from '../load/answerTurn.ts';
+import type { Holding } from '../load/callMemory.ts';
 import type { Write } from '../request/writes.ts';
-import type { Holding } from './callMemory.ts';
 
 export interface Input<C extends Call, Ctx extends Exchange = LiveExchange> {
   readonly edge: Edge;

@@ -6,8 +6,8 @@
  * and its body has one line for each.
  */
 
-import { HttpError } from '../answer/errors.ts';
-import type { RawPart } from '../answer/exchange.ts';
+import { HttpError } from '../errors.ts';
+import type { RawPart } from '../exchange.ts';
 import { nameIn } from '../request/query.ts';
 
 export interface CallRecord {

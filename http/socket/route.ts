@@ -2,12 +2,12 @@
 
 import type { IncomingMessage } from 'node:http';
 import { refuse } from '../answer/answer.ts';
-import { HttpError, invalid } from '../answer/errors.ts';
-import type { LiveExchange } from '../answer/exchange.ts';
 import * as api from '../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError, invalid } from '../errors.ts';
+import type { LiveExchange } from '../exchange.ts';
 import { dispatcherOf } from '../routing/dispatch.ts';
 import { type PathMatcher, pathMatcherOf } from '../routing/paths.ts';
 import { answered, koaRoute, type Route } from '../routing/route.ts';

@@ -1,6 +1,6 @@
 /** The response to one call on a socket. Routes write to it as they would to Node's, and it becomes one record. */
 import { EventEmitter } from 'node:events';
-import type { LiveAnswer } from '../answer/exchange.ts';
+import type { LiveAnswer } from '../exchange.ts';
 import { answerRecord } from './frames.ts';
 
 /** The other headers are instructions for browsers and caches, which never see a record. */

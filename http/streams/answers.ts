@@ -6,8 +6,8 @@ import { streamLimits } from '../../actors/database/schema/limits.ts';
 import type { Refusal, RefusalReason } from '../../actors/database/schema/operations.ts';
 import type { Producer, StreamRow } from '../../actors/database/schema/rows.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { type ErrorCode, HttpError } from '../answer/errors.ts';
-import type { Exchange, LiveExchange } from '../answer/exchange.ts';
+import { type ErrorCode, HttpError } from '../errors.ts';
+import type { Exchange, LiveExchange } from '../exchange.ts';
 
 export type HeaderValues = Readonly<Record<string, string | number | false | null | undefined>>;
 

@@ -13,13 +13,13 @@ import {
 } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
-import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
-import { queueDenials } from '../queues/rights.ts';
+import { HttpError, orThrow, refusalOf } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { setHeaders } from './answers.ts';
+import { queueDenials } from './queueRights.ts';
 import { viewAt } from './views.ts';
 
 export type WriteNeeds = Pick<Edge, 'node' | 'access' | 'limits' | 'bodyRoom' | 'turns' | 'log'>;

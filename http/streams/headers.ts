@@ -9,8 +9,8 @@ import {
   noMessage,
 } from '../../actors/database/schema/requests.ts';
 import type { Producer } from '../../actors/database/schema/rows.ts';
-import { HttpError } from '../answer/errors.ts';
 import { decodedName } from '../api/streamPath.ts';
+import { HttpError } from '../errors.ts';
 import { parsePosition } from '../request/offsets.ts';
 import { parseInteger } from '../request/query.ts';
 import { normalizeTime } from '../request/times.ts';

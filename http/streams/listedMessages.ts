@@ -8,8 +8,8 @@ import { offsetText, timeText } from '../../actors/database/schema/envelopes.ts'
 import type { TableSnapshot } from '../../actors/database/table/table.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { HttpError } from '../answer/errors.ts';
 import type { Envelope } from '../api/envelopes.ts';
+import { HttpError } from '../errors.ts';
 import { indexAt, messagesBelow } from './prefixReader.ts';
 import { pieceBytes } from './reader.ts';
 

@@ -9,7 +9,7 @@
  *   until half of the room is free. They lose nothing, because they continue from their offset.
  * - Reads from the archive may reserve only a quarter of the room, so a bucket that hangs does not hold up the other readers.
  */
-import { LimitedReads } from '../answer/limitedReads.ts';
+import { LimitedReads } from '../load/limitedReads.ts';
 import { pieceBytes } from './reader.ts';
 
 interface Limits {

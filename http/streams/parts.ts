@@ -9,12 +9,12 @@
  */
 import type { Part } from '../../actors/facade.ts';
 import { jsonType, refuse, send } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
-import { queueDenials } from '../queues/rights.ts';
+import { HttpError } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { checkKey, type Write, type WriteOptions } from '../request/writes.ts';
 import { setHeaders } from './answers.ts';
 import { formatError, type Result, resultOf, type WriteNeeds } from './calls.ts';
+import { queueDenials } from './queueRights.ts';
 
 /** A part that has failed stays in its place as an error, and the later steps pass it on. */
 export type Each<T> = readonly (T | HttpError)[];

@@ -12,7 +12,7 @@ import { type NameRange, rangeBelow } from '../../actors/database/table/streams/
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../errors.ts';
 import { firstPiece, offsetGone, pieceBytes, type Reader, unreadable } from './reader.ts';
 
 /** One call scans at most this much, and may then return nothing but a later offset. */

@@ -15,8 +15,8 @@ import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import { bytesOf } from '../../actors/database/schema/steps.ts';
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { beginsInArchive } from '../answer/archiveWait.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../errors.ts';
+import { beginsInArchive } from '../load/archiveWait.ts';
 import { failureOf } from './answers.ts';
 
 /** The size of a live answer, and of each piece of a long one. */

@@ -5,12 +5,12 @@ import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import type { AnswerTurn } from '../answer/answerTurn.ts';
-import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError, invalid, orThrow } from '../answer/errors.ts';
-import type { LiveExchange } from '../answer/exchange.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import * as api from '../api/streamReads.ts';
+import { HttpError, invalid, orThrow } from '../errors.ts';
+import type { LiveExchange } from '../exchange.ts';
+import type { AnswerTurn } from '../load/answerTurn.ts';
+import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';
 import { answered, route } from '../routing/route.ts';
 import {
   answer,

@@ -2,9 +2,9 @@
 
 import { rangeOfPart } from '../../actors/database/reading/reading.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { archiveWaitFor, readWithArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError } from '../errors.ts';
+import { archiveWaitFor, readWithArchiveWait } from '../load/archiveWait.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
 import { viewAt } from './views.ts';
 

@@ -6,7 +6,7 @@ import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../errors.ts';
 import { failureOf } from './answers.ts';
 import { indexAt, messagesBelow } from './prefixReader.ts';
 import { firstPiece, offsetGone, pieceBytes, unreadable } from './reader.ts';

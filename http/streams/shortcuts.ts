@@ -4,13 +4,13 @@ import type { ShortcutRequest } from '../../actors/database/schema/groupRequests
 import { deadLettersOf, type GroupId } from '../../actors/database/schema/groupRows.ts';
 import type { Step } from '../../actors/database/schema/steps.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import type { Exchange } from '../answer/exchange.ts';
-import { grantFor } from '../auth/covers.ts';
+import { grantFor } from '../api/covers.ts';
+import type { Exchange } from '../exchange.ts';
 import { GrantedLease, giveBackOf } from '../groups/leases.ts';
-import { objectionToGroup, objectionToStream } from '../queues/rights.ts';
-import type { Appends } from '../request/appends.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
+import type { Appends } from './appends.ts';
 import { type WriteNeeds, write } from './calls.ts';
+import { objectionToGroup, objectionToStream } from './queueRights.ts';
 
 export type Shortcuts = readonly Step<ShortcutRequest>[];
 

@@ -8,7 +8,7 @@ import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../errors.ts';
 import { StreamReader, unreadable } from './reader.ts';
 
 /** A plain message has the time at which it reached its node, which may be a while before the leader appended it. */

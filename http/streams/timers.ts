@@ -4,9 +4,9 @@ import { timeText } from '../../actors/database/schema/envelopes.ts';
 import { type Repetition, type Timer, timersOf } from '../../actors/database/schema/timers.ts';
 import { nextAfter } from '../../actors/database/table/streams/streamMap.ts';
 import { send } from '../answer/answer.ts';
-import { orThrow } from '../answer/errors.ts';
 import { mediaTypes } from '../api/content.ts';
 import * as api from '../api/timers.ts';
+import { orThrow } from '../errors.ts';
 import { answered, route } from '../routing/route.ts';
 import { rowIn, viewToRead } from './views.ts';
 

@@ -4,7 +4,7 @@ import type { StreamMessage } from '../../actors/database/reading/reading.ts';
 import { envelopeFieldsOf, isJson } from '../../actors/database/schema/envelopes.ts';
 import { elementsOf } from '../../actors/protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError } from '../errors.ts';
 import { checkedJson } from '../request/json.ts';
 
 const jsonType = 'application/json';

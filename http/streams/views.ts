@@ -6,9 +6,9 @@ import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import { isError, type NodeFacade, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
-import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import type { ReadQuery } from '../api/common.ts';
+import { HttpError, orThrow, refusalOf } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { lamportTimeOf, nextToken } from '../request/lamportTime.ts';
 import { failureOf, setHeaders } from './answers.ts';
 

@@ -11,10 +11,10 @@ import {
 import type { Step } from '../../actors/database/schema/steps.ts';
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
-import { errors, HttpError, orThrow } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/streams.ts';
+import { errors, HttpError, orThrow } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
+import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';
 import type { Write } from '../request/writes.ts';
 import { answered, directRoute, koaRoute, route } from '../routing/route.ts';
 import { answer, type FailureReason, failureOf, positionHeaders, producerHeaders, setHeaders } from './answers.ts';

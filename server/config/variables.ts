@@ -5,8 +5,8 @@
 
 import { streamLimits } from '../../actors/database/schema/limits.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import type { TokenFor } from '../../http/auth/rights.ts';
-import { defaultLimits } from '../../http/limits.ts';
+import type { TokenFor } from '../../http/api/rights.ts';
+import { defaultLimits } from '../../http/load/limits.ts';
 import { archiveUrlForms } from '../../storage/archive/location.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';

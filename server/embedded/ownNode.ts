@@ -5,7 +5,7 @@ import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { FolderLocked, thisProcess } from '../../storage/lock/lock.ts';
 import { messageOf } from '../messageOf.ts';
-import { type StartedNode, startNode } from '../startNode.ts';
+import { type StartedNode, startNode } from '../node/startNode.ts';
 import { untilLeading, untilWritable } from '../writable.ts';
 import { type Access, accessFileIn, type Starting, writeAccess } from './access.ts';
 import { endLeasesOfOldHost } from './hostWorkers.ts';

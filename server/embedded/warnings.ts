@@ -2,8 +2,8 @@
 import { statfsSync } from 'node:fs';
 import { sayMs } from '../../actors/protocol/election/fitnessWords.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
-import type { Logger } from '../logger.ts';
-import { problemsOnStderr, withoutPeers } from '../problemsOnStderr.ts';
+import type { Logger } from '../logging/logger.ts';
+import { problemsOnStderr, withoutPeers } from '../logging/problemsOnStderr.ts';
 
 /** A full disk takes writes again only once the reserve and the next segment fit (R38). */
 const minSegments = 5;

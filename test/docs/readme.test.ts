@@ -4,8 +4,8 @@ import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { errors } from '../../http/answer/errors.ts';
 import { calls } from '../../http/api/calls.ts';
+import { errors } from '../../http/errors.ts';
 import { argumentsOf, help } from '../../server/cluster/plan.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
 

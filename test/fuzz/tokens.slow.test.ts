@@ -4,11 +4,11 @@ import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';
-import { HttpError } from '../../http/answer/errors.ts';
 import { failure } from '../../http/api/leases.ts';
-import { parseBody } from '../../http/api/parse.ts';
 import { parseReceipt, receiptText } from '../../http/api/receipts.ts';
+import { HttpError } from '../../http/errors.ts';
 import { failureOf } from '../../http/groups/settlements.ts';
+import { parseBody } from '../../http/schema/parse.ts';
 import { anyBytes, anyText, damaged, holds, part, someDamages } from './property.ts';
 import { number, receipt } from './streamDraws.ts';
 

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ArchivePacing } from '../../http/answer/archivePacing.ts';
+import { ArchivePacing } from '../../http/load/archivePacing.ts';
 
 const Pacing = suite('pacing of archive reads');
 

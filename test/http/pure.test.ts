@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { encodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { defaultStream, encodeWrite } from '../../actors/protocol/formats/write.ts';
-import { HttpError } from '../../http/answer/errors.ts';
+import { HttpError } from '../../http/errors.ts';
 import { encodePieces, jsonArray } from '../../http/messages/encode.ts';
 import { bodyTypeOf, parseBatch, parseMessage } from '../../http/messages/requests.ts';
 import { negotiate } from '../../http/request/accept.ts';

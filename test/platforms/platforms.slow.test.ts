@@ -97,7 +97,7 @@ test(
   'commands are written for its shell, a terminal gets its output, the limit on files is known where there is one, a file lock excludes a second holder, and an archive takes an object',
   {
     'server/cluster/shell.ts': 2,
-    'server/openFiles.ts': 2,
+    'server/node/openFiles.ts': 2,
     'server/program/standardOutput.ts': 1,
     'storage/archive/folder.ts': 1,
   },
@@ -107,7 +107,7 @@ test(
       import { curl, quoted } from '${built('../../server/cluster/shell.js')}';
       import { neverWaitFor } from '${built('../../server/program/standardOutput.js')}';
       import { FolderBackend } from '${built('../../storage/archive/folder.js')}';
-      import { roomForClients } from '${built('../../server/openFiles.js')}';
+      import { roomForClients } from '${built('../../server/node/openFiles.js')}';
       import { lockFile } from '${built('../../storage/lock/fileLock.js')}';
       await new FolderBackend('.', 60_000).create('timeline/object', [Buffer.from('stored')]);
       const terminal = Object.assign(new Writable({ write: (text) => console.log('libuv: ' + text) }), { isTTY: true, fd: 1 });

@@ -16,7 +16,7 @@ const filesOfSoak = [
   'http/messages/appendLimits',
   'storage/fileDisk',
   'client/messages/appendFrom',
-  'server/logger',
+  'server/logging/logger',
 ];
 const files = [
   ...['admissionControl', 'plainPosts', 'tls', 'connections'].map((name) => `http/connections/${name}`),

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { followFiles } from '../../server/followedFiles.ts';
+import { followFiles } from '../../server/node/followedFiles.ts';
 import { until } from '../support/httpWorld.ts';
 
 const Files = suite('watched files');

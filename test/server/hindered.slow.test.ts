@@ -23,7 +23,7 @@ const linesIn = (text: string): Record<string, unknown>[] =>
 Traced('keeps writing to a file that cannot be renamed, as on Windows while it is being read', () => {
   const path = join(mkdtempSync(join(tmpdir(), 'logger-')), 'log');
   const program = `
-    const { RotatingFile } = await import(${JSON.stringify(import.meta.resolve('../../server/rotatingFile.js'))});
+    const { RotatingFile } = await import(${JSON.stringify(import.meta.resolve('../../server/logging/rotatingFile.js'))});
     const told = (words) => process.stdout.write(words);
     const file = new RotatingFile({ path: process.argv[1], maxBytes: 8, maxFiles: 3, onError: told, onRecovered: told });
     for (const line of ['one', 'two', 'three', 'four']) file.write(line + '\\n');

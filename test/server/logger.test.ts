@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createLogger, type Logger, type LoggerOptions } from '../../server/logger.ts';
+import { createLogger, type Logger, type LoggerOptions } from '../../server/logging/logger.ts';
 
 const Lines = suite('logger');
 const Rotation = suite('log rotation');

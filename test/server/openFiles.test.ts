@@ -1,7 +1,7 @@
 /** With a low limit on open files, the log and the peers get their share, and clients get the rest. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { roomForClients } from '../../server/openFiles.ts';
+import { roomForClients } from '../../server/node/openFiles.ts';
 
 const Files = suite('open files');
 

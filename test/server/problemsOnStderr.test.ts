@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert';
 import { LogError } from '../../client/errors.ts';
 import { withoutRetries } from '../../server/embedded/notices.ts';
 import { warningsOf } from '../../server/embedded/warnings.ts';
-import type { Logger } from '../../server/logger.ts';
-import { problemsOnStderr } from '../../server/problemsOnStderr.ts';
+import type { Logger } from '../../server/logging/logger.ts';
+import { problemsOnStderr } from '../../server/logging/problemsOnStderr.ts';
 
 const Problems = suite('problems on stderr');
 

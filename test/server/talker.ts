@@ -4,7 +4,7 @@
  */
 import { fchmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createLogger } from '../../server/logger.ts';
+import { createLogger } from '../../server/logging/logger.ts';
 
 /** Opens stdout as a user who may not open the terminal by its name, which is the situation after `su`. */
 function foreignTerminal(): NodeJS.WriteStream {

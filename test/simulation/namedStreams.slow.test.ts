@@ -7,7 +7,7 @@ import type { Appended } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
-import { HttpError } from '../../http/answer/errors.ts';
+import { HttpError } from '../../http/errors.ts';
 import { PrefixReader } from '../../http/streams/prefixReader.ts';
 import { StreamReader } from '../../http/streams/reader.ts';
 import { messagesBefore } from '../../http/streams/scrollback.ts';

@@ -6,7 +6,7 @@ import type { Step } from '../../actors/database/schema/steps.ts';
 import type { StreamTable } from '../../actors/database/table/table.ts';
 import type { Appended, RequestError, StreamsView } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { HttpError } from '../../http/answer/errors.ts';
+import { HttpError } from '../../http/errors.ts';
 import { StreamReader } from '../../http/streams/reader.ts';
 import { messagesBefore } from '../../http/streams/scrollback.ts';
 import { Scenario } from '../support/scenario.ts';

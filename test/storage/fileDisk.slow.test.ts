@@ -9,7 +9,7 @@ import type { DiskFile } from '../../actors/ports.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import { type RecoverOutcome, SegmentedLog } from '../../actors/store/segments/segments.ts';
 import { recoverNode, type StartOutcome } from '../../actors/store/startup.ts';
-import { noFailpoints, realRandom } from '../../server/realPorts.ts';
+import { noFailpoints, realRandom } from '../../server/node/realPorts.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemOf, spaceOf } from '../../storage/fileSystem.ts';

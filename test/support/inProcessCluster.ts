@@ -7,7 +7,7 @@
 import { dirname } from 'node:path';
 import { Writable } from 'node:stream';
 import { readConfig, serve } from '../../server/index.ts';
-import { createLogger } from '../../server/logger.ts';
+import { createLogger } from '../../server/logging/logger.ts';
 import { textIn } from '../../server/textFile.ts';
 import { TestClock } from '../../testing/testClock.ts';
 import { type ClusterOptions, type NodeEnd, type RealCluster, RealNode, withCluster } from './realCluster.ts';

@@ -15,7 +15,7 @@ import {
   type ReadOptions,
   type Session,
 } from '../../client/node.ts';
-import { errors } from '../../http/answer/errors.ts';
+import { errors } from '../../http/errors.ts';
 import type { Append, List, Outcome, Read, ShownMessage } from '../../test/history/history.ts';
 import { now } from '../../test/support/loadClient.ts';
 import type { SeededRandom } from '../../test/support/seededRandom.ts';

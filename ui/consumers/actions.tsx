@@ -4,7 +4,7 @@ import { useEffect } from 'preact/hooks';
 import type { LetterCount } from '../../client/wire.ts';
 import type { SentBodyOf } from '../../http/api/call.ts';
 import type { replayDeadLetters } from '../../http/api/deadLetters.ts';
-import type { Grant } from '../../http/auth/rights.ts';
+import type { Grant } from '../../http/api/rights.ts';
 import { may } from '../access.ts';
 import { post } from '../api.ts';
 import { onFirstClick } from '../clicks.ts';

@@ -2,7 +2,7 @@
 import { computed } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
 import { connect, type ListedStream } from '../../client/index.ts';
-import { grantFor } from '../../http/auth/covers.ts';
+import { grantFor } from '../../http/api/covers.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { place } from '../address.ts';
 import { call, fetchInSession, nodeUrl } from '../api.ts';

@@ -8,7 +8,7 @@ import { type Runtime, standardRuntime } from '../../../client/runtime/runtime.t
 import type { StreamSource } from '../../../client/streams/calls.ts';
 import { followersOf } from '../../../client/streams/followers.ts';
 import { readStream } from '../../../client/streams/reader.ts';
-import { defaultLimits } from '../../../http/limits.ts';
+import { defaultLimits } from '../../../http/load/limits.ts';
 
 const Followers = suite('client: thousands of followers');
 

@@ -11,7 +11,7 @@ import { IncidentHistory, type KeptPast } from '../../../diagnosis/incidents/inc
 import { historyResponder, pastIn } from '../../../diagnosis/incidents/recalled.ts';
 import { aged, type KeptSlice, shownOf } from '../../../diagnosis/incidents/slices.ts';
 import { waitsOf } from '../../../diagnosis/incidents/tally.ts';
-import { HistoryInFolder } from '../../../server/historyFile.ts';
+import { HistoryInFolder } from '../../../server/node/historyFile.ts';
 import { aLog } from '../../support/actorWorld.ts';
 
 const Kept = suite('incident history');

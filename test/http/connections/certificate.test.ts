@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Certificate, validityOf } from '../../../http/connections/certificate.ts';
-import { CredentialFiles } from '../../../server/credentialFiles.ts';
+import { CredentialFiles } from '../../../server/node/credentialFiles.ts';
 import { aCertificate } from '../../support/certificate.ts';
 import { inWorld, until } from '../../support/httpWorld.ts';
 import { slow } from '../../support/seeds.ts';

@@ -1,12 +1,12 @@
 /** The HTML of the /docs page: its content and its languages. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { errors } from '../../../http/answer/errors.ts';
+import { html, prose } from '../../../http/answer/markup.ts';
 import { languages } from '../../../http/api/call.ts';
 import { callsOf } from '../../../http/api/calls.ts';
-import { html, prose } from '../../../http/docs/markup.ts';
 import { schemasOf, templateOf } from '../../../http/docs/openapi/document.ts';
 import { pageOf } from '../../../http/docs/page.ts';
+import { errors } from '../../../http/errors.ts';
 import { languageOf } from '../../../http/request/language.ts';
 import { call } from '../../support/httpCall.ts';
 import { inWorld } from '../../support/httpWorld.ts';

@@ -1,10 +1,10 @@
 /** The hand-written parser of appends must accept the same as the field that describes them. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { HttpError } from '../../../http/answer/errors.ts';
 import { streamAppend } from '../../../http/api/appends.ts';
-import { Fault } from '../../../http/api/faults.ts';
-import { appendsIn } from '../../../http/request/appends.ts';
+import { HttpError } from '../../../http/errors.ts';
+import { Fault } from '../../../http/schema/faults.ts';
+import { appendsIn } from '../../../http/streams/appends.ts';
 
 const test = suite('appends');
 

@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import * as assert from 'uvu/assert';
-import { Turns } from '../../../http/connections/turns.ts';
+import { Turns } from '../../../http/load/turns.ts';
 import { BodyBudget, discardRest, readBody } from '../../../http/request/body.ts';
 import { requestError } from '../../support/faultyFacade.ts';
 import { httpSuite, jsonOf } from '../../support/httpWorld.ts';

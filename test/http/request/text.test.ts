@@ -1,7 +1,7 @@
 /** Decoding text in whatever encoding an editor, shell or spreadsheet has saved it. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { HttpError } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/errors.ts';
 import { utf8Of } from '../../../http/request/text.ts';
 
 const Text = suite('saved text');

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { settingsOf } from '../../../command/backup/streamsFile.ts';
-import { HttpError } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/errors.ts';
 import { momentIn } from '../../../http/request/span.ts';
 import { parseTime, restoreZonePlus } from '../../../http/request/times.ts';
 import { createRequestOf } from '../../../http/streams/headers.ts';

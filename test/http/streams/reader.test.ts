@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
 import type { StreamListener, StreamsFacade, StreamsView } from '../../../actors/facade.ts';
-import { HttpError } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { append, create, StreamWorld } from '../../support/streamWorld.ts';
 

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeFacade } from '../../../actors/facade.ts';
 import { newestFormat } from '../../../actors/protocol/membership/configuration.ts';
-import type { HttpError } from '../../../http/answer/errors.ts';
+import type { HttpError } from '../../../http/errors.ts';
 import { viewAt } from '../../../http/streams/views.ts';
 
 const Views = suite('a stream call before the cluster has streams');

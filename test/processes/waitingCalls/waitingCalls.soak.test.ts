@@ -17,7 +17,7 @@ import { maxMessagesInWrite } from '../../../actors/protocol/formats/write.ts';
 import type { Call } from '../../../http/api/call.ts';
 import { calls } from '../../../http/api/calls.ts';
 import { maxAwaitedJobs } from '../../../http/api/jobs.ts';
-import { defaultLimits } from '../../../http/limits.ts';
+import { defaultLimits } from '../../../http/load/limits.ts';
 import { maxTimeoutMs } from '../../../http/request/query.ts';
 import { secretOf, tokenFileText } from '../../releases/differential/tokens.ts';
 import { type HttpAnswer, printNote, type RealNode, untilTrue, withCluster } from '../../support/realCluster.ts';

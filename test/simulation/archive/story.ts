@@ -7,7 +7,7 @@ import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { Change } from '../../../actors/protocol/membership/changes.ts';
 import type { ArchiveProgress } from '../../../actors/status.ts';
-import { HttpError } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { CrashDisk } from '../../support/crashDisk.ts';
 import { Scenario } from '../../support/scenario.ts';

@@ -12,11 +12,11 @@ import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import { wait } from '../../../actors/protocol/task.ts';
 import { type ReadRange, readMany } from '../../../actors/reads/manyRanges.ts';
-import { beginsInArchive } from '../../../http/answer/archiveWait.ts';
-import { HttpError } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/errors.ts';
 import { Claim, type ClaimAnswer } from '../../../http/groups/claim.ts';
 import type { ClaimOptions, ClaimPorts } from '../../../http/groups/claimPorts.ts';
 import { ClaimQueue } from '../../../http/groups/claimQueue.ts';
+import { beginsInArchive } from '../../../http/load/archiveWait.ts';
 import type { KeyedCall } from '../../history/groupCheckers.ts';
 import type { StreamCalls, Surroundings } from '../streams/calls.ts';
 

@@ -12,7 +12,7 @@ import type { Group } from '../../../actors/database/table/groups/group.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { newestFormat } from '../../../actors/protocol/membership/configuration.ts';
-import { HttpError } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/errors.ts';
 import { OpenLetters, requestsFor } from '../../../http/groups/letters.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';

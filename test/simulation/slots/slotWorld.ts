@@ -6,7 +6,7 @@ import type { Position } from '../../../actors/database/schema/groupRows.ts';
 import type { StreamRow } from '../../../actors/database/schema/rows.ts';
 import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { HttpError } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/errors.ts';
 import { messageLinesOf } from '../../../http/streams/listedMessages.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';

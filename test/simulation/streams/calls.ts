@@ -12,7 +12,7 @@ import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import { Leading } from '../../../actors/replication/leader/leading.ts';
 import type { Pipeline } from '../../../actors/replication/pipeline.ts';
-import { HttpError } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import type { ReadOutcome, StreamMessage, StreamStep, WriteOutcome } from '../../history/streamHistory.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';

@@ -1,5 +1,5 @@
 /** The samples for the routes of groups. Each route gets a plain group, a queue's group, and if it can a queue's second group. */
-import type { Grant } from '../../../../http/auth/rights.ts';
+import type { Grant } from '../../../../http/api/rights.ts';
 import { toConsume, toManage } from './manual.ts';
 import { conflicting, later, type Sample, sample } from './sample.ts';
 import { hourMs, type Scene } from './scene.ts';

@@ -6,7 +6,7 @@
 import { type Call, writesToLog } from '../../../../http/api/call.ts';
 import { mediaTypes } from '../../../../http/api/content.ts';
 import { keyHeaders, sessionHeaders } from '../../../../http/api/headers.ts';
-import { resolved, type Schema } from '../../../../http/api/jsonSchema.ts';
+import { resolved, type Schema } from '../../../../http/schema/jsonSchema.ts';
 import type { Request } from './sending.ts';
 
 /** Stands for all values that a schema accepts. */

@@ -1,6 +1,6 @@
 /** The samples for the routes below /v1/queues. */
 import { jobStates } from '../../../../actors/database/schema/jobNames.ts';
-import type { Grant } from '../../../../http/auth/rights.ts';
+import type { Grant } from '../../../../http/api/rights.ts';
 import { keepFinished, settings, thrown } from './groupSamples.ts';
 import { toAddJobs, toManage } from './manual.ts';
 import { later, type Sample, sample } from './sample.ts';

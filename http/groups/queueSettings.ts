@@ -2,7 +2,7 @@
 import type { GroupRow } from '../../actors/database/schema/groupRows.ts';
 import type { QueueSettings } from '../../actors/database/schema/jobMarks.ts';
 import type { queue } from '../api/queues.ts';
-import type { TypeOf } from '../api/shapes.ts';
+import type { TypeOf } from '../schema/shapes.ts';
 
 export type QueueFields = Pick<TypeOf<typeof queue>, 'ready' | 'keep_finished'>;
 

@@ -1,5 +1,5 @@
 /** Parses the path, the query and the body of a request by their fields. Each function throws an `HttpError` for bad input. Pure. */
-import { orThrow } from '../answer/errors.ts';
+import { orThrow } from '../errors.ts';
 import { checkedJson } from '../request/json.ts';
 import type { Query } from '../request/query.ts';
 import { Fault } from './faults.ts';

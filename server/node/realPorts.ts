@@ -1,6 +1,6 @@
 /** The production ports that are too simple for an adapter of their own: clocks, randomness, and those that do nothing. */
 import { randomBytes } from 'node:crypto';
-import type { Clock, Failpoints, Links, RandomSource, WallClock } from '../actors/ports.ts';
+import type { Clock, Failpoints, Links, RandomSource, WallClock } from '../../actors/ports.ts';
 
 /** A delay of 0 means "after pending I/O". Node's setTimeout would round it up to a millisecond, so we use setImmediate. */
 export const realClock: Clock = {

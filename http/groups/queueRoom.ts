@@ -6,8 +6,8 @@ import { groupLimits } from '../../actors/database/schema/groupRows.ts';
 import { streamsOf } from '../../actors/database/schema/jobNames.ts';
 import { isError } from '../../actors/facade.ts';
 import { queueCountOf, remedyForQueues } from '../../diagnosis/cluster/limitUse.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
+import { HttpError, refusalOf } from '../errors.ts';
 
 /** Call this after the leader has refused the queue's group with `tooManyGroups`. */
 export function noRoomForQueue({ node }: Pick<Edge, 'node'>, name: string): HttpError {

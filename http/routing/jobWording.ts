@@ -1,8 +1,8 @@
 /** Words the errors of the calls below /v1/queues/NAME in terms of jobs. Their codes and fields stay. Pure. */
 import { queueNamePattern } from '../../actors/database/schema/jobNames.ts';
 import { inWordsOfJobs, wordingOf } from '../../actors/database/schema/jobWording.ts';
-import type { HttpError } from '../answer/errors.ts';
 import type { Call } from '../api/call.ts';
+import type { HttpError } from '../errors.ts';
 
 /** The error of any other call stays as it is. `name` comes from the path, and may be invalid. */
 export function wordedFor({ path }: Call, error: HttpError, name = ''): HttpError {

@@ -8,11 +8,11 @@
 import { readFileSync, renameSync } from 'node:fs';
 import { appendFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LogLines } from '../actors/ports.ts';
-import { isHistoryOf } from '../diagnosis/incidents/historyFormat.ts';
-import type { HistoryFile } from '../diagnosis/incidents/incidentHistory.ts';
-import { giveToFolderOwner } from '../storage/folderOwner.ts';
-import { messageOf } from './messageOf.ts';
+import type { LogLines } from '../../actors/ports.ts';
+import { isHistoryOf } from '../../diagnosis/incidents/historyFormat.ts';
+import type { HistoryFile } from '../../diagnosis/incidents/incidentHistory.ts';
+import { giveToFolderOwner } from '../../storage/folderOwner.ts';
+import { messageOf } from '../messageOf.ts';
 
 /** The name of the incident history in the data directory. */
 export const historyFileName = 'diary';

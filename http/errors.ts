@@ -5,7 +5,7 @@
  *   It has no stack trace, so it costs little.
  * - A client sees a stable `code`, the `outcome` of its write, and a hint. It never sees a stack trace.
  */
-import type { RequestError, RequestErrorCode } from '../../actors/facade.ts';
+import type { RequestError, RequestErrorCode } from '../actors/facade.ts';
 
 interface ErrorEntry {
   readonly status: number;

@@ -28,8 +28,8 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { HttpLimits } from '../limits.ts';
-import { ClientRequest } from './upgrades.ts';
+import { ClientRequest } from '../connections/upgrades.ts';
+import type { HttpLimits } from './limits.ts';
 
 /** Roughly the batch size of a busy node. The last read of a turn may add a few hundred more. */
 const turnRequests = 128;

@@ -8,9 +8,9 @@
  * no reads can stop the writers and workers.
  */
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { HttpError } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
 import { type Call, waitsForNews, writesToLog } from '../api/call.ts';
+import { HttpError } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 
 const shares = { readOfNews: 0.8, read: 0.9, write: 1 } as const;
 

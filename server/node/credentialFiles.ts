@@ -1,13 +1,13 @@
 /** Loads the certificate and the tokens of the HTTP server from their files, and reloads them when they change. */
-import type { LogLines } from '../actors/ports.ts';
-import type { Credential } from '../diagnosis/cluster/problems.ts';
-import { describeValidity, isValidAt } from '../diagnosis/cluster/validity.ts';
-import type { NamedToken } from '../http/auth/access.ts';
-import { tokensIn } from '../http/auth/tokenFile.ts';
-import { type Certificate, validityOf } from '../http/connections/certificate.ts';
-import type { HttpServer } from '../http/server.ts';
-import { isLoopback } from './config/reader.ts';
-import type { Config } from './config.ts';
+import type { LogLines } from '../../actors/ports.ts';
+import type { Credential } from '../../diagnosis/cluster/problems.ts';
+import { describeValidity, isValidAt } from '../../diagnosis/cluster/validity.ts';
+import type { NamedToken } from '../../http/auth/access.ts';
+import { tokensIn } from '../../http/auth/tokenFile.ts';
+import { type Certificate, validityOf } from '../../http/connections/certificate.ts';
+import type { HttpServer } from '../../http/server.ts';
+import { isLoopback } from '../config/reader.ts';
+import type { Config } from '../config.ts';
 import { type Following, followFiles } from './followedFiles.ts';
 
 export class CredentialFiles {

@@ -24,12 +24,12 @@ import {
 import { formatOfJobs } from '../../actors/database/schema/limits.ts';
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { Part, StreamsView } from '../../actors/facade.ts';
-import { HttpError } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
-import type { Grant } from '../auth/rights.ts';
+import type { Grant } from '../api/rights.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { viewAt } from '../streams/views.ts';
+import { HttpError } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
+import { viewAt } from './views.ts';
 
 type Needs = Pick<Edge, 'node' | 'access'>;
 type Named = Pick<GroupRow, 'name' | 'streams'>;

@@ -11,7 +11,7 @@
  */
 import { closeSync, fstatSync, mkdirSync, openSync, readSync, renameSync, rmSync, write, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { explainDiskError } from '../storage/diskErrors.ts';
+import { explainDiskError } from '../../storage/diskErrors.ts';
 
 export interface RotatingFileOptions {
   readonly path: string;

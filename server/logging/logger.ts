@@ -15,9 +15,9 @@
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import Bunyan from 'bunyan';
-import type { LogFields, LogLines } from '../actors/ports.ts';
-import type { LogFormat, LogLevel } from './config.ts';
-import { StandardOutput } from './program/standardOutput.ts';
+import type { LogFields, LogLines } from '../../actors/ports.ts';
+import type { LogFormat, LogLevel } from '../config.ts';
+import { StandardOutput } from '../program/standardOutput.ts';
 import { RotatingFile } from './rotatingFile.ts';
 
 export interface LoggerOptions {

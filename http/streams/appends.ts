@@ -11,12 +11,12 @@ import type { Step } from '../../actors/database/schema/steps.ts';
 import { noTimers } from '../../actors/database/schema/timers.ts';
 import { elementsOf, membersOf, objectIn, parsed } from '../../actors/protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { HttpError, invalid } from '../answer/errors.ts';
+import { HttpError, invalid } from '../errors.ts';
+import { checkedJson } from '../request/json.ts';
 import { finishLimitsOf } from './finish.ts';
-import { checkedJson } from './json.ts';
 import { routingOf } from './routing.ts';
-import { type ShortcutWish, shortcutIn } from './shortcuts.ts';
-import { type CronBudget, timerNamesIn, timersIn } from './timers.ts';
+import { type ShortcutWish, shortcutIn } from './shortcutFields.ts';
+import { type CronBudget, timerNamesIn, timersIn } from './timerFields.ts';
 
 export interface AppendStep extends Step<AppendRequest>, ShortcutWish {}
 export type Appends = readonly AppendStep[];

@@ -1,5 +1,5 @@
 /** The log of a node that runs inside an application. It prints only the warnings and errors that somebody must act on. */
-import type { LogFields } from '../actors/ports.ts';
+import type { LogFields } from '../../actors/ports.ts';
 import type { Logger } from './logger.ts';
 
 /** What to print for each event, whatever its level. Null prints nothing, and so does a function that returns it. */

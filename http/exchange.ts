@@ -1,10 +1,10 @@
 /** A request and its response, as an interface that both Koa and the fast paths implement. */
 
 import type { IncomingMessage } from 'node:http';
-import type { NodeFacade } from '../../actors/facade.ts';
-import type { LogFields } from '../../actors/ports.ts';
+import type { NodeFacade } from '../actors/facade.ts';
+import type { LogFields } from '../actors/ports.ts';
+import type { Ailment, Sickness } from './answer/sickness.ts';
 import type { HttpError } from './errors.ts';
-import type { Ailment, Sickness } from './sickness.ts';
 
 declare module 'koa' {
   interface ExtendableContext {

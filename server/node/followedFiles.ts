@@ -7,9 +7,9 @@
  * A file, or a pair of them, may be half written. So a change counts only when the next check finds the same contents.
  */
 import { readFile } from 'node:fs/promises';
-import type { LogLines } from '../actors/ports.ts';
-import { messageOf } from './messageOf.ts';
-import { textIn, textOf } from './textFile.ts';
+import type { LogLines } from '../../actors/ports.ts';
+import { messageOf } from '../messageOf.ts';
+import { textIn, textOf } from '../textFile.ts';
 
 /** A change must be seen by two checks, so it takes effect within about two seconds. */
 const checkEveryMs = 1_000;

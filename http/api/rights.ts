@@ -1,4 +1,4 @@
-/** The rights that a token can have. Each call declares those that it needs (../api/call.ts). Pure. */
+/** The rights that a token can have. Each call declares those that it needs (./call.ts). Pure. */
 
 /** Which calls need a token: only writes, or all except the few that reveal nothing from the log. */
 export type TokenFor = 'writes' | 'all';

@@ -6,7 +6,7 @@
  * - A parser throws a `Fault`. The lists and objects around it add their place, and `parse.ts` turns it into the client's error.
  */
 import { elementsOf, membersOf, parsed } from '../../actors/protocol/formats/json.ts';
-import type { ErrorCode } from '../answer/errors.ts';
+import type { ErrorCode } from '../errors.ts';
 import { nameIn, parseInteger } from '../request/query.ts';
 import { Fault, jsonTypeOf, mismatch, UnknownField } from './faults.ts';
 import { type JsonType, orNull, resolved, type Scalar, type Schema } from './jsonSchema.ts';

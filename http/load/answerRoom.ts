@@ -10,8 +10,8 @@
  *   its whole answer within `stallMs`. It loses nothing, because it can ask again.
  */
 import type { Socket } from 'node:net';
-import type { HttpLimits } from '../limits.ts';
 import { IdleLimits } from './idleLimits.ts';
+import type { HttpLimits } from './limits.ts';
 
 type Limits = Pick<HttpLimits, 'maxAnswerBytes' | 'holdMs' | 'stallMs'>;
 

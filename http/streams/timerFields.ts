@@ -4,8 +4,8 @@ import { cronError, scheduleLimits } from '../../actors/database/decide/streams/
 import { maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
 import type { Schedule, TimerRequest } from '../../actors/database/schema/timers.ts';
 import { membersOf, oneLine, parsed } from '../../actors/protocol/formats/json.ts';
-import { nameIn } from './query.ts';
-import { aTime, parseTime } from './times.ts';
+import { nameIn } from '../request/query.ts';
+import { aTime, parseTime } from '../request/times.ts';
 
 /** Checking a pattern takes a while, so a write may have only so many. */
 export interface CronBudget {

@@ -1,7 +1,7 @@
 /** Parses the `finish` of an append, and shows it in the same form. Pure. */
 import type { FinishLimits } from '../../actors/database/schema/finish.ts';
 import { type finishLimits, maxKeepSeconds, maxKeepStreams } from '../api/finish.ts';
-import type { TypeOf } from '../api/shapes.ts';
+import type { TypeOf } from '../schema/shapes.ts';
 
 export { maxKeepSeconds, maxKeepStreams };
 

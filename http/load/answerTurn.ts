@@ -3,10 +3,10 @@
 import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
 import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import { HttpError } from '../errors.ts';
+import type { Exchange, LiveAnswer } from '../exchange.ts';
 import type { AnswerRoom, Unsent } from './answerRoom.ts';
 import { sizeOfParts } from './archiveWait.ts';
-import { HttpError } from './errors.ts';
-import type { Exchange, LiveAnswer } from './exchange.ts';
 
 /** An answer up to this size takes no more memory than its call does anyway. */
 const smallAnswerBytes = 16 * 1024;
