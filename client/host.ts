@@ -2,12 +2,13 @@
  * For hosts, which run a node in their own process and hand out clients for it, as the test kit does. A host builds its
  * `connect` on a runtime of its choice, and can follow the workers that its clients start. It is not part of the public API.
  */
-export type { Connect } from './connect.ts';
-export { LogError } from './errors.ts';
-export { connectIn } from './full.ts';
-export { InstanceFailed, isRetryLater } from './handlerErrors.ts';
+
+export { LogError } from './common/errors.ts';
+export { InstanceFailed, isRetryLater } from './common/handlerErrors.ts';
 export { nodeRuntime } from './runtime/nodeRuntime.ts';
 export type { Runtime } from './runtime/runtime.ts';
 export { sleep } from './runtime/waiting.ts';
+export type { Connect } from './session/connect.ts';
+export { connectIn } from './session/full.ts';
 export { type GroupWork, isValidResult, type LeaseControl, type LeaseHost, type StartWorkers } from './workers/plan.ts';
 export { reasonOf } from './workers/reasons.ts';

@@ -1,12 +1,13 @@
 /** The whole client, for any runtime that has `fetch`. It has no dependencies. */
-import type { Connect } from './connect.ts';
-import { connectIn } from './full.ts';
-import { randomName, standardRuntime } from './runtime/runtime.ts';
 
-export { json } from './codec.ts';
-export { LogError, type Outcome } from './errors.ts';
-export { PermanentFailure, RetryLater } from './handlerErrors.ts';
+import { randomName, standardRuntime } from './runtime/runtime.ts';
+import type { Connect } from './session/connect.ts';
+import { connectIn } from './session/full.ts';
+
+export { LogError, type Outcome } from './common/errors.ts';
+export { PermanentFailure, RetryLater } from './common/handlerErrors.ts';
 export type * from './types.ts';
+export { json } from './values/codec.ts';
 
 /** Creates a client for a cluster. A standard WebSocket cannot send a token, so with `auth`, `appendFrom` uses POST. */
 export const connect: Connect = connectIn(standardRuntime, () => `worker-${randomName(standardRuntime).slice(0, 6)}`);

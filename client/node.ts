@@ -1,13 +1,13 @@
 /** The client's entry point for Node. Its WebSockets come from the `ws` package and can carry headers. */
 import { hostname } from 'node:os';
-import type { Connect } from './connect.ts';
-import { connectIn } from './full.ts';
 import { nodeRuntime } from './runtime/nodeRuntime.ts';
+import type { Connect } from './session/connect.ts';
+import { connectIn } from './session/full.ts';
 
-export { json } from './codec.ts';
-export { LogError, type Outcome } from './errors.ts';
-export { PermanentFailure, RetryLater } from './handlerErrors.ts';
+export { LogError, type Outcome } from './common/errors.ts';
+export { PermanentFailure, RetryLater } from './common/handlerErrors.ts';
 export type * from './types.ts';
+export { json } from './values/codec.ts';
 
 /** Creates a client for a cluster. */
 export const connect: Connect = connectIn(nodeRuntime, () => `${hostname()}:${process.pid}`);

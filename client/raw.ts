@@ -11,11 +11,11 @@ import { standardRuntime as runtime } from './runtime/runtime.ts';
 import type { StreamSource } from './streams/calls.ts';
 import type { Options } from './types.ts';
 
+export { InvalidAnswer } from './common/errors.ts';
 export { Attempts } from './connection/attempts.ts';
 export { objectIn } from './connection/failure.ts';
 export type { Call, Reply } from './connection/request.ts';
 export { sourceOf } from './copies.ts';
-export { InvalidAnswer } from './errors.ts';
 export { Deadline } from './runtime/deadline.ts';
 export { standardRuntime } from './runtime/runtime.ts';
 export { onAbort, sleep, within } from './runtime/waiting.ts';

@@ -2,7 +2,8 @@
  * How the library lays out envelopes and queues in streams, for the dashboard and the command, which read them directly. It is apart from
  * raw.ts so that a page need not load the code for connections. It is not part of the public API.
  */
-export { jsonText } from './jsonText.ts';
-export { replaceLongNumbers } from './longNumbers.ts';
+
 export { isJob, isOutcome, type Outcome } from './queues/layout.ts';
 export { envelopeOf } from './streams/envelope.ts';
+export { jsonText } from './values/jsonText.ts';
+export { replaceLongNumbers } from './values/longNumbers.ts';

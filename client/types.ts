@@ -1,10 +1,10 @@
 /** The client's public types. See docs/client.md for examples. */
 
-import type { Append, CallOptions, Due, Envelope, Schedule } from './commonTypes.ts';
+import type { Append, CallOptions, Due, Envelope, Schedule } from './common/types.ts';
 import type { Queue, QueueOptions, Stored } from './queues/types.ts';
 import type { Consumer, Group, GroupStatus, GroupSummary, Handler, WorkerOptions } from './workers/types.ts';
 
-export type * from './commonTypes.ts';
+export type * from './common/types.ts';
 export type * from './queues/types.ts';
 export type * from './workers/types.ts';
 

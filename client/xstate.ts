@@ -4,7 +4,7 @@
  */
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventFromLogic, SnapshotFrom } from 'xstate';
 import type { Logic } from './types.ts';
-import { createActor, initialTransition, transition } from './xstateVersion.ts';
+import { createActor, initialTransition, transition } from './workflows/xstateVersion.ts';
 
 export type * from './workflows/types.ts';
 export { taskOf, workflows } from './workflows/workflows.ts';

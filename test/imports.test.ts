@@ -107,7 +107,7 @@ const rules: readonly Rule[] = [
   { of: 'client/node.ts', may: ['client/', 'node:os'] },
   // These use the application's XState, and never the version that is pinned for the nodes.
   { of: 'client/xstate.ts', may: ['client/', 'xstate'] },
-  { of: 'client/xstateVersion.ts', may: ['xstate'] },
+  { of: 'client/workflows/xstateVersion.ts', may: ['xstate'] },
   { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
   { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
   { of: 'client/wire.ts', may: ['client/', 'http/api/'] },
@@ -325,7 +325,8 @@ Arrows('reach the library only through its named modules', () => {
     all.flatMap(({ file, text }) => importsOfInternals(file, text)),
     [],
   );
-  const planted = "import type { Shared } from '../client/session.ts';\nimport { connectIn } from '../client/host.ts';";
+  const planted =
+    "import type { Shared } from '../client/session/session.ts';\nimport { connectIn } from '../client/host.ts';";
   assert.match(
     importsOfInternals('tools/x.ts', planted).join('\n'),
     /^tools\/x.ts must not import client\/session.ts.*$/,

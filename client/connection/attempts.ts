@@ -1,5 +1,5 @@
 /** Tracks the attempts of one call, and builds the error that the call fails with if none succeeds. */
-import { LogError, type Outcome } from '../errors.ts';
+import { LogError, type Outcome } from '../common/errors.ts';
 
 const gravity: readonly Outcome[] = ['not_done', 'unknown', 'done'];
 const graver = (one: Outcome, other: Outcome = 'not_done'): Outcome =>

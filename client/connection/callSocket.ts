@@ -3,8 +3,8 @@
  * closes when it has been idle for a while. The calls of one tick share a frame, and its writes are joined (socketRecord.ts).
  */
 
-import { InvalidAnswer } from '../errors.ts';
-import { foregroundSocketIdleMs, frameLength, handshakeWaitMs, socketIdleMs } from '../limits.ts';
+import { InvalidAnswer } from '../common/errors.ts';
+import { foregroundSocketIdleMs, frameLength, handshakeWaitMs, socketIdleMs } from '../common/limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { setPatientTimer } from '../runtime/waiting.ts';
 import type { Socket } from '../runtime/webSocket.ts';

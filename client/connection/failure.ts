@@ -1,5 +1,5 @@
 /** What a try that failed means: its error, what became of a write, and whether another try can help. */
-import { InvalidAnswer, LogError } from '../errors.ts';
+import { InvalidAnswer, LogError } from '../common/errors.ts';
 import type { Reply, ReplyHeaders } from './request.ts';
 
 export interface Failure {

@@ -8,7 +8,7 @@
  * - An idle client has no timers running.
  */
 
-import { InvalidAnswer, LogError, withOutcome } from '../errors.ts';
+import { InvalidAnswer, LogError, withOutcome } from '../common/errors.ts';
 import {
   embeddedPauseMsMax,
   firstTryMs,
@@ -19,7 +19,7 @@ import {
   rememberMs,
   shortestTryMs,
   sickCheckMs,
-} from '../limits.ts';
+} from '../common/limits.ts';
 import type { Deadline } from '../runtime/deadline.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
 import {

@@ -5,7 +5,7 @@
  * reads follow any redirect and writes only 307 and 308, never from https to http, and the token stays with its origin.
  * Browsers hide the status and target of a redirect, so none is followed there.
  */
-import { LogError } from '../errors.ts';
+import { LogError } from '../common/errors.ts';
 
 const maxRedirects = 5;
 const redirectStatuses = [301, 302, 303, 307, 308];

@@ -2,7 +2,7 @@
  * A session's position: the log's id and the highest Lamport time that the session has read or written. Every request carries it,
  * which gives read-your-writes and monotonic reads at any node.
  */
-import { LogError } from '../errors.ts';
+import { LogError } from '../common/errors.ts';
 import type { ReplyHeaders } from './request.ts';
 
 /** A bookmark is `<log id>@<Lamport time>`. The id may be empty, because nodes of release 0.1.0 send no Log-Id. */

@@ -2,7 +2,7 @@
  * Which nodes a client stays away from. A node whose disk is slow or hangs, or that keeps crashing, says so in the header `Node-Sick` of
  * every answer. It is avoided only while another address works, because a sick node is better than none.
  */
-import { rememberMs } from '../limits.ts';
+import { rememberMs } from '../common/limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Reply } from './request.ts';
 

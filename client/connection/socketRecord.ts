@@ -4,8 +4,8 @@
  *
  * Joining changes no key, and lasts for one attempt. So a write that is repeated may travel with any others, or alone.
  */
-import { InvalidAnswer } from '../errors.ts';
-import { maxRecordLength } from '../limits.ts';
+import { InvalidAnswer } from '../common/errors.ts';
+import { maxRecordLength } from '../common/limits.ts';
 import type { Reply } from './request.ts';
 
 export interface SocketRequest {

@@ -9,8 +9,8 @@
  * - The same goes for a socket that has been silent for a long time. A power cut or a router may have ended it without a reset.
  */
 
-import { LogError } from '../errors.ts';
-import { firstReadTryMs, maxRecordLength, newSocketMs, noSocketMsMax, noSocketMsMin } from '../limits.ts';
+import { LogError } from '../common/errors.ts';
+import { firstReadTryMs, maxRecordLength, newSocketMs, noSocketMsMax, noSocketMsMin } from '../common/limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { CallSocket } from './callSocket.ts';
 import type { Reply } from './request.ts';

@@ -6,7 +6,7 @@
  * node that has newer messages, or any healthy node if its own is not, or a node that is well if its own is sick. Otherwise it stays, and reports an unhealthy node once.
  * An embedded node is not asked, because there is no other place.
  */
-import { askAllEvery, graceMs, maxSilenceMs, readerCheckMs } from '../limits.ts';
+import { askAllEvery, graceMs, maxSilenceMs, readerCheckMs } from '../common/limits.ts';
 import { blockedAfterMs, within } from '../runtime/waiting.ts';
 import type { Health, Nodes } from './nodes.ts';
 

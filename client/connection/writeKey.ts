@@ -5,8 +5,8 @@
  * then (R10d). The time of an idle session is that old even if its key is new. So after such a refusal, a key that the client has made
  * goes on without the header, but only while nodes are sure to remember any attempt that may have been committed (R10c).
  */
-import type { LogError } from '../errors.ts';
-import { keyYoungMs } from '../limits.ts';
+import type { LogError } from '../common/errors.ts';
+import { keyYoungMs } from '../common/limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Call } from './request.ts';
 import type { SessionPosition } from './sessionPosition.ts';

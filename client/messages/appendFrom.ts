@@ -9,10 +9,10 @@
  * - The source is read only while there is room for more frames in flight (backpressure), however slow the log is.
  */
 
+import { LogError } from '../common/errors.ts';
+import { maxBuffered, maxFrames, maxFramesLength, postForMs, silentMs, socketCheckMs } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { WriteKey } from '../connection/writeKey.ts';
-import { LogError } from '../errors.ts';
-import { maxBuffered, maxFrames, maxFramesLength, postForMs, silentMs, socketCheckMs } from '../limits.ts';
 import { Deadline, withOneDeadline } from '../runtime/deadline.ts';
 import { repeat, whenAborted } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';

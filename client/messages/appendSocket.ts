@@ -1,7 +1,7 @@
 /** One WebSocket connection of an append stream. It sends frames, parses acknowledgements and records why it closed. */
 
+import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { objectIn } from '../connection/failure.ts';
-import { InvalidAnswer, LogError } from '../errors.ts';
 import type { Socket } from '../runtime/webSocket.ts';
 import type { AppendedFrames } from '../wire.ts';
 import { isPosition } from './write.ts';

@@ -1,7 +1,7 @@
 /** How a reader's loop ends: after its last message, by the caller's signal, or because the client is closed. */
 
+import { LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
-import { LogError } from '../errors.ts';
 import { whenAborted } from '../runtime/waiting.ts';
 
 interface Reading<Piece, Item> {

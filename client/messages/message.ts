@@ -1,5 +1,5 @@
 /** Messages in their wire format, and as the objects that the caller receives. */
-import { InvalidAnswer, LogError } from '../errors.ts';
+import { InvalidAnswer, LogError } from '../common/errors.ts';
 import type { Codec, Message } from '../types.ts';
 import type { WireMessage } from '../wire.ts';
 

@@ -8,12 +8,12 @@
  *   as a normal end. `read()` takes its end from the headers of its first list, and asks again until it has arrived there.
  */
 
+import { InvalidAnswer, LogError } from '../common/errors.ts';
+import { firstLineMs, firstReadTryMs } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { Answer, Nodes } from '../connection/nodes.ts';
 import type { SessionPosition } from '../connection/sessionPosition.ts';
 import { Watchdog } from '../connection/watchdog.ts';
-import { InvalidAnswer, LogError } from '../errors.ts';
-import { firstLineMs, firstReadTryMs } from '../limits.ts';
 import { Deadline } from '../runtime/deadline.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { onAbort, within } from '../runtime/waiting.ts';

@@ -2,7 +2,7 @@
  * The register of the sessions that `appendFrom` has begun. Nodes forget idempotency keys after a while, and then cannot tell a
  * second run from a first. The register can: it gives the time of the first run, by which nodes know whether they still have its keys.
  */
-import { type LogError, withOutcome } from '../errors.ts';
+import { type LogError, withOutcome } from '../common/errors.ts';
 import { appendAll, hashOf, type StreamSource } from '../streams/calls.ts';
 import { readStream } from '../streams/reader.ts';
 import type { CallOptions } from '../types.ts';

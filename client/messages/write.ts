@@ -1,9 +1,9 @@
 /** Sends one write. Its idempotency key stays the same across retries, so it is committed at most once. */
 
+import { InvalidAnswer, LogError } from '../common/errors.ts';
+import { maxJsonLength, maxMessageBytes } from '../common/limits.ts';
 import type { Nodes, RetriedCall } from '../connection/nodes.ts';
 import type { Call } from '../connection/request.ts';
-import { InvalidAnswer, LogError } from '../errors.ts';
-import { maxJsonLength, maxMessageBytes } from '../limits.ts';
 import type { Position } from '../types.ts';
 
 export interface Batch {

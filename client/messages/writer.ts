@@ -7,12 +7,12 @@
  *   attempt can have been committed, a retry leaves out the abandoned appends, so their outcome `not_done` stays true.
  */
 
+import { LogError, withOutcome } from '../common/errors.ts';
+import { deadlineCheckMs, maxJoinedBytes, maxMessagesInRequest } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { Nodes } from '../connection/nodes.ts';
 import type { SessionPosition } from '../connection/sessionPosition.ts';
 import { WriteKey } from '../connection/writeKey.ts';
-import { LogError, withOutcome } from '../errors.ts';
-import { deadlineCheckMs, maxJoinedBytes, maxMessagesInRequest } from '../limits.ts';
 import { sameRequest } from '../runtime/cloudflare.ts';
 import { Deadline } from '../runtime/deadline.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';

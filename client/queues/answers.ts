@@ -1,5 +1,5 @@
 /** What the nodes say about jobs, and what the library makes of it. Pure. */
-import { LogError } from '../errors.ts';
+import { LogError } from '../common/errors.ts';
 import type { AttemptJson, JobJson } from '../wire.ts';
 import type { DetailedJobStatus, JobAttempt, JobStatus, ListedJob } from './types.ts';
 

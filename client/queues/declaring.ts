@@ -1,6 +1,7 @@
 /** Declares a queue, which tells the nodes that its streams hold jobs. */
+
+import { firstTryMs } from '../common/limits.ts';
 import type { Nodes } from '../connection/nodes.ts';
-import { firstTryMs } from '../limits.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';
 import { askLines } from '../streams/lines.ts';
 import { warnUser } from '../streams/warning.ts';

@@ -1,7 +1,7 @@
 /** What the full client adds to a queue's calls. They work without it too, as they do in browsers. */
 import { defaultKeep } from '../../actors/database/schema/jobNames.ts';
 import type { CallOptions } from '../types.ts';
-import { add, sendOpen } from './addBatches.ts';
+import { add, sendOpen } from './adding/addBatches.ts';
 import { checkWithBullNames } from './bullNames.ts';
 import type { QueueContext, WorkerContext } from './context.ts';
 import { declareQueue } from './declaring.ts';

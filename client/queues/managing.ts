@@ -1,8 +1,8 @@
 /** Implements the calls to a queue as a whole: counting, listing, pausing, and acting on many jobs. They need log format 8. */
 
 import { jobStates } from '../../actors/database/schema/jobNames.ts';
+import { LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
-import { LogError } from '../errors.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';
 import { sleep } from '../runtime/waiting.ts';
 import { keyFor } from '../streams/calls.ts';

@@ -4,12 +4,13 @@
  * A new wait is sent at once, together with the others of its tick. If many polls are open, it takes over those of about its own size.
  * So the polls double in size until they are full, and an id is sent again only a few times.
  */
+
+import { InvalidAnswer } from '../common/errors.ts';
+import { longPollMs } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { ReplyHeaders } from '../connection/request.ts';
 import { SessionPosition } from '../connection/sessionPosition.ts';
 import { Watchdog } from '../connection/watchdog.ts';
-import { InvalidAnswer } from '../errors.ts';
-import { longPollMs } from '../limits.ts';
 import { sameRequest } from '../runtime/cloudflare.ts';
 import { Stop, sleep } from '../runtime/waiting.ts';
 import { ask, jsonType, type StreamSource } from '../streams/calls.ts';

@@ -3,7 +3,7 @@ import { keyOf, ownTimer } from '../../actors/database/schema/jobNames.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions, ListedStream } from '../types.ts';
 import type { TimerJson } from '../wire.ts';
-import { defaultPriority } from './appends.ts';
+import { defaultPriority } from './adding/appends.ts';
 import { callOptions, checkOptions } from './checks.ts';
 import type { QueueContext } from './context.ts';
 import type { ListedSchedule, Stored } from './types.ts';

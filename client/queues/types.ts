@@ -1,6 +1,6 @@
 /** The public types of job queues. ../types.ts exports them. See docs/jobs.md. */
 import type { JobState } from '../../actors/database/schema/jobNames.ts';
-import type { Append, CallOptions, Due, Schedule } from '../commonTypes.ts';
+import type { Append, CallOptions, Due, Schedule } from '../common/types.ts';
 import type { Consumer, StoredError, WorkerOptions } from '../workers/types.ts';
 
 /** What a value of type `T` is after it has been stored as JSON. For example, a `Date` becomes a string. */

@@ -2,8 +2,9 @@
  * The time by which a call must end (R117). It uses the wall clock, so the time for which the machine sleeps counts too. But no node is
  * to blame for that, so a call without a timeout of its own is extended once, to leave time for another attempt after the program wakes.
  */
-import type { CallOptions } from '../commonTypes.ts';
-import { afterSleepMs, sleptAfterMs } from '../limits.ts';
+
+import { afterSleepMs, sleptAfterMs } from '../common/limits.ts';
+import type { CallOptions } from '../common/types.ts';
 import type { Runtime } from './runtime.ts';
 import { type Signal, wakeTimeOf, within } from './waiting.ts';
 

@@ -1,6 +1,6 @@
 /** Waiting for time to pass or for a signal to abort. */
 
-import { sleptAfterMs } from '../limits.ts';
+import { sleptAfterMs } from '../common/limits.ts';
 import type { Runtime } from './runtime.ts';
 import type { SetLike } from './turnoverSet.ts';
 

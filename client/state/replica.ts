@@ -7,10 +7,7 @@
  * - A state is frozen before anyone else sees it, so that neither a caller nor `reduce` can change it.
  */
 
-import { json } from '../codec.ts';
-import { Attempts } from '../connection/attempts.ts';
-import type { ReplyHeaders } from '../connection/request.ts';
-import { LogError, type Outcome, withOutcome } from '../errors.ts';
+import { LogError, type Outcome, withOutcome } from '../common/errors.ts';
 import {
   eventsPerSnapshot,
   followerWaitMs,
@@ -18,13 +15,16 @@ import {
   missingPollMs,
   modificationChecks,
   repeatWindow,
-} from '../limits.ts';
+} from '../common/limits.ts';
+import { Attempts } from '../connection/attempts.ts';
+import type { ReplyHeaders } from '../connection/request.ts';
 import { deadlineOf, withOneDeadline } from '../runtime/deadline.ts';
 import { isBytes } from '../runtime/realms.ts';
 import { onAbort, sleep, whenAborted, within } from '../runtime/waiting.ts';
 import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource, unreachedOffset } from '../streams/calls.ts';
 import { type Page, readPages } from '../streams/reader.ts';
 import type { Append, AppendOptions, CallOptions, Command, Logic, Replica, StreamReadOptions } from '../types.ts';
+import { json } from '../values/codec.ts';
 import { Snapshots } from './snapshots.ts';
 import { differenceOf, frozen, modifies } from './states.ts';
 

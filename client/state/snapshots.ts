@@ -1,7 +1,7 @@
 /** A replica's snapshots. They are a cache: whatever goes wrong with them is reported to `notice`, and has no other effect. */
 
+import type { LogError } from '../common/errors.ts';
 import type { ReplyHeaders } from '../connection/request.ts';
-import type { LogError } from '../errors.ts';
 import { appendAll, isOffset, isOvertaken, noOffset, type StreamSource, truncateStream } from '../streams/calls.ts';
 import { type Page, readPages } from '../streams/reader.ts';
 import type { Logic } from '../types.ts';

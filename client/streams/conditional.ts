@@ -3,7 +3,7 @@
  * without the append. A round begins only after the previous one has failed for good, so at most one of them is committed.
  */
 
-import type { LogError } from '../errors.ts';
+import type { LogError } from '../common/errors.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';
 import type { Append, AppendOptions, CallOptions } from '../types.ts';
 import { appendAll, isMissing, isOvertaken, type StreamSource } from './calls.ts';

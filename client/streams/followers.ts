@@ -9,10 +9,11 @@
  *   does not see a stream being closed or deleted. So a parked follower also reads about as often as it would repeat a long poll.
  * - Their reads take turns, because a node starts the calls of a socket in order, and a write would wait behind all of them.
  */
+
+import type { LogError } from '../common/errors.ts';
+import { firstReadTryMs, maxFollowerReads, maxLongPolls, parkedMs } from '../common/limits.ts';
 import { lacksRoom } from '../connection/failure.ts';
 import { SessionPosition } from '../connection/sessionPosition.ts';
-import type { LogError } from '../errors.ts';
-import { firstReadTryMs, maxFollowerReads, maxLongPolls, parkedMs } from '../limits.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { onAbort, type Signal, Stop, sleep, within } from '../runtime/waiting.ts';

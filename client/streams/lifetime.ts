@@ -1,6 +1,6 @@
 /** Sets and changes a stream's settings, and deletes streams by prefix. Only the full client has these calls, and sockets do not carry them. */
 
-import { InvalidAnswer, LogError } from '../errors.ts';
+import { InvalidAnswer, LogError } from '../common/errors.ts';
 import type { ConfigureOptions, DeleteOptions } from '../types.ts';
 import type { DeletionBody, DeletionStep, StreamChangeBody } from '../wire.ts';
 import { confirmed, forJson, jsonType, pathOf, type StreamSource, write } from './calls.ts';

@@ -1,7 +1,7 @@
 /** The request that all listings share. */
 
+import { InvalidAnswer } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
-import { InvalidAnswer } from '../errors.ts';
 import type { CallOptions } from '../types.ts';
 import { ask, type StreamSource, tracked } from './calls.ts';
 

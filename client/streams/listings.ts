@@ -1,6 +1,6 @@
 /** Lists streams, timers and consumer groups. Only the full client has these calls. */
 
-import { LogError } from '../errors.ts';
+import { LogError } from '../common/errors.ts';
 import type {
   CallOptions,
   GroupStatus,

@@ -5,7 +5,7 @@
  * refusal does not use up the key (R45). That matters if the condition can become true again: a stream can be deleted, and a timer can
  * be set. In that case we commit a fence, which is an empty write with the same key. Nodes then refuse the lost attempt.
  */
-import { type LogError, withOutcome } from '../errors.ts';
+import { type LogError, withOutcome } from '../common/errors.ts';
 import type { Append } from '../types.ts';
 
 /** Whether a write's condition failed, but an earlier attempt may still be committed. */

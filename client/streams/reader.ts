@@ -7,12 +7,12 @@
  * - While a reader waits, it leaves a node that is paused or cut off (watchdog.ts).
  */
 
+import { InvalidAnswer, LogError } from '../common/errors.ts';
+import { firstReadTryMs, longPollMs, maxLast } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { LacksRoom } from '../connection/failure.ts';
 import type { Reply, ReplyHeaders } from '../connection/request.ts';
 import { Watchdog } from '../connection/watchdog.ts';
-import { InvalidAnswer, LogError } from '../errors.ts';
-import { firstReadTryMs, longPollMs, maxLast } from '../limits.ts';
 import { iterate } from '../messages/iteration.ts';
 import { deadlineOf, withOneDeadline } from '../runtime/deadline.ts';
 import { isDate } from '../runtime/realms.ts';

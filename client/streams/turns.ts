@@ -1,6 +1,7 @@
 /** Lets the calls that share a key run one after another. */
+
+import { LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
-import { LogError } from '../errors.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
 import { deadlineOf } from '../runtime/deadline.ts';
 import type { Signal } from '../runtime/waiting.ts';

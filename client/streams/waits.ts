@@ -1,5 +1,5 @@
 /** Bounds a wait that follows a stream until some worker has done its part. */
-import { LogError } from '../errors.ts';
+import { LogError } from '../common/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { whenAborted } from '../runtime/waiting.ts';
 import type { CallOptions } from '../types.ts';

@@ -2,8 +2,8 @@
  * Sends the results of plain jobs in batches. A job that the nodes leave out is acknowledged alone, which also finds the reason.
  * That is always safe, because a lease can be settled only once.
  */
-import type { LogError } from '../errors.ts';
-import { formatOfBatches } from '../limits.ts';
+import type { LogError } from '../common/errors.ts';
+import { formatOfBatches } from '../common/limits.ts';
 import { Batcher, type Member, refusedForMs } from '../runtime/batcher.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { GroupCalls } from './groupCalls.ts';

@@ -1,6 +1,6 @@
 /** Starts the workers of a plan as one consumer, and stops all workers of a client when it closes. */
 
-import type { LogError } from '../errors.ts';
+import type { LogError } from '../common/errors.ts';
 import { within } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';

@@ -1,5 +1,5 @@
 /** Runs the workers of a plan as one consumer. When one of them stops, so do the others. */
-import { LogError } from '../errors.ts';
+import { LogError } from '../common/errors.ts';
 import { onAbort } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer } from '../types.ts';

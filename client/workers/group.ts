@@ -1,6 +1,6 @@
 /** Implements `group()`: an operator's calls to a consumer group. Only the full client has them. */
 
-import { InvalidAnswer } from '../errors.ts';
+import { InvalidAnswer } from '../common/errors.ts';
 import { confirmed, jsonType, keyFor, type StreamSource, tooOld, write } from '../streams/calls.ts';
 import { envelopeOf } from '../streams/envelope.ts';
 import { askLines } from '../streams/lines.ts';

@@ -11,8 +11,8 @@
  * Invariants: one handler runs at a time, and none begins after an interruption. What an interrupted one returns or throws is dropped.
  */
 
-import { LogError } from '../errors.ts';
-import { sliceMs } from '../limits.ts';
+import { LogError } from '../common/errors.ts';
+import { sliceMs } from '../common/limits.ts';
 import { StopWithSignal, within } from '../runtime/waiting.ts';
 import type { Reservation } from '../streams/shortcuts.ts';
 import type { Lease } from '../wire.ts';

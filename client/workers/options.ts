@@ -1,5 +1,5 @@
 /** Checks a worker's options. JSON would turn some mistakes, such as NaN, into values that the nodes accept. Pure. */
-import { LogError } from '../errors.ts';
+import { LogError } from '../common/errors.ts';
 import type { WorkerOptions } from '../types.ts';
 
 export const workerOptions: readonly (keyof WorkerOptions)[] = [

@@ -1,7 +1,8 @@
 /** Tells how long a worker's call has been failing. */
+
+import type { LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { SocketBroken } from '../connection/sockets.ts';
-import type { LogError } from '../errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 
 /** A node that has held a claim for this long was probably waiting for a message. */

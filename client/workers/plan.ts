@@ -1,7 +1,7 @@
 /** The way into the workers. `consume()`, queues and workflows each describe their work with a `WorkPlan`. */
 
+import type { LogError } from '../common/errors.ts';
 import { shareClass } from '../copies.ts';
-import type { LogError } from '../errors.ts';
 import type { Stop } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Reservation, Taker } from '../streams/shortcuts.ts';

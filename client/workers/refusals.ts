@@ -1,5 +1,5 @@
 /** What it means when an acknowledgement with results is refused. Pure. */
-import type { LogError } from '../errors.ts';
+import type { LogError } from '../common/errors.ts';
 
 /**
  * - `noRoom`: the write would succeed once an operator has made room.

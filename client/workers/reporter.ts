@@ -3,10 +3,10 @@
  *
  * An outage can fail thousands of jobs a second. So stderr gets only the first few reports of each kind, and then a count of the rest.
  */
-import { LogError } from '../errors.ts';
-import { roundedIntegerIn } from '../longNumbers.ts';
+import { LogError } from '../common/errors.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import { warnUser } from '../streams/warning.ts';
+import { roundedIntegerIn } from '../values/longNumbers.ts';
 import type { WorkPlan } from './plan.ts';
 import { originOf, reasonOf, stackOf } from './reasons.ts';
 

@@ -1,5 +1,5 @@
 /** Writes a lease's settlement. If a node refuses the results, it waits for room, or revises them and tries again. */
-import type { LogError } from '../errors.ts';
+import type { LogError } from '../common/errors.ts';
 import { noteTaken } from '../streams/shortcuts.ts';
 import type { Held } from './context.ts';
 import type { FailureFields } from './groupCalls.ts';

@@ -1,6 +1,6 @@
 /** Tells the application how a try has gone: in reports (reporter.ts), and through the callbacks of its observer. */
 import { streamOf } from '../../actors/database/schema/jobNames.ts';
-import { cutWaitWarning, isRetryLater } from '../handlerErrors.ts';
+import { cutWaitWarning, isRetryLater } from '../common/handlerErrors.ts';
 import type { Held } from './context.ts';
 import type { Failure } from './settlement.ts';
 

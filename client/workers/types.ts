@@ -1,5 +1,5 @@
 /** The public types of workers and consumer groups. ../types.ts exports them. */
-import type { Append, CallOptions, Envelope } from '../commonTypes.ts';
+import type { Append, CallOptions, Envelope } from '../common/types.ts';
 
 /** Options for `consume()`. If you omit a setting of the group, an existing group keeps its value. */
 export interface WorkerOptions {

@@ -1,5 +1,5 @@
 /** The deadlines and errors that all calls to an instance share. */
-import { LogError, withOutcome } from '../errors.ts';
+import { LogError, withOutcome } from '../common/errors.ts';
 import type { CallOptions } from '../types.ts';
 
 /** The options for the next request of a call, whose deadline covers all its requests. */

@@ -1,10 +1,10 @@
 /** Refuses the parts of XState that a workflow cannot run durably. Pure. */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
-import { initialTransition, transition } from '../xstateVersion.ts';
 import { Holes } from './holes.ts';
 import { actionListsOf, invokedBy, isMachine, statesOf } from './matching/parts.ts';
 import type { Classes } from './types.ts';
 import { restore, storeExactly } from './values.ts';
+import { initialTransition, transition } from './xstateVersion.ts';
 
 const advice = {
   spawn: 'use `spawnChild` or `invoke`',

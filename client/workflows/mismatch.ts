@@ -1,5 +1,5 @@
 /** The error of an instance that this process cannot continue with its machine. The instance does not fail, but waits for other code. */
-import { LogError } from '../errors.ts';
+import { LogError } from '../common/errors.ts';
 
 const code = 'MACHINE_MISMATCH';
 const maxChoices = 30;

@@ -1,6 +1,6 @@
 /** An operator's calls: `list`, `describe`, `retry`, `cancel`, `match` and `delete`. They need no XState, so the command can use them too. */
 
-import { LogError } from '../errors.ts';
+import { LogError } from '../common/errors.ts';
 import { deleteStream, isMissing, lacksRight } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import { warnUser } from '../streams/warning.ts';

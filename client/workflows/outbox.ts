@@ -1,6 +1,6 @@
 /** The events that one run of a task sends to its instance. They go with the task's outcome, or else one write after another. */
 import type { AnyEventObject } from 'xstate';
-import { maxMessageBytes } from '../limits.ts';
+import { maxMessageBytes } from '../common/limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { onAbort, type Signal } from '../runtime/waiting.ts';
 import type { LeaseControl } from '../workers/plan.ts';

@@ -1,5 +1,5 @@
 /** Reads the history of an instance from a node. */
-import { maxLast } from '../limits.ts';
+import { maxLast } from '../common/limits.ts';
 import { isMissing, lacksRight, noOffset, type StreamSource } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import { readAll } from '../streams/reader.ts';

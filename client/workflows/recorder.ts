@@ -8,7 +8,7 @@
  * - It fails a probe for as long as the instance waits (patrol.ts).
  */
 
-import { InstanceFailed } from '../handlerErrors.ts';
+import { InstanceFailed } from '../common/handlerErrors.ts';
 import { hashOf } from '../streams/calls.ts';
 import { createExpiring } from '../streams/lifetime.ts';
 import type { Append, Delivery, Session } from '../types.ts';

@@ -1,8 +1,8 @@
 /** Implements `open()`: follows an instance from its last record on. */
 
 import type { AnyEventObject, AnyMachineSnapshot } from 'xstate';
+import { LogError, withOutcome } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
-import { LogError, withOutcome } from '../errors.ts';
 import { deadlineOf } from '../runtime/deadline.ts';
 import { onAbort, whenAborted } from '../runtime/waiting.ts';
 import { readStream } from '../streams/reader.ts';

@@ -1,6 +1,6 @@
 /** Implements `result()`. */
 
-import { LogError } from '../errors.ts';
+import { LogError } from '../common/errors.ts';
 import { lacksRight } from '../streams/calls.ts';
 import { followersOf } from '../streams/followers.ts';
 import { type PageOptions, readPages } from '../streams/reader.ts';

@@ -1,8 +1,8 @@
 /** Implements `send()`: an event is appended with its step, if the newest state accepts it. */
 
 import type { AnyEventObject, AnyMachineSnapshot } from 'xstate';
-import { LogError } from '../errors.ts';
-import { repeatWindow } from '../limits.ts';
+import { LogError } from '../common/errors.ts';
+import { repeatWindow } from '../common/limits.ts';
 import { differenceOf } from '../state/states.ts';
 import { appendAll, hashOf, unreachedOffset } from '../streams/calls.ts';
 import type { AppendOptions, Command } from '../types.ts';

@@ -5,8 +5,8 @@
  *   tasks/NAME/ID/KEY  --the group NAME.tasks-->  the task's outcome and the next step, in NAME/ID (tasks.ts)
  */
 
+import { RetryLater } from '../common/handlerErrors.ts';
 import { sourceOf } from '../copies.ts';
-import { RetryLater } from '../handlerErrors.ts';
 import type { Consumer } from '../types.ts';
 import { unknownOptionsIn } from '../workers/options.ts';
 import type { GroupWork, WorkerSource } from '../workers/plan.ts';

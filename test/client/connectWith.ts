@@ -1,9 +1,9 @@
 /** A client whose WebSockets come from the test. */
 
-import type { Connect } from '../../client/connect.ts';
-import { connectIn } from '../../client/full.ts';
 import { standardRuntime } from '../../client/runtime/runtime.ts';
 import type { OpenSocket, Socket } from '../../client/runtime/webSocket.ts';
+import type { Connect } from '../../client/session/connect.ts';
+import { connectIn } from '../../client/session/full.ts';
 
 export const connectWith = (openSocket: OpenSocket): Connect =>
   connectIn({ ...standardRuntime, openSocket }, () => 'test');

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { jsonText } from '../../client/jsonText.ts';
+import { jsonText } from '../../client/values/jsonText.ts';
 
 const Text = suite('JSON text');
 

@@ -1,8 +1,8 @@
 /** What many calls cost while their node is down. The client's clock moves only from one timer to the next. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connectIn } from '../../client/full.ts';
 import { type Runtime, standardRuntime } from '../../client/runtime/runtime.ts';
+import { connectIn } from '../../client/session/full.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 
 const Refusals = suite('client: a node that refuses connections');

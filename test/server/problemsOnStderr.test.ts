@@ -1,7 +1,7 @@
 /** What a node inside an application prints, and what the client of `openLog` passes to `notice`. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LogError } from '../../client/errors.ts';
+import { LogError } from '../../client/common/errors.ts';
 import { withoutRetries } from '../../server/embedded/notices.ts';
 import { warningsOf } from '../../server/embedded/warnings.ts';
 import type { Logger } from '../../server/logging/logger.ts';

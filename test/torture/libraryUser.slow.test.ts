@@ -1,7 +1,7 @@
 /** Checks that when a log breaks one of the library's guarantees, the history that a user records reveals it. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LogError } from '../../client/errors.ts';
+import { LogError } from '../../client/common/errors.ts';
 import type {
   AppendOptions,
   Log,

@@ -5,7 +5,7 @@
  * job. So the record is first kept for a long time, and gets the queue's usual limits once it is clear that there will be no letter.
  */
 import { ownTimer } from '../../../actors/database/schema/jobNames.ts';
-import type { LogError } from '../../errors.ts';
+import type { LogError } from '../../common/errors.ts';
 import { appendAll, confirmed, isOvertaken, jsonType, keyFor, write } from '../../streams/calls.ts';
 import type { CallOptions } from '../../types.ts';
 import type { JobLookup } from './lookup.ts';

@@ -1,5 +1,5 @@
 /** What the nodes know about one job: its record, its place in the group, and its dead letters. */
-import type { LogError } from '../../errors.ts';
+import type { LogError } from '../../common/errors.ts';
 import { isMissing, lacksRight } from '../../streams/calls.ts';
 import { askLines } from '../../streams/lines.ts';
 import { readPages } from '../../streams/reader.ts';

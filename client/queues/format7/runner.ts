@@ -6,16 +6,16 @@
  */
 
 import { companionOf, folderOf, keyOf } from '../../../actors/database/schema/jobNames.ts';
-import { PermanentFailure } from '../../handlerErrors.ts';
+import { PermanentFailure } from '../../common/handlerErrors.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { listings } from '../../streams/listings.ts';
 import { readStream } from '../../streams/reader.ts';
 import type { Append, CallOptions, Delivery } from '../../types.ts';
 import type { Handled, LeaseControl } from '../../workers/plan.ts';
-import { copyOf } from '../appends.ts';
+import { copyOf } from '../adding/appends.ts';
 import type { QueueContext } from '../context.ts';
 import { isJob, isOutcome, isWake, lastAppend, type Outcome, scheduleTtlSeconds, type WakeMessage } from '../layout.ts';
-import { jobIn, type Runner, type Turn, turnOf } from '../runner.ts';
+import { jobIn, type Runner, type Turn, turnOf } from '../working/runner.ts';
 import { hurryOrphans, isBehindOrphans } from './orphans.ts';
 import { isRecordOf, messagesOf, readRecord } from './records.ts';
 import { resultsOf } from './results.ts';

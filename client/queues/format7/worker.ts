@@ -4,7 +4,7 @@ import type { WorkerOptions } from '../../types.ts';
 import { groupOf } from '../../workers/group.ts';
 import type { GroupWork } from '../../workers/plan.ts';
 import type { QueueContext } from '../context.ts';
-import type { Runner } from '../runner.ts';
+import type { Runner } from '../working/runner.ts';
 import { noteDeath } from './deaths.ts';
 import { MessageRunner } from './runner.ts';
 

@@ -1,6 +1,6 @@
 /** XState has no calls for two things that a step needs after a deploy. So the machine is lent what does them, for one transition. */
 import type { AnyEventObject, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import { spawnChild } from '../../xstateVersion.ts';
+import { spawnChild } from '../xstateVersion.ts';
 import { pathOf } from './parts.ts';
 
 /** The type of an action that says that a state is being left. Its `params` is the state's path. */

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { LogError } from '../../../client/common/errors.ts';
 import { Attempts } from '../../../client/connection/attempts.ts';
-import { LogError } from '../../../client/errors.ts';
 
 const Late = suite('a call that has run out of time');
 

@@ -1,8 +1,8 @@
 /** Which node a client asks, and how. The clock is the test's own, so no answer is ever late by chance. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connectIn } from '../../../client/full.ts';
 import { standardRuntime } from '../../../client/runtime/runtime.ts';
+import { connectIn } from '../../../client/session/full.ts';
 import { VirtualClock } from '../../../testing/virtualClock.ts';
 
 const Choice = suite("a client's choice");

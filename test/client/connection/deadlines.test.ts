@@ -2,10 +2,10 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connectIn } from '../../../client/full.ts';
 import { connect, type Log, LogError, type Tally } from '../../../client/index.ts';
 import { type Runtime, standardRuntime } from '../../../client/runtime/runtime.ts';
 import type { OpenSocket } from '../../../client/runtime/webSocket.ts';
+import { connectIn } from '../../../client/session/full.ts';
 import { aSocket, connectWith } from '../connectWith.ts';
 import { fakeNodes, hasNoStreams, never, raw, says, takes } from '../falseNodes.ts';
 import { failureOf } from '../outcomes.ts';

@@ -1,8 +1,8 @@
 /** What the client of an embedded node does while it is idle. The node is real, and the client's clock is the test's own. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connectIn } from '../../../client/full.ts';
 import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
+import { connectIn } from '../../../client/session/full.ts';
 import { TestCluster } from '../../../testing/cluster.ts';
 import { VirtualClock } from '../../../testing/virtualClock.ts';
 import { pause } from '../../support/waiting.ts';

@@ -1,10 +1,10 @@
 /** When a write carries `Key-Since` (R116). The library's simulation shows that every kind of write does so. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { LogError } from '../../../client/common/errors.ts';
+import { keyYoungMs } from '../../../client/common/limits.ts';
 import { SessionPosition } from '../../../client/connection/sessionPosition.ts';
 import { WriteKey } from '../../../client/connection/writeKey.ts';
-import { LogError } from '../../../client/errors.ts';
-import { keyYoungMs } from '../../../client/limits.ts';
 import { standardRuntime } from '../../../client/runtime/runtime.ts';
 
 const Keys = suite('client: the key of a write');

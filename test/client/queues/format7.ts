@@ -2,8 +2,8 @@
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { streamSizes } from '../../../actors/database/schema/limits.ts';
-import { connectIn } from '../../../client/full.ts';
 import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
+import { connectIn } from '../../../client/session/full.ts';
 import { HandlerErrors } from '../../../testing/handlerErrors.ts';
 import type { TestLog } from '../../../testing/index.ts';
 import { KitNode } from '../../../testing/kitNode.ts';

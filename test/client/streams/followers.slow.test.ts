@@ -1,10 +1,10 @@
 /** More followers than a client long-polls on its first socket, at a fake node. The client's timers fire only when a test says so. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { maxLongPolls } from '../../../client/common/limits.ts';
 import { sourceOf } from '../../../client/copies.ts';
-import { connectIn } from '../../../client/full.ts';
-import { maxLongPolls } from '../../../client/limits.ts';
 import { type Runtime, standardRuntime } from '../../../client/runtime/runtime.ts';
+import { connectIn } from '../../../client/session/full.ts';
 import type { StreamSource } from '../../../client/streams/calls.ts';
 import { followersOf } from '../../../client/streams/followers.ts';
 import { readStream } from '../../../client/streams/reader.ts';

@@ -2,7 +2,7 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type * as errors from '../../../client/handlerErrors.ts';
+import type * as errors from '../../../client/common/handlerErrors.ts';
 import { type Delivery, PermanentFailure, RetryLater } from '../../../client/node.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { all, failureOf } from '../outcomes.ts';
@@ -19,7 +19,9 @@ Control('RetryLater cuts its wait to what a node accepts, and refuses what is no
 
 test('subclasses with other names count, also those of another copy of the library', async (world) => {
   const { log, sent } = world;
-  const copy: typeof errors = await import(`${new URL('../../../client/handlerErrors.js?copy', import.meta.url)}`);
+  const copy: typeof errors = await import(
+    `${new URL('../../../client/common/handlerErrors.js?copy', import.meta.url)}`
+  );
   class Declined extends copy.PermanentFailure {
     override name = 'Declined';
   }

@@ -1,7 +1,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { LogError } from '../../../client/common/errors.ts';
 import { SocketBroken } from '../../../client/connection/sockets.ts';
-import { LogError } from '../../../client/errors.ts';
 import { standardRuntime } from '../../../client/runtime/runtime.ts';
 import { TimedAttempts } from '../../../client/workers/outages.ts';
 

@@ -1,7 +1,7 @@
 /** Runs tests with an ordinary client of the test kit's node, and collects what its workers print. */
 import type { Test } from 'uvu';
-import { connectIn } from '../../../client/full.ts';
 import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
+import { connectIn } from '../../../client/session/full.ts';
 import type { Log } from '../../../client/types.ts';
 import { testLog } from '../../../testing/index.ts';
 import { until } from '../../support/waiting.ts';

@@ -2,9 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createMachine, fromPromise } from 'xstate';
-import { connectIn } from '../../../client/full.ts';
 import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
 import type { Runtime } from '../../../client/runtime/runtime.ts';
+import { connectIn } from '../../../client/session/full.ts';
 import type { Message } from '../../../client/workflows/messages.ts';
 import { patrolAfterMs } from '../../../client/workflows/patrol.ts';
 import { workflows } from '../../../client/xstate.ts';

@@ -6,7 +6,7 @@
  * only the faults.
  */
 import { assign, createMachine } from 'xstate';
-import { LogError } from '../../../client/errors.ts';
+import { LogError } from '../../../client/common/errors.ts';
 import type { CallOptions, Session } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';

@@ -1,7 +1,7 @@
 /** Workflows of a generated machine, whose second release adds an action to every state (L16). Some are lost and restored. */
 import { isDeepStrictEqual } from 'node:util';
-import { LogError } from '../../../client/errors.ts';
-import { RetryLater } from '../../../client/handlerErrors.ts';
+import { LogError } from '../../../client/common/errors.ts';
+import { RetryLater } from '../../../client/common/handlerErrors.ts';
 import type { Consumer, Envelope } from '../../../client/types.ts';
 import { foldWith } from '../../../client/workflows/fold.ts';
 import { History } from '../../../client/workflows/history.ts';

@@ -1,6 +1,6 @@
 /** The application's jobs: a producer that adds them, the handler that workers run, and the record of what happened to each. */
-import { LogError } from '../../../client/errors.ts';
-import { PermanentFailure } from '../../../client/handlerErrors.ts';
+import { LogError } from '../../../client/common/errors.ts';
+import { PermanentFailure } from '../../../client/common/handlerErrors.ts';
 import type { Append, Delivery } from '../../../client/types.ts';
 import type { Lease } from './leases.ts';
 import type { AppProcess } from './machine.ts';

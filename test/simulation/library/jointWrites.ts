@@ -2,7 +2,7 @@
  * Many appends in one tick, which the library joins into one write (R81). Some of them are bound to fail, repeat another's key, race
  * for a stream or are aborted. Each must end as it would have alone, however it is retried and whatever it travels with (L15).
  */
-import { LogError } from '../../../client/errors.ts';
+import { LogError } from '../../../client/common/errors.ts';
 import type { Append } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import type { AppProcess } from './machine.ts';

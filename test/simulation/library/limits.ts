@@ -1,6 +1,6 @@
 /** A group with limits, tenants and priorities (L17, L18), and two schedules (L19). The nodes' wall clocks step meanwhile. */
 import type { Operation } from '../../../actors/database/schema/operations.ts';
-import { RetryLater } from '../../../client/handlerErrors.ts';
+import { RetryLater } from '../../../client/common/handlerErrors.ts';
 import type { Consumer, Limit } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';

@@ -2,11 +2,11 @@
 import { type IncomingMessage, request } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import { LogError } from '../../../client/errors.ts';
-import { connectIn } from '../../../client/full.ts';
+import { LogError } from '../../../client/common/errors.ts';
 import { socketOpener } from '../../../client/runtime/nodeSocket.ts';
 import type { Runtime } from '../../../client/runtime/runtime.ts';
 import { soon } from '../../../client/runtime/soon.ts';
+import { connectIn } from '../../../client/session/full.ts';
 import type { Log } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';

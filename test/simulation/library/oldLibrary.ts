@@ -1,7 +1,7 @@
 /** Loads the library of a release so that it runs on a simulated runtime. */
 import { readFileSync } from 'node:fs';
-import { LogError } from '../../../client/errors.ts';
-import type { connectIn } from '../../../client/full.ts';
+import { LogError } from '../../../client/common/errors.ts';
+import type { connectIn } from '../../../client/session/full.ts';
 import type { workflows } from '../../../client/xstate.ts';
 
 /** The kept bundles do not export `connectIn`. They never change, so we can export it by its minified name. */

@@ -1,5 +1,5 @@
 /** An operator who pauses, truncates, deletes and replays, one thing at a time. Checks that withdrawn work does not begin (L4). */
-import { LogError } from '../../../client/errors.ts';
+import { LogError } from '../../../client/common/errors.ts';
 import { group, type Job, type Jobs, type Run } from './jobs.ts';
 import type { AppProcess } from './machine.ts';
 import type { Journal } from './promises.ts';

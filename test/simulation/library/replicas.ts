@@ -1,5 +1,5 @@
 /** Replicas in several processes that draw numbered tickets from one stream (L12). */
-import { LogError } from '../../../client/errors.ts';
+import { LogError } from '../../../client/common/errors.ts';
 import type { Logic } from '../../../client/types.ts';
 import type { AppProcess } from './machine.ts';
 import type { Journal } from './promises.ts';

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine, fromPromise } from 'xstate';
-import { firstTryMs, handshakeWaitMs } from '../../../client/limits.ts';
+import { firstTryMs, handshakeWaitMs } from '../../../client/common/limits.ts';
 import type { Consumer, Log, WorkerOptions } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { all } from '../../client/outcomes.ts';

@@ -3,7 +3,7 @@
  * out by itself. The stories measure every path by the true time, and return what went wrong.
  */
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { connectIn } from '../../../client/full.ts';
+import { connectIn } from '../../../client/session/full.ts';
 import type { Log } from '../../../client/types.ts';
 import type { LinkShape } from './link.ts';
 import type { AppProcess } from './machine.ts';

@@ -1,6 +1,6 @@
 /** A machine that runs the application's worker, and starts it again whenever it has ended, as a supervisor does. */
 
-import { LogError } from '../../../client/errors.ts';
+import { LogError } from '../../../client/common/errors.ts';
 import type { Consumer } from '../../../client/types.ts';
 import type { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { group, type Jobs, type JobValue } from './jobs.ts';

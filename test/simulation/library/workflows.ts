@@ -1,7 +1,7 @@
 /** Orders as workflows, in two versions of the application's code (L13). A payment races with its deadline. */
 import { assign, fromPromise, setup } from 'xstate';
-import { LogError } from '../../../client/errors.ts';
-import { RetryLater } from '../../../client/handlerErrors.ts';
+import { LogError } from '../../../client/common/errors.ts';
+import { RetryLater } from '../../../client/common/handlerErrors.ts';
 import type { Consumer } from '../../../client/types.ts';
 import { taskOf, workflows } from '../../../client/xstate.ts';
 import type { JobChecks } from './jobChecks.ts';

@@ -1,7 +1,7 @@
 /** An application that writes kept data and garbage of every kind, and checks later that all the kept data is still there. */
 import * as assert from 'uvu/assert';
 import { fromPromise, setup } from 'xstate';
-import { LogError } from '../../../client/errors.ts';
+import { LogError } from '../../../client/common/errors.ts';
 import type { Log } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { all } from '../../client/outcomes.ts';

@@ -1,7 +1,7 @@
 /** A caller who aborts hears that its job was not added, although the batch is on its way. */
-import * as real from '../../../../client/errors.ts';
+import * as real from '../../../../client/common/errors.ts';
 
-export * from '../../../../client/errors.ts';
+export * from '../../../../client/common/errors.ts';
 
 export const withOutcome: typeof real.withOutcome = (error, outcome) =>
   error.code === 'ABORTED' ? error : real.withOutcome(error, outcome);

@@ -1,6 +1,6 @@
 /** The calls that add to one sequence or replaced key do not wait for each other. */
-import type * as real from '../../../../client/queues/order.ts';
+import type * as real from '../../../../client/queues/adding/order.ts';
 
-export * from '../../../../client/queues/order.ts';
+export * from '../../../../client/queues/adding/order.ts';
 
 export const inOrder: typeof real.inOrder = (_source, _appends, _options, write) => write();

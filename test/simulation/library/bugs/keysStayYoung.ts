@@ -1,4 +1,4 @@
 /** The client takes every key for one that the nodes still know. So a write that is repeated after a long sleep is committed twice. */
-export * from '../../../../client/limits.ts';
+export * from '../../../../client/common/limits.ts';
 
 export const keyYoungMs = Infinity;

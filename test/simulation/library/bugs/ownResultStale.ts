@@ -1,5 +1,5 @@
 /** A process answers `result()` with the first outcome that it has kept, whichever job that belongs to. */
-import * as real from '../../../../client/queues/ownJobs.ts';
+import * as real from '../../../../client/queues/adding/ownJobs.ts';
 
 export class OwnJobs extends real.OwnJobs {
   constructor() {

@@ -1,5 +1,5 @@
 /** The client does not trust a proxy's refusal of a batch. So it never sends those jobs alone. */
-import { withOutcome } from '../../../../client/errors.ts';
+import { withOutcome } from '../../../../client/common/errors.ts';
 import * as real from '../../../../client/streams/calls.ts';
 
 export * from '../../../../client/streams/calls.ts';

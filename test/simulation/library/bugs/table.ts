@@ -63,7 +63,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a write goes without Key-Since however old its key is',
     file: 'keysStayYoung',
-    replaces: 'client/limits',
+    replaces: 'client/common/limits',
     breaks: 'L54',
     measured: 6,
     plan: { faults: ['machineSleep'] },
@@ -90,7 +90,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'paused work goes on to the end of its lease',
     file: 'endlessLease',
-    replaces: 'client/limits',
+    replaces: 'client/common/limits',
     breaks: 'L4',
     measured: 1,
     plan: { faults: ['operator'], arrivals: ['backlog'] },
@@ -99,7 +99,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a backlog keeps the worker from other streams',
     file: 'endlessLease',
-    replaces: 'client/limits',
+    replaces: 'client/common/limits',
     breaks: 'L5',
     measured: 1,
     plan: { faults: [], arrivals: ['backlog'] },
@@ -117,7 +117,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a crash costs bystanders a try',
     file: 'leasesNotShared',
-    replaces: 'client/limits',
+    replaces: 'client/common/limits',
     breaks: 'L3',
     measured: 1,
     plan: { faults: ['crashingJobs'], arrivals: ['burst'] },
@@ -195,7 +195,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: "a client's adds to one sequence overtake each other",
     file: 'addsRace',
-    replaces: 'client/queues/order',
+    replaces: 'client/queues/adding/order',
     breaks: 'L45',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -204,7 +204,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a death is forgotten if onDead throws',
     file: 'deathsOnce',
-    replaces: 'client/queues/onDead',
+    replaces: 'client/queues/working/onDead',
     breaks: 'L46',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, hasCallbacks: true } },
@@ -461,7 +461,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'an instance keeps its worker from older tasks',
     file: 'endlessLease',
-    replaces: 'client/limits',
+    replaces: 'client/common/limits',
     breaks: 'L42',
     measured: 1,
     plan: shopWith({ concurrency: 1 }),
@@ -479,7 +479,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: "a process takes another job's outcome for its own",
     file: 'ownResultStale',
-    replaces: 'client/queues/ownJobs',
+    replaces: 'client/queues/adding/ownJobs',
     breaks: 'L21',
     measured: 1,
     plan: shopWith(),
@@ -488,7 +488,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'an add that is aborted after its batch was sent says that it was not done',
     file: 'abortNotDone',
-    replaces: 'client/errors',
+    replaces: 'client/common/errors',
     breaks: 'L23',
     measured: 1,
     plan: bursts,

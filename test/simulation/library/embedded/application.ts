@@ -2,7 +2,7 @@
  * The program of the embedded world. Each process works on two queues, a plain group and a workflow, and makes work for them on the same
  * handles, so some of its writes take a lease. Checks the results (L1, L13, L20, L24) and the names of workers (L51).
  */
-import { LogError } from '../../../../client/errors.ts';
+import { LogError } from '../../../../client/common/errors.ts';
 import type { Append, Log } from '../../../../client/types.ts';
 import { all } from '../../../client/outcomes.ts';
 import type { AppProcess } from '../machine.ts';

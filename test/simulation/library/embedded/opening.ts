@@ -6,7 +6,7 @@
  *
  * The application and the thread are simulated processes of their own, so a breakpoint stops only the first. The node is a third one.
  */
-import { connectIn } from '../../../../client/full.ts';
+import { connectIn } from '../../../../client/session/full.ts';
 import type { Log } from '../../../../client/types.ts';
 import type { LeaseHost, StartWorkers } from '../../../../client/workers/plan.ts';
 import { Holdings, type LeaseReport } from '../../../../server/embedded/holdings.ts';

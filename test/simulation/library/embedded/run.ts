@@ -6,7 +6,7 @@
  */
 
 import type { LeaseHolders } from '../../../../actors/ports.ts';
-import { connectIn } from '../../../../client/full.ts';
+import { connectIn } from '../../../../client/session/full.ts';
 import type { Log } from '../../../../client/types.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../../support/simulatedProcess.ts';

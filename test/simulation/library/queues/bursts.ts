@@ -4,7 +4,7 @@
  *
  * One process follows another. Each closes its client in the middle of its last burst, and some have a narrow token.
  */
-import { LogError } from '../../../../client/errors.ts';
+import { LogError } from '../../../../client/common/errors.ts';
 import type { JobOptions, Session } from '../../../../client/types.ts';
 import { type AppProcess, ampleMs, type Machine } from '../machine.ts';
 import type { Token } from '../nodes.ts';

@@ -1,6 +1,6 @@
 /** Cancels jobs and asks about them. Each answer must have been true in the model at some time during its call (L21, L33). */
 import { isDeepStrictEqual } from 'node:util';
-import { LogError } from '../../../../client/errors.ts';
+import { LogError } from '../../../../client/common/errors.ts';
 import { type AppProcess, ampleMs } from '../machine.ts';
 import type { PromiseId } from '../promises.ts';
 import type { View } from './model/job.ts';

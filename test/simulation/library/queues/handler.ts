@@ -1,5 +1,5 @@
 /** The queue's handler. It acts as each job's draft says, and records its runs. */
-import { PermanentFailure, RetryLater } from '../../../../client/handlerErrors.ts';
+import { PermanentFailure, RetryLater } from '../../../../client/common/handlerErrors.ts';
 import type { RunningJob } from '../../../../client/types.ts';
 import type { AppProcess } from '../machine.ts';
 import { leaseOf } from '../places.ts';

@@ -1,5 +1,5 @@
 /** Makes the calls that work only once the nodes are in charge of the queue. */
-import { LogError } from '../../../../client/errors.ts';
+import { LogError } from '../../../../client/common/errors.ts';
 import type { CallOptions, Queue } from '../../../../client/types.ts';
 import type { AppProcess } from '../machine.ts';
 import type { RunId, Value } from './drafts.ts';

@@ -1,5 +1,5 @@
 /** Adds jobs in every way that a queue offers, and compares each answer with the log (L23, L24, L45). */
-import { LogError } from '../../../../client/errors.ts';
+import { LogError } from '../../../../client/common/errors.ts';
 import type { AddedJob, Queue } from '../../../../client/types.ts';
 import { type AppProcess, ampleMs } from '../machine.ts';
 import { type Draft, ordersStream, queueName, type RunId, type Value } from './drafts.ts';

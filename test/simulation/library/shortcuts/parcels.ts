@@ -1,6 +1,6 @@
 /** The machine of the workflow `parcels`. Its input decides which way an instance goes. */
 import { assign, enqueueActions, fromPromise, setup } from 'xstate';
-import { RetryLater } from '../../../../client/handlerErrors.ts';
+import { RetryLater } from '../../../../client/common/handlerErrors.ts';
 import { taskOf } from '../../../../client/xstate.ts';
 import type { AppProcess } from '../machine.ts';
 

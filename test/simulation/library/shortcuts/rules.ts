@@ -7,7 +7,7 @@
 import { covers, type GroupRow, type Position } from '../../../../actors/database/schema/groupRows.ts';
 import type { AppendOperation } from '../../../../actors/database/schema/operations.ts';
 import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
-import { sliceMs } from '../../../../client/limits.ts';
+import { sliceMs } from '../../../../client/common/limits.ts';
 import type { Message } from '../../../../client/workflows/messages.ts';
 import type { EndedLease } from '../leases.ts';
 import { type Journal, retryMs } from '../promises.ts';

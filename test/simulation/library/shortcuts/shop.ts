@@ -2,8 +2,8 @@
  * An application whose workers make their own work, on the handle that they work with. Only such a program takes all shortcuts (R98, R99).
  * Meanwhile other programs append events, start instances with narrow tokens, cancel jobs, and pause the groups.
  */
-import { LogError } from '../../../../client/errors.ts';
-import { RetryLater } from '../../../../client/handlerErrors.ts';
+import { LogError } from '../../../../client/common/errors.ts';
+import { RetryLater } from '../../../../client/common/handlerErrors.ts';
 import type { Consumer, Queue } from '../../../../client/types.ts';
 import { all } from '../../../client/outcomes.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';

@@ -1,23 +1,23 @@
 /** Builds `connect` with all calls. Only the entry point for browsers leaves some out. */
 
+import type { Reach } from '../connection/nodes.ts';
+import { serverTransport, type Transport } from '../connection/request.ts';
+import { newUnreached } from '../connection/unreachedNodes.ts';
+import { type WorkerListener, workerListenerKey } from '../copies.ts';
+import { queueExtras } from '../queues/extras.ts';
+import { listSchedules } from '../queues/schedules.ts';
+import { workOnQueue } from '../queues/working/worker.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { TurnoverSet } from '../runtime/turnoverSet.ts';
+import { lifetime } from '../streams/lifetime.ts';
+import { listings } from '../streams/listings.ts';
+import { warnOfSchedules } from '../streams/scheduleWarnings.ts';
+import { noteTaken } from '../streams/shortcuts.ts';
+import { consume, drainWorkers, startWorkersAs } from '../workers/consumers.ts';
+import { groupOf } from '../workers/group.ts';
+import type { StartWorkers } from '../workers/plan.ts';
 import { type Connect, connectBy } from './connect.ts';
-import type { Reach } from './connection/nodes.ts';
-import { serverTransport, type Transport } from './connection/request.ts';
-import { newUnreached } from './connection/unreachedNodes.ts';
-import { type WorkerListener, workerListenerKey } from './copies.ts';
 import { untilIdle } from './idle.ts';
-import { queueExtras } from './queues/extras.ts';
-import { listSchedules } from './queues/schedules.ts';
-import { workOnQueue } from './queues/worker.ts';
-import type { Runtime } from './runtime/runtime.ts';
-import { TurnoverSet } from './runtime/turnoverSet.ts';
-import { lifetime } from './streams/lifetime.ts';
-import { listings } from './streams/listings.ts';
-import { warnOfSchedules } from './streams/scheduleWarnings.ts';
-import { noteTaken } from './streams/shortcuts.ts';
-import { consume, drainWorkers, startWorkersAs } from './workers/consumers.ts';
-import { groupOf } from './workers/group.ts';
-import type { StartWorkers } from './workers/plan.ts';
 
 const announcing =
   (start: StartWorkers): StartWorkers =>

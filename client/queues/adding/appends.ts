@@ -1,10 +1,10 @@
 /** Builds the appends that add a job or set a schedule. Pure. */
-import { ownTimer } from '../../actors/database/schema/jobNames.ts';
-import { byteLength } from '../messages/write.ts';
-import type { Append, Due, Schedule } from '../types.ts';
-import { checkedHeaders, checkKey } from './checks.ts';
-import { type JobMessage, type Layout, scheduleTtlSeconds, type WakeMessage } from './layout.ts';
-import type { JobOptions, JobSettings, PreparedJob } from './types.ts';
+import { ownTimer } from '../../../actors/database/schema/jobNames.ts';
+import { byteLength } from '../../messages/write.ts';
+import type { Append, Due, Schedule } from '../../types.ts';
+import { checkedHeaders, checkKey } from '../checks.ts';
+import { type JobMessage, type Layout, scheduleTtlSeconds, type WakeMessage } from '../layout.ts';
+import type { JobOptions, JobSettings, PreparedJob } from '../types.ts';
 
 const maxTimerBytes = 4_096;
 const maxUniqueBytes = 255;

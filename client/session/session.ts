@@ -1,29 +1,28 @@
 /** Sessions. Each has its own read position and write queue, and all sessions of a client share its connections. */
 
-import { Attempts } from './connection/attempts.ts';
-import type { Nodes, Reach } from './connection/nodes.ts';
-import { SessionPosition } from './connection/sessionPosition.ts';
-import { release, sourceKey } from './copies.ts';
-import { InvalidAnswer, LogError } from './errors.ts';
-import type { untilIdle } from './idle.ts';
-import { Stream, type StreamParts } from './messages/appendFrom.ts';
-import { checkedMessage, Received } from './messages/message.ts';
-import { Reader, type Source } from './messages/reader.ts';
-import { type Busy, Writer } from './messages/writer.ts';
-import { appendInOrder } from './queues/adding.ts';
-import type { QueueExtras } from './queues/extras.ts';
-import { queueOf } from './queues/queue.ts';
-import type { listSchedules } from './queues/schedules.ts';
-import type { workOnQueue } from './queues/worker.ts';
-import type { SetLike } from './runtime/turnoverSet.ts';
-import { within } from './runtime/waiting.ts';
-import { StreamReplica } from './state/replica.ts';
-import { cancelTimer, deleteStream, tracked, truncateStream } from './streams/calls.ts';
-import type { lifetime } from './streams/lifetime.ts';
-import type { listings } from './streams/listings.ts';
-import { readStream } from './streams/reader.ts';
-import type { warnOfSchedules } from './streams/scheduleWarnings.ts';
-import type { noteTaken } from './streams/shortcuts.ts';
+import { InvalidAnswer, LogError } from '../common/errors.ts';
+import { Attempts } from '../connection/attempts.ts';
+import type { Nodes, Reach } from '../connection/nodes.ts';
+import { SessionPosition } from '../connection/sessionPosition.ts';
+import { release, sourceKey } from '../copies.ts';
+import { Stream, type StreamParts } from '../messages/appendFrom.ts';
+import { checkedMessage, Received } from '../messages/message.ts';
+import { Reader, type Source } from '../messages/reader.ts';
+import { type Busy, Writer } from '../messages/writer.ts';
+import { appendInOrder } from '../queues/adding/adding.ts';
+import type { QueueExtras } from '../queues/extras.ts';
+import { queueOf } from '../queues/queue.ts';
+import type { listSchedules } from '../queues/schedules.ts';
+import type { workOnQueue } from '../queues/working/worker.ts';
+import type { SetLike } from '../runtime/turnoverSet.ts';
+import { within } from '../runtime/waiting.ts';
+import { StreamReplica } from '../state/replica.ts';
+import { cancelTimer, deleteStream, tracked, truncateStream } from '../streams/calls.ts';
+import type { lifetime } from '../streams/lifetime.ts';
+import type { listings } from '../streams/listings.ts';
+import { readStream } from '../streams/reader.ts';
+import type { warnOfSchedules } from '../streams/scheduleWarnings.ts';
+import type { noteTaken } from '../streams/shortcuts.ts';
 import type {
   Append,
   AppendOptions,
@@ -55,10 +54,11 @@ import type {
   StreamSettings,
   Tally,
   WorkerOptions,
-} from './types.ts';
-import type { consume, drainWorkers } from './workers/consumers.ts';
-import type { groupOf } from './workers/group.ts';
-import type { StartWorkers, WorkerSource } from './workers/plan.ts';
+} from '../types.ts';
+import type { consume, drainWorkers } from '../workers/consumers.ts';
+import type { groupOf } from '../workers/group.ts';
+import type { StartWorkers, WorkerSource } from '../workers/plan.ts';
+import type { untilIdle } from './idle.ts';
 
 /** What differs between the entry points. A bundler leaves out what an entry point does not name. */
 export interface Platform extends Reach {

@@ -1,15 +1,15 @@
 /** Runs the application's handler for a job, with its schema and its callbacks. */
 
-import { PermanentFailure } from '../handlerErrors.ts';
-import type { Delivery } from '../types.ts';
-import { Completion, type LeaseControl } from '../workers/plan.ts';
-import { reasonOf } from '../workers/reasons.ts';
-import { checkJson, validated } from './checks.ts';
-import type { WorkerContext } from './context.ts';
+import { PermanentFailure } from '../../common/handlerErrors.ts';
+import type { Delivery } from '../../types.ts';
+import { Completion, type LeaseControl } from '../../workers/plan.ts';
+import { reasonOf } from '../../workers/reasons.ts';
+import { checkJson, validated } from '../checks.ts';
+import type { WorkerContext } from '../context.ts';
+import { isJob, type JobMessage } from '../layout.ts';
+import type { JobHandler, QueueWorkerOptions } from '../types.ts';
 import type { Deadlocks, Slot } from './deadlocks.ts';
-import { isJob, type JobMessage } from './layout.ts';
 import { type JobFacts, Run } from './run.ts';
-import type { JobHandler, QueueWorkerOptions } from './types.ts';
 
 type Message = Delivery<unknown>;
 

@@ -1,9 +1,9 @@
 /** Stores a worker's `keepFinished` in its queue, and says so if the jobs that have finished already are not affected. */
-import type { CountedQueue } from '../wire.ts';
-import type { Crew } from '../workers/plan.ts';
-import type { QueueSettings, WorkerContext } from './context.ts';
-import { declareQueue } from './declaring.ts';
-import { askQueue } from './requests.ts';
+import type { CountedQueue } from '../../wire.ts';
+import type { Crew } from '../../workers/plan.ts';
+import type { QueueSettings, WorkerContext } from '../context.ts';
+import { declareQueue } from '../declaring.ts';
+import { askQueue } from '../requests.ts';
 
 export async function declareWithLimits(context: WorkerContext, { signal, warn }: Crew): Promise<QueueSettings> {
   const options = { signal, timeoutMs: Infinity };

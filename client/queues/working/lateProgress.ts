@@ -1,13 +1,13 @@
 /** Stores the progress of a try that has timed out, unless a later try has begun, whose progress is the one that counts. */
-import type { LogError } from '../errors.ts';
-import { appendAll, isMissing, isOvertaken, noOffset } from '../streams/calls.ts';
-import { readStream } from '../streams/reader.ts';
-import type { Append } from '../types.ts';
-import type { JobJson } from '../wire.ts';
-import type { LeaseControl } from '../workers/plan.ts';
-import type { QueueContext } from './context.ts';
-import { JobHandle } from './job.ts';
-import { askQueue, needsStreams } from './requests.ts';
+import type { LogError } from '../../common/errors.ts';
+import { appendAll, isMissing, isOvertaken, noOffset } from '../../streams/calls.ts';
+import { readStream } from '../../streams/reader.ts';
+import type { Append } from '../../types.ts';
+import type { JobJson } from '../../wire.ts';
+import type { LeaseControl } from '../../workers/plan.ts';
+import type { QueueContext } from '../context.ts';
+import { JobHandle } from '../job.ts';
+import { askQueue, needsStreams } from '../requests.ts';
 
 interface Try {
   readonly recordId: string;

@@ -1,5 +1,5 @@
 /** The errors that handlers throw. They are apart from errors.ts, so that a client without workers does not carry them. */
-import { shareClass } from './copies.ts';
+import { shareClass } from '../copies.ts';
 
 // The errors of copies up to 0.9.0 can be recognized only by their names.
 export const isRetryLater = (error: unknown): error is RetryLater =>

@@ -2,10 +2,10 @@
  * Reports the jobs that are dead because they have crashed their workers. The worker of any other dead job has reported its failure,
  * but theirs could not. The nodes search the new dead letters, so a flood of ordinary deaths does not reach the workers again.
  */
-import { sleep } from '../runtime/waiting.ts';
-import { askLines } from '../streams/lines.ts';
-import type { DeadLetter } from '../types.ts';
-import type { QueueContext } from './context.ts';
+import { sleep } from '../../runtime/waiting.ts';
+import { askLines } from '../../streams/lines.ts';
+import type { DeadLetter } from '../../types.ts';
+import type { QueueContext } from '../context.ts';
 
 /** The nodes begin the error of a crash with this. */
 export const crashError = 'the lease ran out';

@@ -5,13 +5,13 @@
  * handler is awaited by a function with a name of its own, and that name appears in the asynchronous stack trace of such a call. On a
  * runtime without those traces, there is no warning.
  */
-import type { Runtime } from '../runtime/runtime.ts';
-import { readAll } from '../streams/reader.ts';
-import type { LeaseControl } from '../workers/plan.ts';
-import type { QueueContext } from './context.ts';
-import type { JobMessage } from './layout.ts';
-import type { Job } from './types.ts';
-import { type WaitWatcher, waitWatchers } from './waits.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { readAll } from '../../streams/reader.ts';
+import type { LeaseControl } from '../../workers/plan.ts';
+import type { QueueContext } from '../context.ts';
+import type { JobMessage } from '../layout.ts';
+import type { Job } from '../types.ts';
+import { type WaitWatcher, waitWatchers } from '../waits.ts';
 
 /** A wait is examined after this long, and then again at the same interval. */
 const suspiciousMs = 3_000;

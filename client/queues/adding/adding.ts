@@ -1,10 +1,10 @@
 /** Writes prepared jobs, in few writes if there are many. */
 
-import { LogError } from '../errors.ts';
-import { maxJoinedBytes } from '../limits.ts';
-import { byteLength } from '../messages/write.ts';
-import { isWorker } from '../runtime/cloudflare.ts';
-import { withOneDeadline } from '../runtime/deadline.ts';
+import { LogError } from '../../common/errors.ts';
+import { maxJoinedBytes } from '../../common/limits.ts';
+import { byteLength } from '../../messages/write.ts';
+import { isWorker } from '../../runtime/cloudflare.ts';
+import { withOneDeadline } from '../../runtime/deadline.ts';
 import {
   appendAll,
   type Duplicates,
@@ -12,11 +12,11 @@ import {
   type FrozenAppend,
   isOvertaken,
   type StreamSource,
-} from '../streams/calls.ts';
-import { appendIfNew, flatten, isConditional } from '../streams/conditional.ts';
-import type { Append, AppendOptions, CallOptions } from '../types.ts';
+} from '../../streams/calls.ts';
+import { appendIfNew, flatten, isConditional } from '../../streams/conditional.ts';
+import type { Append, AppendOptions, CallOptions } from '../../types.ts';
+import type { PreparedJob } from '../types.ts';
 import { inOrder, newOrder, orderKeysOf } from './order.ts';
-import type { PreparedJob } from './types.ts';
 
 const maxStreamsInWrite = 100;
 const maxWritesInFlight = 8;

@@ -1,5 +1,5 @@
 /** Codecs convert between a program's values and the text that the log stores. */
-import type { Codec } from './types.ts';
+import type { Codec } from '../types.ts';
 
 export const plainText: Codec<string> = { encode: (value) => value, decode: (text) => text };
 

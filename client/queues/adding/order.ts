@@ -2,10 +2,10 @@
  * Keeps the order in which a client adds jobs to one sequence, or replaces one unique key. Concurrent writes may be committed in any
  * order, so such calls wait for each other, whichever session, handle and method they use.
  */
-import type { Nodes } from '../connection/nodes.ts';
-import { type StreamSource, tracked } from '../streams/calls.ts';
-import { Turns } from '../streams/turns.ts';
-import type { Append, AppendOptions } from '../types.ts';
+import type { Nodes } from '../../connection/nodes.ts';
+import { type StreamSource, tracked } from '../../streams/calls.ts';
+import { Turns } from '../../streams/turns.ts';
+import type { Append, AppendOptions } from '../../types.ts';
 
 const ofClient = /* @__PURE__ */ new WeakMap<Nodes, Turns>();
 

@@ -1,5 +1,5 @@
 /** The errors of the client. Calls end with a LogError. */
-import { shareClass } from './copies.ts';
+import { shareClass } from '../copies.ts';
 
 /**
  * What happened to a write whose call failed.

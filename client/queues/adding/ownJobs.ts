@@ -1,13 +1,13 @@
 /** Hands a job that goes alone straight to a worker of the same handle (R98), and its outcome straight to `result()`. Only the full client has this. */
 
-import { ownWorkMs } from '../limits.ts';
-import { withinSignals } from '../runtime/waiting.ts';
-import type { StreamSource } from '../streams/calls.ts';
-import { mayTake, reserveIn, type Taker, withTake } from '../streams/shortcuts.ts';
-import type { CallOptions } from '../types.ts';
+import { ownWorkMs } from '../../common/limits.ts';
+import { withinSignals } from '../../runtime/waiting.ts';
+import type { StreamSource } from '../../streams/calls.ts';
+import { mayTake, reserveIn, type Taker, withTake } from '../../streams/shortcuts.ts';
+import type { CallOptions } from '../../types.ts';
+import type { Ending } from '../ending.ts';
+import type { PreparedJob } from '../types.ts';
 import { addOne } from './adding.ts';
-import type { Ending } from './ending.ts';
-import type { PreparedJob } from './types.ts';
 
 export class OwnJobs {
   readonly takers = new Set<Taker>();

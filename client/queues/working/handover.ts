@@ -2,15 +2,15 @@
  * Hands a worker's queue over to the nodes as soon as the log format allows it, which may be while the worker runs. Until then, the
  * worker records the queue's deaths itself.
  */
-import { formatOfQueues } from '../limits.ts';
-import type { Signal } from '../runtime/waiting.ts';
-import { lacksRight } from '../streams/calls.ts';
-import { GroupCalls } from '../workers/groupCalls.ts';
-import type { Crew, GroupWork } from '../workers/plan.ts';
+import { formatOfQueues } from '../../common/limits.ts';
+import type { Signal } from '../../runtime/waiting.ts';
+import { lacksRight } from '../../streams/calls.ts';
+import { GroupCalls } from '../../workers/groupCalls.ts';
+import type { Crew, GroupWork } from '../../workers/plan.ts';
+import type { WorkerContext } from '../context.ts';
+import { askQueue } from '../requests.ts';
 import { declareWithLimits } from './cleanup.ts';
-import type { WorkerContext } from './context.ts';
 import { reportCrashes } from './crashes.ts';
-import { askQueue } from './requests.ts';
 
 export class Handover {
   isDone = false;

@@ -6,25 +6,25 @@
  * - A job that is invalid, or that its token may not add, is left out by the nodes. It then goes alone, which finds the reason.
  * - A caller who aborts cannot take its job out of a batch that has been sent, so its outcome is unknown.
  */
-import { queueNameOf } from '../../actors/database/schema/jobNames.ts';
-import { json } from '../codec.ts';
-import { Attempts } from '../connection/attempts.ts';
-import type { Nodes } from '../connection/nodes.ts';
-import type { ReplyHeaders } from '../connection/request.ts';
-import { SessionPosition } from '../connection/sessionPosition.ts';
-import { InvalidAnswer, LogError, withOutcome } from '../errors.ts';
-import { formatOfBatches, shortestTryMs } from '../limits.ts';
-import { Batcher, type Member, refusedForMs } from '../runtime/batcher.ts';
-import { isWorker } from '../runtime/cloudflare.ts';
-import { type Deadline, deadlineKey, deadlineOf, type StepOptions, withOneDeadline } from '../runtime/deadline.ts';
-import { Stop, whenAborted, within } from '../runtime/waiting.ts';
-import { ask, type Duplicates, jsonType, keyFor, type StreamSource } from '../streams/calls.ts';
-import type { CallOptions } from '../types.ts';
-import type { AddedJobs } from '../wire.ts';
+import { queueNameOf } from '../../../actors/database/schema/jobNames.ts';
+import { InvalidAnswer, LogError, withOutcome } from '../../common/errors.ts';
+import { formatOfBatches, shortestTryMs } from '../../common/limits.ts';
+import { Attempts } from '../../connection/attempts.ts';
+import type { Nodes } from '../../connection/nodes.ts';
+import type { ReplyHeaders } from '../../connection/request.ts';
+import { SessionPosition } from '../../connection/sessionPosition.ts';
+import { Batcher, type Member, refusedForMs } from '../../runtime/batcher.ts';
+import { isWorker } from '../../runtime/cloudflare.ts';
+import { type Deadline, deadlineKey, deadlineOf, type StepOptions, withOneDeadline } from '../../runtime/deadline.ts';
+import { Stop, whenAborted, within } from '../../runtime/waiting.ts';
+import { ask, type Duplicates, jsonType, keyFor, type StreamSource } from '../../streams/calls.ts';
+import type { CallOptions } from '../../types.ts';
+import { json } from '../../values/codec.ts';
+import type { AddedJobs } from '../../wire.ts';
+import { lastDeclarations } from '../declaring.ts';
+import type { PreparedJob } from '../types.ts';
 import { addOne } from './adding.ts';
-import { lastDeclarations } from './declaring.ts';
 import type { OwnJobs } from './ownJobs.ts';
-import type { PreparedJob } from './types.ts';
 
 interface Add extends Member {
   readonly source: StreamSource;

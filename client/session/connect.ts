@@ -1,12 +1,12 @@
 /** Builds a client from the caller's options. */
 
-import { plainText } from './codec.ts';
-import { Nodes } from './connection/nodes.ts';
-import { Sockets } from './connection/sockets.ts';
-import type { Busy } from './messages/writer.ts';
-import { isWorker } from './runtime/cloudflare.ts';
+import { Nodes } from '../connection/nodes.ts';
+import { Sockets } from '../connection/sockets.ts';
+import type { Busy } from '../messages/writer.ts';
+import { isWorker } from '../runtime/cloudflare.ts';
+import type { Codec, Log, Options } from '../types.ts';
+import { plainText } from '../values/codec.ts';
 import { Client, type Platform } from './session.ts';
-import type { Codec, Log, Options } from './types.ts';
 
 export interface Connect {
   /**

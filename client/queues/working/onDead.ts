@@ -2,16 +2,16 @@
  * Calls `onDead` for each of a queue's dead letters. The nodes write those, also after a crash. The workers that have the callback share
  * a consumer group on them, so one of those workers hears of each death, even if it starts much later.
  */
-import { deathsGroupOf, folderOf, keyOf } from '../../actors/database/schema/jobNames.ts';
-import type { DeadLetter, Delivery } from '../types.ts';
-import type { AttemptJson } from '../wire.ts';
-import type { GroupWork, LeaseControl } from '../workers/plan.ts';
-import { reasonOf } from '../workers/reasons.ts';
-import { validated } from './checks.ts';
-import type { WorkerContext } from './context.ts';
+import { deathsGroupOf, folderOf, keyOf } from '../../../actors/database/schema/jobNames.ts';
+import type { DeadLetter, Delivery } from '../../types.ts';
+import type { AttemptJson } from '../../wire.ts';
+import type { GroupWork, LeaseControl } from '../../workers/plan.ts';
+import { reasonOf } from '../../workers/reasons.ts';
+import { validated } from '../checks.ts';
+import type { WorkerContext } from '../context.ts';
+import { isJob, type JobMessage } from '../layout.ts';
+import type { DeadJob, QueueWorkerOptions } from '../types.ts';
 import { crashError } from './crashes.ts';
-import { isJob, type JobMessage } from './layout.ts';
-import type { DeadJob, QueueWorkerOptions } from './types.ts';
 
 /** Later deaths wait for a call that fails, so the worker gives up after this many. Their back-offs add up to eight and a half minutes. */
 const maxCalls = 10;

@@ -1,18 +1,18 @@
 /** Implements a queue's `work()`, as a worker of the group NAME on `jobs/NAME/*`. Only the full client has it. */
-import { folderOf } from '../../actors/database/schema/jobNames.ts';
-import type { Consumer } from '../types.ts';
-import { workerOptions } from '../workers/options.ts';
-import type { Completion, LeasedJob } from '../workers/plan.ts';
-import { checkWithBullNames } from './bullNames.ts';
-import type { QueueContext } from './context.ts';
+import { folderOf } from '../../../actors/database/schema/jobNames.ts';
+import type { Consumer } from '../../types.ts';
+import { workerOptions } from '../../workers/options.ts';
+import type { Completion, LeasedJob } from '../../workers/plan.ts';
+import { OwnJobs } from '../adding/ownJobs.ts';
+import { checkWithBullNames } from '../bullNames.ts';
+import type { QueueContext } from '../context.ts';
+import { asJobError } from '../failures.ts';
+import { format7Worker } from '../format7/worker.ts';
+import { outcomeOf } from '../outcomes.ts';
+import type { Work } from '../queue.ts';
 import { Deadlocks } from './deadlocks.ts';
-import { asJobError } from './failures.ts';
-import { format7Worker } from './format7/worker.ts';
 import { Handover } from './handover.ts';
 import { deathsWork } from './onDead.ts';
-import { outcomeOf } from './outcomes.ts';
-import { OwnJobs } from './ownJobs.ts';
-import type { Work } from './queue.ts';
 import { jobIn, Runner, type Turn, turnOf } from './runner.ts';
 
 const defaultConcurrency = 10;

@@ -1,18 +1,18 @@
 /** One call of a handler: what it gets, and what it leaves besides its result. */
 
-import type { Runtime } from '../runtime/runtime.ts';
-import { sleep, whenAborted } from '../runtime/waiting.ts';
-import { appendAll } from '../streams/calls.ts';
-import type { Append, Delivery } from '../types.ts';
-import type { LeaseControl } from '../workers/plan.ts';
-import { jobCancelled } from './answers.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { sleep, whenAborted } from '../../runtime/waiting.ts';
+import { appendAll } from '../../streams/calls.ts';
+import type { Append, Delivery } from '../../types.ts';
+import type { LeaseControl } from '../../workers/plan.ts';
+import { jobCancelled } from '../answers.ts';
+import { checkJson } from '../checks.ts';
+import type { QueueContext } from '../context.ts';
+import { asJobError } from '../failures.ts';
+import { type JobMessage, lastAppend } from '../layout.ts';
+import type { RunningJob } from '../types.ts';
 import { streamsAfterAttaching } from './attachments.ts';
-import { checkJson } from './checks.ts';
-import type { QueueContext } from './context.ts';
-import { asJobError } from './failures.ts';
 import { storeLateProgress } from './lateProgress.ts';
-import { type JobMessage, lastAppend } from './layout.ts';
-import type { RunningJob } from './types.ts';
 
 /** A job that has run this long, and has asked for its signal, begins to watch its record for a cancellation. */
 const watchAfterMs = 250;

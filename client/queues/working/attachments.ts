@@ -1,7 +1,7 @@
 /** Tells a handler at once if its attachments cannot fit in the write that stores its result. Pure. */
-import { PermanentFailure } from '../handlerErrors.ts';
-import type { Append } from '../types.ts';
-import { changesNothing, maxStreams } from '../workers/results.ts';
+import { PermanentFailure } from '../../common/handlerErrors.ts';
+import type { Append } from '../../types.ts';
+import { changesNothing, maxStreams } from '../../workers/results.ts';
 
 /** The streams that the attachments write to, with these appends added. Another try would fail in the same way, so the error is permanent. */
 export function streamsAfterAttaching(earlier: readonly string[], appends: readonly Append[]): string[] {
