@@ -339,7 +339,7 @@ Arrows('keep slots and shorthand to the table and the readers of the log', () =>
     [],
   );
   const planted =
-    "import { Slots } from '../actors/database/table/slots/slots.ts';\nconst [first] = write.storedSteps;";
+    "import { PackedJobs } from '../actors/database/table/slots/slots.ts';\nconst [first] = write.storedSteps;";
   assert.equal(leaksOfSecrets('http/x.ts', planted), [
     'http/x.ts must not import actors/database/table/slots/slots.ts',
     'http/x.ts must not use storedSteps',

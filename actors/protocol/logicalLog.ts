@@ -20,16 +20,16 @@ export interface EpochRun {
 }
 
 /** The state of the log at a boundary between two batches. */
-export interface LogMark {
+export interface LogBoundary {
   readonly position: Position;
   readonly lamport: Lamport;
   /** The id that the next message gets. */
   readonly nextId: number;
 }
-export const logStart: LogMark = { position: start, lamport: 0, nextId: 1 };
+export const logStart: LogBoundary = { position: start, lamport: 0, nextId: 1 };
 
 /** The mark between `previous` and `batch`. Everything but the position can be derived from the batch header. */
-export const markBefore = (batch: Batch, previous: Position): LogMark => ({
+export const markBefore = (batch: Batch, previous: Position): LogBoundary => ({
   position: previous,
   lamport: batch.baseLamport - 1,
   nextId: batch.firstId,
@@ -48,7 +48,7 @@ export interface RecoveredLog {
   readonly hasStreams?: boolean;
   readonly runs: readonly EpochRun[];
   /** Where the tail begins. */
-  readonly floor: LogMark;
+  readonly floor: LogBoundary;
   /** The Lamport time of the newest message before the tail, or 0 if there is none. */
   readonly messageLamport: Lamport;
   readonly tail: readonly Batch[];
@@ -65,7 +65,7 @@ export function invariant(holds: boolean, rule: string, detail: string): asserts
   if (!holds) throw new InvariantViolation(`${rule}: ${detail}`);
 }
 
-export const markAfter = (batch: Batch): LogMark => ({
+export const markAfter = (batch: Batch): LogBoundary => ({
   position: batch.end,
   lamport: batch.endLamport,
   nextId: batch.nextId,
@@ -81,10 +81,10 @@ export class LogicalLog {
   #tailFrom = 0; // Earlier batches are evicted. The array is compacted when they exceed a quarter of the budget.
   #leftBytes = 0;
   #tailBytes = 0;
-  #floor: LogMark;
+  #floor: LogBoundary;
   #messageLamport: Lamport;
-  #end: LogMark;
-  #commit: LogMark;
+  #end: LogBoundary;
+  #commit: LogBoundary;
   /** The last index on this node's own disk. Only batches up to here may be evicted from memory. */
   durable: Index;
   readonly configurations: Configurations;

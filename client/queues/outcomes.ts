@@ -8,7 +8,7 @@ import type { QueueContext } from './context.ts';
 import type { Ending } from './ending.ts';
 import { format7Job } from './format7/index.ts';
 import { type Consistency, Polls, type Wait } from './polls.ts';
-import { needsStreams } from './requests.ts';
+import { needsLegacyPath } from './requests.ts';
 
 const maxNameBytes = 255;
 
@@ -27,7 +27,7 @@ export async function outcomeOf(
     if (byteLength(stream) <= maxNameBytes && !/\p{Cs}/u.test(id))
       return await polled(context, id, options, consistency);
   } catch (error) {
-    if (!needsStreams(error)) throw error;
+    if (!needsLegacyPath(error)) throw error;
   }
   return format7Job(context, id).outcome(options);
 }

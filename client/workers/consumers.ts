@@ -5,7 +5,7 @@ import { within } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
 import { Callbacks } from './callbacks.ts';
-import { startCrew } from './crew.ts';
+import { startWorkerSet } from './crew.ts';
 import { checkGroupOptions, checkOwnOptions, unknownOptionsIn, workerOptions } from './options.ts';
 import type { StartWorkers, WorkerSource, WorkPlan } from './plan.ts';
 import { Reporter } from './reporter.ts';
@@ -28,7 +28,7 @@ export const startWorkersAs =
     for (const { options } of plan.groups) checkOwnOptions(options);
     const reporter = new Reporter(source, plan);
     for (const warning of plan.warnings ?? []) reporter.warn(warning);
-    return refusedIn(plan, reporter) ?? startCrew(source, plan, reporter, nameOf);
+    return refusedIn(plan, reporter) ?? startWorkerSet(source, plan, reporter, nameOf);
   };
 
 /** If a group has a bad setting, no worker starts. The consumer has ended then, just as if a node had refused the setting. */

@@ -3,11 +3,16 @@ import { LogError } from '../common/errors.ts';
 import { onAbort } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer } from '../types.ts';
-import type { Crew, GroupWork, WorkPlan } from './plan.ts';
+import type { GroupWork, WorkerSet, WorkPlan } from './plan.ts';
 import type { Reporter } from './reporter.ts';
 import { Worker } from './worker.ts';
 
-export function startCrew(source: StreamSource, plan: WorkPlan, reporter: Reporter, nameOf: () => string): Consumer {
+export function startWorkerSet(
+  source: StreamSource,
+  plan: WorkPlan,
+  reporter: Reporter,
+  nameOf: () => string,
+): Consumer {
   const stopping = new AbortController();
   const workers = new Map<string, Worker>();
   let failure: LogError | undefined;
@@ -30,7 +35,7 @@ export function startCrew(source: StreamSource, plan: WorkPlan, reporter: Report
       worker.drain();
     };
   };
-  const crew: Crew = {
+  const crew: WorkerSet = {
     signal: stopping.signal,
     add,
     warn: (text) => reporter.warn(text),

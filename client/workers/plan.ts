@@ -43,7 +43,7 @@ export interface GroupWork {
   /** Whether two handlers for this stream must not run at once (R88). Default: true. */
   keepsOrder?(stream: string): boolean;
   /** Hears the log format once the group exists, and again after each claim. The first claim waits for it. It must not reject. */
-  noteFormat?(format: number, crew: Crew): Promise<unknown> | undefined;
+  noteFormat?(format: number, crew: WorkerSet): Promise<unknown> | undefined;
   /** The worker is in this set for as long as it claims, so that writes of the same process can take leases for it. */
   readonly takers?: Set<Taker>;
   /** The result is checked, because it may come straight from the application. A valid one is `Handled`, a boolean or nothing. */
@@ -51,7 +51,7 @@ export interface GroupWork {
 }
 
 /** The running workers of a plan. */
-export interface Crew {
+export interface WorkerSet {
   /** Aborts when they begin to stop. */
   readonly signal: AbortSignal;
   /** Starts a further worker, and returns the function that stops only that one. */

@@ -9,20 +9,20 @@ export class NameSet {
   #slots = new BigUint64Array(1024);
 
   has(name: string): boolean {
-    return this.#slots[this.#slotOf(hashOf(name))] !== 0n;
+    return this.#slots[this.#packedJobOf(hashOf(name))] !== 0n;
   }
   /** Returns false if the set has the name already. */
   add(name: string): boolean {
     const [hash, old] = [hashOf(name), this.#slots];
-    if (old[this.#slotOf(hash)] === hash) return false;
-    old[this.#slotOf(hash)] = hash;
+    if (old[this.#packedJobOf(hash)] === hash) return false;
+    old[this.#packedJobOf(hash)] = hash;
     if (++this.size * 2 <= old.length) return true;
     this.#slots = new BigUint64Array(old.length * 2);
-    for (const each of old) if (each !== 0n) this.#slots[this.#slotOf(each)] = each;
+    for (const each of old) if (each !== 0n) this.#slots[this.#packedJobOf(each)] = each;
     return true;
   }
 
-  #slotOf(hash: bigint): number {
+  #packedJobOf(hash: bigint): number {
     const { length } = this.#slots;
     let at = Number(hash % BigInt(length));
     while (this.#slots[at] !== 0n && this.#slots[at] !== hash) at = (at + 1) % length;

@@ -7,8 +7,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import {
-  companionOf,
   hasCompanionSettings,
+  legacyDeadGroupName,
   placeOf,
   prefixOf,
   queueNamePattern,
@@ -27,7 +27,7 @@ const maxPollMs = 500;
 
 /** The library's workers create this second group for a queue. While it is paused, the queue stays suspended. */
 const isHelperOf = (queue: string, { group, streams }: Named): boolean =>
-  group === companionOf(queue) && streams === deadLettersOf(queue);
+  group === legacyDeadGroupName(queue) && streams === deadLettersOf(queue);
 
 function isQueue({ group, streams, queue }: ListedGroup, all: readonly ListedGroup[]): boolean {
   if (!queueNamePattern.test(group) || streams !== `${prefixOf(group)}*`) return false;

@@ -1,7 +1,7 @@
 /** `distributed-log groups`: shows how far behind consumer groups are. */
 
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
-import { companionOf } from '../../actors/database/schema/jobNames.ts';
+import { legacyDeadGroupName } from '../../actors/database/schema/jobNames.ts';
 import { formatOfStreams } from '../../actors/database/schema/limits.ts';
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
@@ -140,11 +140,11 @@ function wordsOfStall(summary: Summary): string[] {
 export function wordsOfSuspensions(all: readonly Summary[]): string[] {
   const pausedNames = new Set(all.filter(({ paused }) => paused).map(({ group }) => group));
   return all
-    .filter(({ group, queue }) => queue?.ready === false && pausedNames.has(companionOf(group)))
+    .filter(({ group, queue }) => queue?.ready === false && pausedNames.has(legacyDeadGroupName(group)))
     .map(
       ({ group }) =>
-        `The queue ${group} is not ready, because its group ${companionOf(group)} is paused. ` +
-        `Unless a restore is unfinished, resume it: distributed-log group ${companionOf(group)} --resume`,
+        `The queue ${group} is not ready, because its group ${legacyDeadGroupName(group)} is paused. ` +
+        `Unless a restore is unfinished, resume it: distributed-log group ${legacyDeadGroupName(group)} --resume`,
     );
 }
 

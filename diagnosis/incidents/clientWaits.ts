@@ -11,7 +11,7 @@ import { bucketCount, bucketOf, countsOf, type Tally } from './tally.ts';
 const slotMs = 25;
 const slotCount = 4096;
 
-const slotOf = (at: number): number => Math.floor(at / slotMs) % slotCount;
+const packedJobOf = (at: number): number => Math.floor(at / slotMs) % slotCount;
 
 export class ClientWaits {
   /** The number of in-flight requests, by the slot in which they started. */
@@ -24,14 +24,14 @@ export class ClientWaits {
 
   /** `at` comes from a monotonic clock. Pass the same value to `end`. */
   begin(at: number): void {
-    const place = slotOf(at);
+    const place = packedJobOf(at);
     this.#open[place] = (this.#open[place] as number) + 1;
     this.#openCount++;
   }
 
   /** `isDone` is null if the request should not count: it was of another kind, or it failed through the client's fault. */
   end(begunAt: number, now: number, isDone: boolean | null): void {
-    const place = slotOf(begunAt);
+    const place = packedJobOf(begunAt);
     const open = this.#open[place] as number;
     if (open > 0) this.#open[place] = open - 1;
     this.#openCount--;
@@ -49,7 +49,7 @@ export class ClientWaits {
     const waiting = new Uint32Array(this.#openCount > 0 ? bucketCount : 0);
     let longest = 0;
     for (let back = 0; this.#openCount > 0 && back < slotCount; back++) {
-      const count = this.#open[slotOf(now - back * slotMs + slotCount * slotMs)] as number;
+      const count = this.#open[packedJobOf(now - back * slotMs + slotCount * slotMs)] as number;
       if (count === 0) continue;
       longest = back * slotMs;
       const size = bucketOf(longest);

@@ -39,7 +39,7 @@ interface Watched {
   probedAt: number;
 }
 
-const slotOf = (at: number): number => Math.floor(at / sampleMs);
+const packedJobOf = (at: number): number => Math.floor(at / sampleMs);
 
 export class GroupMonitor {
   readonly #streams: StreamsFacade;
@@ -94,8 +94,8 @@ export class GroupMonitor {
     const last = samples.at(-1) as Sample;
     const first = samples[0] as Sample;
     const base = samples.at(-1 - rateSamples) ?? first;
-    const lags = Array<number | null>(slotOf(last.at) - slotOf(first.at) + 1).fill(null);
-    for (const { at, lag } of samples) lags[slotOf(at) - slotOf(first.at)] = lag;
+    const lags = Array<number | null>(packedJobOf(last.at) - packedJobOf(first.at) + 1).fill(null);
+    for (const { at, lag } of samples) lags[packedJobOf(at) - packedJobOf(first.at)] = lag;
     const perSecond = ((last.handled - base.handled) * 1000) / Math.max(1000, last.at - base.at);
     return { per_second: Math.round(perSecond * 10) / 10, step_ms: sampleMs, lags };
   }
@@ -106,9 +106,9 @@ export class GroupMonitor {
     const watched = this.#watched.get(group) ?? { samples: [], still: sample, busyAt: at, oldestAt: at, probedAt: at };
     this.#watched.set(group, watched);
     const { samples, still } = watched;
-    while (slotOf(samples.at(-1)?.at ?? -1) >= slotOf(at)) samples.pop();
+    while (packedJobOf(samples.at(-1)?.at ?? -1) >= packedJobOf(at)) samples.pop();
     samples.push(sample);
-    while (slotOf((samples[0] as Sample).at) <= slotOf(at) - maxSamples) samples.shift();
+    while (packedJobOf((samples[0] as Sample).at) <= packedJobOf(at) - maxSamples) samples.shift();
     // A group that waits for its concurrency has leases, and those may well be stuck.
     const isPaced = /rate|hold/.test(limitCauseOf(group, view.streamClock()) ?? '');
     if (isPaced || hasOnlyChosenWaits(group) || sample.lag === 0 || still.lag === 0 || sample.handled !== still.handled)

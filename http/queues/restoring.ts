@@ -6,7 +6,7 @@
  */
 
 import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
-import { companionOf, prefixOf, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
+import { legacyDeadGroupName, prefixOf, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
 import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.ts';
 import { formatOfJobs } from '../../actors/database/schema/limits.ts';
 import type { StreamsView } from '../../actors/facade.ts';
@@ -55,7 +55,7 @@ export async function suspensionFor(
 /** The releases that a `resume` implies. A queue whose companion group is paused is released when that is resumed. */
 export function releasesFor(edge: WriteNeeds, ctx: Exchange, { table: { groups } }: StreamsView): PutQueueRequest[] {
   return groups.all
-    .filter(({ row }) => row.queue?.phase === 'suspended' && !groups.named(companionOf(row.name))?.row.isPaused)
+    .filter(({ row }) => row.queue?.phase === 'suspended' && !groups.named(legacyDeadGroupName(row.name))?.row.isPaused)
     .filter(({ row }) => !denialToWork(edge, ctx, row.name))
     .map(({ row }) => ({ kind: 'putQueue', name: row.name, keep: null, isRestoring: false }));
 }

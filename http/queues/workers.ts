@@ -2,7 +2,7 @@
 
 import { isActive, jobAt } from '../../actors/database/reading/jobState.ts';
 import { limitsConcurrency, type Position, type Receipt } from '../../actors/database/schema/groupRows.ts';
-import { folderOf, isLine, siblingOf } from '../../actors/database/schema/jobNames.ts';
+import { folderOf, isOrderedFolder, siblingOf } from '../../actors/database/schema/jobNames.ts';
 import { nameError } from '../../actors/database/schema/limits.ts';
 import { keptAppend } from '../../actors/database/schema/requests.ts';
 import { oneLine } from '../../actors/protocol/formats/json.ts';
@@ -114,5 +114,5 @@ export const releaseJob = route(api.releaseJob, async ({ edge, ctx, params: { na
 /** Whether an order or a limit would be broken if the job's place went to another worker while its handler still runs (R88). */
 function isExclusive({ view, group }: Queue, position: Position): boolean {
   const stream = view.table.get(position.stream);
-  return !!stream && (isLine(folderOf(stream.name)) || limitsConcurrency(group.row, stream.settings.tenant));
+  return !!stream && (isOrderedFolder(folderOf(stream.name)) || limitsConcurrency(group.row, stream.settings.tenant));
 }

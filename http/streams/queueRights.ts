@@ -12,10 +12,10 @@ import { queueNamed } from '../../actors/database/reading/jobState.ts';
 import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
 import { deadLettersOf, type GroupRow } from '../../actors/database/schema/groupRows.ts';
 import {
-  companionOf,
   folderOf,
   hasCompanionSettings,
-  isLine,
+  isOrderedFolder,
+  legacyDeadGroupName,
   prefixOf,
   queueNameOf,
   queueOfDeathsGroup,
@@ -45,7 +45,7 @@ const queueOfLetters = (stream: string): string | undefined =>
 
 const groupsOf = (queue: string): readonly Named[] => [
   { name: queue, streams: streamsOf(queue) },
-  { name: companionOf(queue), streams: deadLettersOf(queue) },
+  { name: legacyDeadGroupName(queue), streams: deadLettersOf(queue) },
 ];
 
 function denialFor(edge: Needs, ctx: Exchange, queue: string, part: string, rights: readonly Grant[]) {
@@ -90,7 +90,7 @@ export function objectionToGroup(edge: Needs, ctx: Exchange, group: Wanted): Obj
 /** A queue's dead letters and its lines hold many jobs, so changing them needs the right to all jobs. */
 export function objectionToStream(edge: Needs, ctx: Exchange, stream: string): Objection | undefined {
   if (!edge.access.isNeeded) return undefined;
-  const queue = queueOfLetters(stream) ?? (isLine(folderOf(stream)) ? queueNameOf(stream) : undefined);
+  const queue = queueOfLetters(stream) ?? (isOrderedFolder(folderOf(stream)) ? queueNameOf(stream) : undefined);
   if (queue === undefined) return undefined;
   const denial = denialFor(edge, ctx, queue, stream, [`write:${prefixOf(queue)}`]);
   return denial && (({ table }) => queueNamed(table, queue) && denial);

@@ -11,7 +11,7 @@ export interface LeaseReport {
   readonly caughtUpWith?: string;
 }
 
-export class Holdings {
+export class HeldLeases {
   /** For each lease's number, how long it may outlast its deadline. */
   readonly graceMsByLease: Map<number, number>;
   /** The application has read every answer of the nodes before the one of this opening. */
@@ -34,12 +34,12 @@ export class Holdings {
     return JSON.stringify({ leases: [...this.graceMsByLease], caughtUpWith: this.caughtUpWith });
   }
   /** What cannot be read reports nothing, so those leases run out as usual. */
-  static parse(text: string): Holdings {
+  static parse(text: string): HeldLeases {
     try {
       const { leases, caughtUpWith } = JSON.parse(text);
-      return new Holdings(leases, caughtUpWith);
+      return new HeldLeases(leases, caughtUpWith);
     } catch {
-      return new Holdings();
+      return new HeldLeases();
     }
   }
 }

@@ -14,10 +14,10 @@ import { openingOf } from '../../actors/database/schema/holders.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { Clock, LeaseHolders } from '../../actors/ports.ts';
 import { endLeases, leasesIn, mayHaveLease } from './goneLeases.ts';
-import type { Holdings } from './holdings.ts';
+import type { HeldLeases } from './holdings.ts';
 
 export interface OpeningWatcher {
-  hear(holdings: Holdings): void;
+  hear(holdings: HeldLeases): void;
   gone(): void;
 }
 
@@ -42,7 +42,7 @@ const firstWordMs = 250;
 export class LeaseKeeper implements LeaseHolders {
   readonly #ports: KeeperPorts;
   /** The watched openings, each with its last report. */
-  readonly #openings = new Map<string, Holdings | undefined>();
+  readonly #openings = new Map<string, HeldLeases | undefined>();
   /** The numbers of the leases that earlier nodes have granted to each opening, until that has confirmed which of them it has. */
   readonly #inherited = new Map<string, Set<number>>();
   #streams: StreamsFacade | undefined;
@@ -93,7 +93,7 @@ export class LeaseKeeper implements LeaseHolders {
     });
   }
 
-  #hear(opening: string, holdings: Holdings): void {
+  #hear(opening: string, holdings: HeldLeases): void {
     this.#openings.set(opening, holdings);
     const inherited = this.#inherited.get(opening);
     if (!inherited || holdings.caughtUpWith !== this.#ports.self) return;

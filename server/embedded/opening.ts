@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { identityName } from '../../actors/protocol/formats/fileNames.ts';
 import { realClock } from '../node/realPorts.ts';
 import { type Access, pidOf } from './access.ts';
-import { Holdings, type LeaseReport } from './holdings.ts';
+import { HeldLeases, type LeaseReport } from './holdings.ts';
 import { LeaseKeeper, type OpeningWatcher } from './leaseKeeper.ts';
 import type { Place } from './nodeConfig.ts';
 import { admissionBy, folderGone, folderIdOf, type Obstacle, ownerOf, silentOwner, unreachableOwner } from './owner.ts';
@@ -43,11 +43,11 @@ const yieldMs = 250;
 /** A guest sends its holdings to the node at most this often. */
 const reportEveryMs = 100;
 
-export class Opening {
+export class EmbeddedInstance {
   readonly #place: Place;
   readonly #folder: string;
   readonly #listener: OpeningListener;
-  readonly #holdings = new Holdings();
+  readonly #holdings = new HeldLeases();
   readonly #presence: Promise<Presence>;
   #keeper: LeaseKeeper | undefined;
   /** The keeper of this opening's own node, which needs no connection to watch it. */
@@ -166,7 +166,7 @@ export class Opening {
       watch: (id, watcher) => {
         if (id !== presence.id)
           return void presence.watch(id, 'node', {
-            hear: (text) => watcher.hear(Holdings.parse(text)),
+            hear: (text) => watcher.hear(HeldLeases.parse(text)),
             gone: watcher.gone,
           });
         this.#ownWatcher = watcher;

@@ -6,7 +6,7 @@ import type { Access } from './access.ts';
 import type { LeaseReport } from './holdings.ts';
 import { Loopback } from './loopback.ts';
 import type { Place } from './nodeConfig.ts';
-import { Opening } from './opening.ts';
+import { EmbeddedInstance } from './opening.ts';
 import type { Obstacle } from './owner.ts';
 
 /** A stuck disk must not block `close()`. */
@@ -14,7 +14,7 @@ const stopDeadlineMs = 10_000;
 /** If a node has refused a call because it was stopping, its guests know that after this time. */
 const endNoticedMs = 2_000;
 
-let opening: Opening;
+let opening: EmbeddedInstance;
 
 /** An uncaught exception ends the thread, which closes the node's files and releases its lock. */
 function endThread(reason: string): void {
@@ -34,7 +34,7 @@ async function setRetention({ url, token }: Access, keep: Keep): Promise<void> {
 const calls = {
   /** The access to the node arrives as a notice, before the result. */
   async open(place: Place): Promise<{ readonly id: string } | Obstacle> {
-    opening = new Opening(place, { tell: notify, failed: endThread });
+    opening = new EmbeddedInstance(place, { tell: notify, failed: endThread });
     const outcome = await opening.node;
     return 'code' in outcome ? outcome : { id: await opening.id() };
   },

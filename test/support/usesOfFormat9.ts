@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { openingOf } from '../../actors/database/schema/holders.ts';
 import { type LoggedWrite, writesIn } from '../../actors/database/schema/loggedWrites.ts';
-import { isShorthand } from '../../actors/database/schema/slotOperations.ts';
+import { isBulkOperation } from '../../actors/database/schema/slotOperations.ts';
 import { decodeFrameBatch, findFrames } from '../../actors/protocol/formats/record.ts';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 
@@ -21,7 +21,7 @@ function* writesInFolder(dataDir: string): Iterable<LoggedWrite> {
 }
 
 function* usesOf({ storedSteps, steps, firstAt }: LoggedWrite): Iterable<string> {
-  for (const { head } of storedSteps) if (isShorthand(head)) yield head.kind;
+  for (const { head } of storedSteps) if (isBulkOperation(head)) yield head.kind;
   const appends = steps.flatMap(({ head }) => (head.kind === 'append' ? [head] : []));
   const [first] = steps;
   if (first?.head.kind === 'reply' && String(first.messages[0]).includes('"leftOut"') && appends.length > 1)

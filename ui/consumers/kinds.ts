@@ -1,5 +1,5 @@
 /** Tells queues and workflows from plain consumer groups, and links to their pages. Pure. */
-import { companionOf, hasCompanionSettings, streamsOf } from '../../actors/database/schema/jobNames.ts';
+import { hasCompanionSettings, legacyDeadGroupName, streamsOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
 
 type Named = Pick<GroupSummary, 'group' | 'streams' | 'tries' | 'max_backoff_ms'>;
@@ -19,7 +19,7 @@ export function workersOf<G extends Named>(groups: readonly G[]): Worker<G>[] {
     byName.get(name)?.streams === streams ? byName.get(name) : undefined;
   const all = groups.map((main): Worker<G> => {
     const { group: name, streams } = main;
-    const deaths = streams === streamsOf(name) && find(companionOf(name), `dead/${name}`);
+    const deaths = streams === streamsOf(name) && find(legacyDeadGroupName(name), `dead/${name}`);
     if (
       deaths &&
       ('queue' in main || hasCompanionSettings({ tries: deaths.tries, maxBackoffMs: deaths.max_backoff_ms }))

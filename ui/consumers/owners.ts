@@ -1,6 +1,6 @@
 /** Shows a queue or a workflow as one thing: which streams are its own, and which row stands for its groups. Pure. */
 
-import { folderOf, isLine, keyOf, prefixOf, streamOf } from '../../actors/database/schema/jobNames.ts';
+import { folderOf, isOrderedFolder, keyOf, prefixOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
 import type { GroupJson } from '../../client/wire.ts';
 import { listLink } from '../queues/address.ts';
@@ -22,7 +22,7 @@ function ownerIn({ kind, name }: Named, stream: string): Owner | undefined {
   if (kind === 'queue' && after(prefixOf(name))) {
     const folder = folderOf(stream);
     const key = keyOf(stream);
-    return { kind, name, id: isLine(folder) ? undefined : key, isHelper: !!folder };
+    return { kind, name, id: isOrderedFolder(folder) ? undefined : key, isHelper: !!folder };
   }
   if (kind !== 'workflow') return undefined;
   // An id may contain slashes, but the key of a task does not.

@@ -1,6 +1,6 @@
 /** One queue: its jobs by state, its activity, its limits and tenants, and its schedules. */
 
-import { companionOf, prefixOf } from '../../actors/database/schema/jobNames.ts';
+import { legacyDeadGroupName, prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
 import { place } from '../address.ts';
 import { useList } from '../api.ts';
@@ -34,7 +34,7 @@ export function Queue({ name }: { readonly name: string }) {
     pauseMs: () => 3_000,
     inputs: [hasNoGroup],
   }).value;
-  const helpers = listed.value?.filter((each) => each === group || each.group === companionOf(name)) ?? [];
+  const helpers = listed.value?.filter((each) => each === group || each.group === legacyDeadGroupName(name)) ?? [];
   return (
     <>
       <div>

@@ -6,7 +6,7 @@
  */
 import type { Lamport } from '../../protocol/epoch.ts';
 import { type FinishLimits, finishOf } from '../schema/finish.ts';
-import type { Moment } from '../schema/groupRows.ts';
+import type { DecisionTime } from '../schema/groupRows.ts';
 import { maxRaises, type QueueSettings, type Raise } from '../schema/jobMarks.ts';
 import { folderOf, queueNameOf } from '../schema/jobNames.ts';
 import { formatOfQueueCleanup } from '../schema/limits.ts';
@@ -26,7 +26,7 @@ const exceeds = (a: FinishLimits, b: FinishLimits): boolean =>
   higher(a.keepSeconds, b.keepSeconds) !== b.keepSeconds || higher(a.keepStreams, b.keepStreams) !== b.keepStreams;
 
 /** A queue's settings once it has been given these limits. */
-export function withLimits(queue: QueueSettings, keep: FinishLimits, { at, format }: Moment): QueueSettings {
+export function withLimits(queue: QueueSettings, keep: FinishLimits, { at, format }: DecisionTime): QueueSettings {
   if (format < formatOfQueueCleanup || !exceeds(keep, queue.keep)) return { ...queue, keep };
   const stillHigher = queue.raises?.filter((raise) => exceeds(raise.keep, keep)) ?? [];
   return { ...queue, keep, raises: bounded([...stillHigher, { at, keep }]) };

@@ -2,7 +2,7 @@
 
 import { deadLettersOf, type Point, type Position } from '../schema/groupRows.ts';
 import { workerOf } from '../schema/holders.ts';
-import { isOpen, type JobMark, type StoredState } from '../schema/jobMarks.ts';
+import { isOpen, type JobMetadata, type StoredState } from '../schema/jobMarks.ts';
 import { type JobState, lastPartOf, ownTimer, prefixOf, queueNameOf } from '../schema/jobNames.ts';
 import type { StreamLimits } from '../schema/limits.ts';
 import type { StreamId, StreamRow } from '../schema/rows.ts';
@@ -16,7 +16,7 @@ import type { StreamTable } from '../table/table.ts';
 export type Table = Pick<StreamTable, 'get' | 'named' | 'streams' | 'stored' | 'groups' | 'timers' | 'jobs' | 'sizes'>;
 
 /** The row of a job's record. */
-export type JobRow = StreamRow & { readonly job: JobMark };
+export type JobRow = StreamRow & { readonly job: JobMetadata };
 
 export const asJob = (row: StreamRow | undefined): JobRow | undefined => (row?.job ? (row as JobRow) : undefined);
 export const asOpenJob = (row: StreamRow | undefined): JobRow | undefined =>

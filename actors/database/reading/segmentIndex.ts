@@ -17,7 +17,7 @@ import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
 import { NumberMap } from '../collections/numberMap.ts';
 import { releaseWrites } from '../schema/loggedWrites.ts';
 import { readList, readNumber, type StreamId } from '../schema/rows.ts';
-import { isShorthand } from '../schema/slotOperations.ts';
+import { isBulkOperation } from '../schema/slotOperations.ts';
 import { streamWritesOf } from '../table/committed.ts';
 
 /** Two checksums that tie an index to the file that it describes. */
@@ -98,7 +98,7 @@ export class SegmentIndex {
       for (const { head, messages } of storedSteps) {
         if (head.kind === 'addSlots') for (let left = head.keys.length; left > 0; left--) list(at, 0, 1);
         else if (head.kind === 'endSlots') for (const id of head.ids) list(id, id + 1, 1);
-        else if (messages.length === 0 || isShorthand(head)) skip(1 + messages.length);
+        else if (messages.length === 0 || isBulkOperation(head)) skip(1 + messages.length);
         else if (head.kind === 'append') list(head.id, head.earlier > 0 ? head.previous : 0, messages.length);
         else list(at, 0, messages.length);
       }

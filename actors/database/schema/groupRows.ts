@@ -10,7 +10,7 @@ import { readOptional, readText, type StreamId, writeOptional, writeText } from 
 export type GroupId = Lamport;
 
 /** When the leader decides. `now` is its wall time in milliseconds, or 0 while the log format cannot hold times. */
-export interface Moment {
+export interface DecisionTime {
   readonly at: Lamport;
   readonly now: number;
   /** The log format in which the decision is written. */

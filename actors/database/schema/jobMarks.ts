@@ -19,7 +19,7 @@ interface MessagePlace {
 }
 
 /** The row of a job's record has a mark. */
-export interface JobMark {
+export interface JobMetadata {
   readonly state: StoredState;
   /** When an open job got its state, unless it was added with it. */
   readonly since?: Lamport | undefined;
@@ -43,23 +43,27 @@ export interface JobMark {
 export const unknownLine = 0;
 
 /** A job is *open* until its record has an outcome, and again while it is being replayed. */
-export const isOpen = (mark: JobMark | null | undefined): boolean =>
+export const isOpen = (mark: JobMetadata | null | undefined): boolean =>
   !!mark && mark.state !== 'done' && mark.state !== 'dead' && mark.state !== 'cancelled';
 
 /** Most marks are only a state, so their rows share these. */
-const plainMarks: readonly JobMark[] = storedStates.map((state) => ({ state }));
+const plainMarks: readonly JobMetadata[] = storedStates.map((state) => ({ state }));
 const plainMarkByState = Object.fromEntries(plainMarks.map((mark) => [mark.state, mark]));
-export const plainMark = (state: StoredState): JobMark => plainMarkByState[state] as JobMark;
+export const plainMark = (state: StoredState): JobMetadata => plainMarkByState[state] as JobMetadata;
 
 /** The mark of an open job that has this state from now on. Its first lease frees its unique key for good. */
-export function withState(mark: JobMark, state: StoredState, at: Lamport): JobMark {
+export function withState(mark: JobMetadata, state: StoredState, at: Lamport): JobMetadata {
   if (mark.state === state) return mark;
   if (fieldsOf(mark) <= field.since) return { state, since: at };
   return { ...mark, state, since: at, unique: state === 'delayed' || state === 'waiting' ? mark.unique : undefined };
 }
 
 /** The mark of a job that has ended. */
-export function withOutcome(mark: JobMark | null | undefined, state: OutcomeState, letter?: MessagePlace): JobMark {
+export function withOutcome(
+  mark: JobMetadata | null | undefined,
+  state: OutcomeState,
+  letter?: MessagePlace,
+): JobMetadata {
   if (!letter && !mark?.hasProgress && !mark?.hasAttempts && !mark?.isRun) return plainMark(state);
   const oldAttempts = state === 'dead' ? mark?.oldAttempts : undefined;
   const { hasProgress, hasAttempts, isRun } = mark ?? {};
@@ -108,7 +112,7 @@ const field = {
   isRun: 512,
 };
 
-const fieldsOf = (mark: JobMark): number =>
+const fieldsOf = (mark: JobMetadata): number =>
   (mark.since === undefined ? 0 : field.since) |
   (mark.line === undefined ? 0 : field.line) |
   (mark.copy ? field.copy : 0) |
@@ -122,13 +126,13 @@ const fieldsOf = (mark: JobMark): number =>
 
 /** The lowest four bits of a mark's code are its state, counted from 1. The others name the fields that follow. */
 const stateCodes = 16;
-export const codeOf = (mark: JobMark): number => 1 + storedStates.indexOf(mark.state) + stateCodes * fieldsOf(mark);
+export const codeOf = (mark: JobMetadata): number => 1 + storedStates.indexOf(mark.state) + stateCodes * fieldsOf(mark);
 export const stateOfCode = (code: number): StoredState | undefined => storedStates[(code % stateCodes) - 1];
 
 const writePlace = (out: ByteWriter, { offset, count }: MessagePlace): void => void out.varint(offset).varint(count);
 const readPlace = (from: ByteReader): MessagePlace => ({ offset: from.varint(), count: from.varint() });
 
-export function writeMarkFields(out: ByteWriter, mark: JobMark): void {
+export function writeMarkFields(out: ByteWriter, mark: JobMetadata): void {
   if (mark.since !== undefined) out.varint(mark.since);
   if (mark.line !== undefined) out.varint(mark.line);
   if (mark.copy) writePlace(out, mark.copy);
@@ -137,12 +141,12 @@ export function writeMarkFields(out: ByteWriter, mark: JobMark): void {
   if (mark.digest !== undefined) out.varint(mark.digest);
   if (mark.oldAttempts) writePlace(out, mark.oldAttempts);
 }
-export function readMarkFields(from: ByteReader, code: number): JobMark {
+export function readMarkFields(from: ByteReader, code: number): JobMetadata {
   const state = stateOfCode(code);
   const fields = Math.floor(code / stateCodes);
   if (!state || fields >= 2 * field.isRun) from.fail();
   if (!state || fields === 0) return plainMark(state ?? 'waiting');
-  const mark: { -readonly [Name in keyof JobMark]: JobMark[Name] } = { state };
+  const mark: { -readonly [Name in keyof JobMetadata]: JobMetadata[Name] } = { state };
   if (fields & field.since) mark.since = from.varint();
   if (fields & field.line) mark.line = from.varint();
   if (fields & field.copy) mark.copy = readPlace(from);
@@ -156,8 +160,8 @@ export function readMarkFields(from: ByteReader, code: number): JobMark {
   return mark;
 }
 
-export const writeMark = (out: ByteWriter, mark: JobMark): void => writeMarkFields(out.varint(codeOf(mark)), mark);
-export const readMark = (from: ByteReader): JobMark => readMarkFields(from, from.varint());
+export const writeMark = (out: ByteWriter, mark: JobMetadata): void => writeMarkFields(out.varint(codeOf(mark)), mark);
+export const readMark = (from: ByteReader): JobMetadata => readMarkFields(from, from.varint());
 
 /** The lowest four bits of the first byte are the phase. The others are the number of raises. */
 const phaseCodes = 16;

@@ -44,7 +44,7 @@ export const prefixOf = (queue: string): string => `${jobsPrefix}${queue}/`;
 export const streamsOf = (queue: string): string => `${prefixOf(queue)}*`;
 
 /** The library's workers create this group beside the queue's own. Those of 0.10.0 record deaths with it. */
-export const companionOf = (queue: string): string => `${queue}.dead`;
+export const legacyDeadGroupName = (queue: string): string => `${queue}.dead`;
 /** The library gives that group these settings. They tell it from a program's own group that happens to have the same name. */
 export const hasCompanionSettings = (group: {
   tries?: number | undefined;
@@ -95,7 +95,8 @@ export function folderOf(stream: string): Folder | undefined {
   const end = stream.indexOf('/', begin);
   return end < 0 ? undefined : folders.find((folder) => folder === stream.slice(begin, end));
 }
-export const isLine = (folder: Folder | undefined): boolean => folder === 'sequences' || folder === 'schedules';
+export const isOrderedFolder = (folder: Folder | undefined): boolean =>
+  folder === 'sequences' || folder === 'schedules';
 
 /** The part of a stream's name after its queue and its folder. */
 export const lastPartOf = (stream: string): string =>

@@ -9,7 +9,7 @@ import { varintBytes } from '../../protocol/formats/bytes.ts';
 import type { Write, WriteTag } from '../../protocol/formats/write.ts';
 import { type LoggedOperation, type Operation, operationCodec } from './operations.ts';
 import { expand, stepOfJob } from './shorthand.ts';
-import { isShorthand } from './slotOperations.ts';
+import { isBulkOperation } from './slotOperations.ts';
 import type { Step } from './steps.ts';
 
 /** What the leader has logged for a write and, if it has them at hand, the operations that this stands for. */
@@ -43,7 +43,7 @@ export class LoggedWrite {
   }
   get firstStep(): Step<Operation> {
     const first = this.storedSteps[0] as Step<LoggedOperation>;
-    return isShorthand(first.head)
+    return isBulkOperation(first.head)
       ? stepOfJob(first.head, first.messages, this.firstAt, 0)
       : (first as Step<Operation>);
   }

@@ -23,7 +23,7 @@ import {
   writePoint,
   writePosition,
 } from './groupRows.ts';
-import { type JobMark, readMark, writeMark } from './jobMarks.ts';
+import { type JobMetadata, readMark, writeMark } from './jobMarks.ts';
 import { type GroupsSummary, readLettersRow, writeLettersRow } from './letters.ts';
 import {
   type Copy,
@@ -55,7 +55,7 @@ import {
   writeSettings,
   writeText,
 } from './rows.ts';
-import { type Shorthand, shorthandCodecs } from './slotOperations.ts';
+import { type BulkOperation, bulkOperationCodecs } from './slotOperations.ts';
 import { StepCodec } from './steps.ts';
 import {
   noTimers,
@@ -93,7 +93,7 @@ export interface AppendOperation {
   /** Set if this operation finishes the stream (R86). */
   readonly finish?: FinishLimits | undefined;
   /** The mark that the stream has from now on. Without one, messages remove the old mark, which may no longer be true (R89). */
-  readonly job?: JobMark | undefined;
+  readonly job?: JobMetadata | undefined;
 }
 
 export interface DeleteOperation {
@@ -193,7 +193,7 @@ export type Operation =
   /** With the id 0, it only records the stream clock. */
   | { readonly kind: 'touch'; readonly id: StreamId; readonly usedAt: number }
   | { readonly kind: 'forget'; readonly id: StreamId; readonly producer: string }
-  | { readonly kind: 'mark'; readonly id: StreamId; readonly job: JobMark }
+  | { readonly kind: 'mark'; readonly id: StreamId; readonly job: JobMetadata }
   /** It changes nothing. Its first message is the answer to a request, and can be read again if the request's key is repeated (R92). */
   | { readonly kind: 'reply' }
   /** A part of a kept stream's copy. Its one message holds the encoded chunks (chunks.ts). */
@@ -201,7 +201,7 @@ export type Operation =
   | { readonly kind: 'copied'; readonly id: StreamId; readonly copy: Copy };
 
 /** What the log holds. Nearly all code sees only the expansion of the shorthand (R97). */
-export type LoggedOperation = Operation | Shorthand;
+export type LoggedOperation = Operation | BulkOperation;
 
 function readReason(from: ByteReader): RefusalReason {
   const reason = refusalReasons[from.u8()];
@@ -264,7 +264,7 @@ function readAppend(from: ByteReader): AppendOperation {
 
 export const operationCodec = new StepCodec<LoggedOperation>({
   ...groupOperationCodecs,
-  ...shorthandCodecs,
+  ...bulkOperationCodecs,
   append: {
     code: 1,
     hasMessages: true,

@@ -8,7 +8,7 @@
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
 import type { Finish } from './finish.ts';
-import type { JobMark } from './jobMarks.ts';
+import type { JobMetadata } from './jobMarks.ts';
 import { maxTextBytes } from './limits.ts';
 
 export type StreamId = Lamport;
@@ -94,13 +94,13 @@ export interface StreamRow {
   /** Where the stream was last finished, if ever (R86). */
   readonly finish: Finish | null;
   /** If the stream is the record of a job, its state (R89). */
-  readonly job: JobMark | null;
+  readonly job: JobMetadata | null;
 }
 
 export const unsettledBytesOf = ({ bytes, settledBytes }: StreamRow): number => bytes - settledBytes;
 
 /** Every lease of a job passes here. Every field is named, because spreading the row takes several times as long. */
-export const withMark = (row: StreamRow, job: JobMark): StreamRow => ({
+export const withMark = (row: StreamRow, job: JobMetadata): StreamRow => ({
   id: row.id,
   name: row.name,
   time: row.time,

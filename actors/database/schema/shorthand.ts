@@ -17,12 +17,12 @@ import { plainAdd, plainEnd } from './plainJobs.ts';
 import type { StreamId } from './rows.ts';
 import {
   type AddSlots,
+  type BulkOperation,
   type EndSlots,
   emptyTag,
-  isShorthand,
+  isBulkOperation,
   type LeaseSlots,
   maxJobsInOperation,
-  type Shorthand,
   tagOf,
 } from './slotOperations.ts';
 import { isPlainMark, isUsualKept } from './slotShape.ts';
@@ -32,17 +32,17 @@ const noMessages: readonly Buffer[] = [];
 
 // ------------------------------------------------------------------------------------------------------ expanding
 
-export const jobCountOf = (head: Shorthand): number => (head.kind === 'addSlots' ? head.keys : head.ids).length;
+export const jobCountOf = (head: BulkOperation): number => (head.kind === 'addSlots' ? head.keys : head.ids).length;
 /** How many Lamport times each of its jobs takes. */
-export const timesPerJobOf = ({ kind }: Shorthand): number => (kind === 'addSlots' || kind === 'endSlots' ? 2 : 1);
+export const timesPerJobOf = ({ kind }: BulkOperation): number => (kind === 'addSlots' || kind === 'endSlots' ? 2 : 1);
 
 export function expand(logged: readonly Step<LoggedOperation>[], firstAt: Lamport): readonly Step<Operation>[] {
-  if (!logged.some(({ head }) => isShorthand(head))) return logged as readonly Step<Operation>[];
+  if (!logged.some(({ head }) => isBulkOperation(head))) return logged as readonly Step<Operation>[];
   const steps: Step<Operation>[] = [];
   let at = firstAt;
   for (const step of logged) {
     const { head, messages } = step;
-    if (!isShorthand(head)) steps.push(step as Step<Operation>);
+    if (!isBulkOperation(head)) steps.push(step as Step<Operation>);
     else for (let job = 0; job < jobCountOf(head); job++) steps.push(stepOfJob(head, messages, at, job));
     at += 1 + messages.length;
   }
@@ -50,7 +50,7 @@ export function expand(logged: readonly Step<LoggedOperation>[], firstAt: Lampor
 }
 
 /** The expansion for one job of the shorthand that has the Lamport time `at`. */
-export function stepOfJob(head: Shorthand, contents: readonly Buffer[], at: Lamport, job: number): Step<Operation> {
+export function stepOfJob(head: BulkOperation, contents: readonly Buffer[], at: Lamport, job: number): Step<Operation> {
   switch (head.kind) {
     case 'addSlots':
       return { head: appendOf(head, job, at + 2 * job), messages: [contents[2 * job] as Buffer] };
@@ -79,8 +79,8 @@ export function leasedPositionOf({ group, ids, worker, time }: LeaseSlots, at: L
 
 // -------------------------------------------------------------------------------------------------------- folding
 
-/** Shorthand that is still growing. */
-type Run = { readonly head: Shorthand; readonly messages: Buffer[] };
+/** A bulk operation that is still growing. */
+type Run = { readonly head: BulkOperation; readonly messages: Buffer[] };
 
 export function fold(steps: readonly Step<Operation>[], firstAt: Lamport): readonly Step<LoggedOperation>[] {
   const logged: Step<LoggedOperation>[] = [];
@@ -100,7 +100,7 @@ export function fold(steps: readonly Step<Operation>[], firstAt: Lamport): reado
 }
 
 /** The kind of shorthand that could stand for this step, if any. */
-export function kindFor(head: Operation, messages: readonly Buffer[], at: Lamport): Shorthand['kind'] | undefined {
+export function kindFor(head: Operation, messages: readonly Buffer[], at: Lamport): BulkOperation['kind'] | undefined {
   if (head.kind === 'position') return isPlainLease(head, at) ? 'leaseSlots' : undefined;
   if (head.kind === 'delete') return head.removed.length === 1 && head.removed[0] === head.id ? 'dropSlots' : undefined;
   if (head.kind !== 'append' || !head.job || messages.length !== 1 || !hasNoExtras(head)) return undefined;
@@ -128,7 +128,7 @@ function isPlainLease({ position, finished, charge }: PositionOperation, at: Lam
 }
 
 /** The shorthand for one operation, which must be of this kind. */
-function headFor(kind: Shorthand['kind'], operation: Operation): Shorthand {
+function headFor(kind: BulkOperation['kind'], operation: Operation): BulkOperation {
   if (operation.kind === 'position') {
     const { group, stream, lease } = operation.position;
     return { kind: 'leaseSlots', time: lease?.startedAt ?? 0, ids: [stream], group, worker: lease?.worker ?? '' };
@@ -143,7 +143,7 @@ function headFor(kind: Shorthand['kind'], operation: Operation): Shorthand {
 }
 
 /** Whether an operation of the right kind has all that the jobs of this shorthand share. */
-function belongsTo(head: Shorthand, operation: Operation): boolean {
+function belongsTo(head: BulkOperation, operation: Operation): boolean {
   if (head.kind === 'dropSlots') return (operation as DeleteOperation).time === head.time;
   if (head.kind === 'leaseSlots') {
     const { group, lease } = (operation as PositionOperation).position;

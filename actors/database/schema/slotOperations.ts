@@ -47,9 +47,9 @@ export interface DropSlots {
   readonly time: number;
   readonly ids: readonly StreamId[];
 }
-export type Shorthand = AddSlots | LeaseSlots | EndSlots | DropSlots;
+export type BulkOperation = AddSlots | LeaseSlots | EndSlots | DropSlots;
 
-export const isShorthand = (head: { readonly kind: string }): head is Shorthand =>
+export const isBulkOperation = (head: { readonly kind: string }): head is BulkOperation =>
   head.kind === 'addSlots' || head.kind === 'leaseSlots' || head.kind === 'endSlots' || head.kind === 'dropSlots';
 
 export const maxJobsInOperation = 128;
@@ -132,7 +132,7 @@ function readKeys(from: ByteReader, prefix: string): string[] {
   return keys;
 }
 
-export const shorthandCodecs: HeadCodecs<Shorthand> = {
+export const bulkOperationCodecs: HeadCodecs<BulkOperation> = {
   addSlots: {
     code: codes.addSlots,
     hasMessages: true,

@@ -4,24 +4,24 @@
  *   waiting --lease--> running --success--> done
  *      \__________________\______cancel___> cancelled
  *
- * Invariant: if `slotOf` gives a slot for a stream, then `streamOf` gives an equal stream for it.
+ * Invariant: if `packedJobOf` gives a slot for a stream, then `streamOf` gives an equal stream for it.
  */
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { FinishLimits } from './finish.ts';
 import type { Position } from './groupRows.ts';
-import { codeOf, type JobMark, plainMark } from './jobMarks.ts';
+import { codeOf, type JobMetadata, plainMark } from './jobMarks.ts';
 import type { Stream } from './packing.ts';
 import { isUsual, type StreamId, type StreamRow, uncut, usualSettings } from './rows.ts';
 
-export const slotStates = ['waiting', 'running', 'done', 'cancelled'] as const;
-export type SlotState = (typeof slotStates)[number];
+export const packedStates = ['waiting', 'running', 'done', 'cancelled'] as const;
+export type PackedState = (typeof packedStates)[number];
 
 /** All in which the streams of two plain jobs can differ, besides the last parts of their names. None has a timer or a producer. */
-export interface Slot {
+export interface PackedJob {
   /** The prefix of its queue's streams. */
   readonly prefix: string;
   readonly id: StreamId;
-  readonly state: SlotState;
+  readonly state: PackedState;
   readonly time: number;
   readonly bytes: number;
   /** The offset of the job's message or, once it has ended, of its outcome. */
@@ -34,10 +34,10 @@ export interface Slot {
 
 /** Where a table keeps its slots. A change that returns false has had no effect. */
 export interface SlotStore {
-  slot(id: StreamId): Slot | undefined;
-  addSlot(key: string, slot: Slot): boolean;
-  putSlot(before: Slot, after: Slot): boolean;
-  removeSlot(slot: Slot): void;
+  slot(id: StreamId): PackedJob | undefined;
+  addSlot(key: string, slot: PackedJob): boolean;
+  putSlot(before: PackedJob, after: PackedJob): boolean;
+  removeSlot(slot: PackedJob): void;
 }
 
 const noPositions: readonly Position[] = [];
@@ -53,7 +53,7 @@ export function isSlotKey(key: string): boolean {
 }
 const slash = 0x2f;
 
-export const isPlainMark = (mark: JobMark | null | undefined, state: SlotState): boolean =>
+export const isPlainMark = (mark: JobMetadata | null | undefined, state: PackedState): boolean =>
   mark === plainMark(state) || (mark?.state === state && codeOf(mark) === codeOf(plainMark(state)));
 
 export const isUsualKept = (settings: StreamRow['settings']): boolean =>
@@ -72,7 +72,7 @@ const hasNothingRare = (row: StreamRow): boolean =>
   isUsualKept(row.settings);
 
 /** Returns undefined unless the stream is the record of a plain job. */
-export function slotOf(prefix: string, { row, positions }: Stream): Slot | undefined {
+export function packedJobOf(prefix: string, { row, positions }: Stream): PackedJob | undefined {
   const { id, job, time, bytes, tail, count, finish } = row;
   if (!job || !hasNothingRare(row)) return undefined;
   const { state } = job;
@@ -87,15 +87,17 @@ export function slotOf(prefix: string, { row, positions }: Stream): Slot | undef
     state === 'running'
       ? positions.length === 1 && codeOf(job) === runningCode && job.since === position?.lease?.number
       : positions.length === 0 && isPlainMark(job, 'waiting');
-  return isPlain ? { prefix, id, state: state as SlotState, time, bytes, tail, position, keep: undefined } : undefined;
+  return isPlain
+    ? { prefix, id, state: state as PackedState, time, bytes, tail, position, keep: undefined }
+    : undefined;
 }
 
-export const streamOf = (name: string, slot: Slot): Stream => ({
+export const streamOf = (name: string, slot: PackedJob): Stream => ({
   row: rowOf(name, slot),
   positions: slot.position ? [slot.position] : noPositions,
 });
 
-export function rowOf(name: string, { id, state, time, bytes, tail, position, keep }: Slot): StreamRow {
+export function rowOf(name: string, { id, state, time, bytes, tail, position, keep }: PackedJob): StreamRow {
   return {
     id,
     name,

@@ -28,7 +28,7 @@ import {
 import type { GroupImage } from './groups/group.ts';
 import type { LaneImage } from './groups/lane.ts';
 import { Block, bytesPerPlace } from './slots/block.ts';
-import type { QueueSlotsImage } from './slots/queueSlots.ts';
+import type { PackedQueueImage } from './slots/queueSlots.ts';
 import type { TableImage } from './table.ts';
 
 export const imageLayout = 5;
@@ -90,7 +90,7 @@ export function* encodeImage(image: TableImage, blockBytes: number): Writing {
   yield* blocks.item(image.counts, writeCounts);
   yield* blocks.list(image.streams.pages, writePage);
   yield* blocks.item(image.streams.slots.length, writeNumber);
-  for (const queue of image.streams.slots) yield* encodeSlots(blocks, queue);
+  for (const queue of image.streams.slots) yield* encodePackedJobs(blocks, queue);
   yield* blocks.list(image.timers.all, writePage);
   yield* blocks.list(image.timers.queue, writePage);
   yield* blocks.item(image.timers.schedules, writeNumber);
@@ -107,7 +107,7 @@ export function* decodeImage(layout = imageLayout): Reading<TableImage | 'malfor
   const blocks = new BlockReader();
   const counts = yield* blocks.item(readCounts);
   const pages = yield* blocks.list(readPage);
-  const streams = { pages, slots: layout === layoutWithoutSlots ? [] : yield* decodeSlots(blocks) };
+  const streams = { pages, slots: layout === layoutWithoutSlots ? [] : yield* decodePackedJobs(blocks) };
   const all = yield* blocks.list(readPage);
   const queue = yield* blocks.list(readPage);
   const schedules = yield* blocks.item(readNumber);
@@ -124,13 +124,13 @@ export function* decodeImage(layout = imageLayout): Reading<TableImage | 'malfor
     : 'malformed';
 }
 
-function* encodeSlots(blocks: BlockWriter, queue: QueueSlotsImage): Writing {
+function* encodePackedJobs(blocks: BlockWriter, queue: PackedQueueImage): Writing {
   yield* blocks.item(queue.prefix, writeText);
   yield* blocks.list(queue.running, writePosition);
   yield* blocks.list(queue.blocks, writeSlots);
 }
-function* decodeSlots(blocks: BlockReader): Reading<QueueSlotsImage[]> {
-  const queues: QueueSlotsImage[] = [];
+function* decodePackedJobs(blocks: BlockReader): Reading<PackedQueueImage[]> {
+  const queues: PackedQueueImage[] = [];
   for (let left = yield* blocks.item(readNumber); left > 0 && blocks.ok; left--)
     queues.push({
       prefix: yield* blocks.item(readText),

@@ -9,8 +9,8 @@ import type { Position } from '../schema/groupRows.ts';
 import type { Operation } from '../schema/operations.ts';
 import type { StreamId, StreamRow } from '../schema/rows.ts';
 import { kindFor, leasedPositionOf } from '../schema/shorthand.ts';
-import type { AddSlots, EndSlots, Shorthand } from '../schema/slotOperations.ts';
-import { isSlotKey, rowOf, type Slot, type SlotStore } from '../schema/slotShape.ts';
+import type { AddSlots, BulkOperation, EndSlots } from '../schema/slotOperations.ts';
+import { isSlotKey, type PackedJob, rowOf, type SlotStore } from '../schema/slotShape.ts';
 import type { GroupTable } from './groups/table.ts';
 import type { Activity } from './jobs/activity.ts';
 import type { JobTable } from './jobs/table.ts';
@@ -27,7 +27,7 @@ export interface SlotOwner {
 
 type Ending = Pick<EndSlots, 'state' | 'time' | 'keep'>;
 
-export class SlotChanges {
+export class PackedJobChanges {
   readonly #slots: SlotStore;
   readonly #owner: SlotOwner;
 
@@ -37,7 +37,7 @@ export class SlotChanges {
   }
 
   /** Applies one job of the shorthand at the time `at`. Returns false, and changes nothing, if that job needs its expansion. */
-  applyJob(head: Shorthand, contents: readonly Buffer[], at: Lamport, job: number): boolean {
+  applyJob(head: BulkOperation, contents: readonly Buffer[], at: Lamport, job: number): boolean {
     switch (head.kind) {
       case 'addSlots':
         return this.#add(head, head.keys[job] as string, contents[2 * job] as Buffer, at + 2 * job);
@@ -63,7 +63,7 @@ export class SlotChanges {
 
   #add({ prefix, time }: AddSlots, key: string, message: Buffer, id: StreamId): boolean {
     const group = this.#owner.groups.soleReaderOf(prefix);
-    const slot: Slot = {
+    const slot: PackedJob = {
       prefix,
       id,
       state: 'waiting',
@@ -101,7 +101,7 @@ export class SlotChanges {
     const group = this.#owner.groups.soleReaderOf(prefix);
     if (!group || group.letters.countWaitingIn(id) > 0) return false;
     if (position && (position.group !== group.row.id || position.count > 0 || position.isPaused)) return false;
-    const ended: Slot = {
+    const ended: PackedJob = {
       prefix,
       id,
       state,

@@ -9,7 +9,7 @@
  * - Writes are applied in the order of the log, each once. A draft is never behind its committed table.
  * - A name belongs to one row at a time. A stream's id and name never change, and its count never decreases.
  * - `size`, `expiring`, the sizes of the kept streams and the numbers of forks are sums over the rows of the streams, and so is all that a group counts
- *   (group.ts). They stay right because every change goes through `#replace` or `SlotChanges`.
+ *   (group.ts). They stay right because every change goes through `#replace` or `PackedJobChanges`.
  * - `producerCount` is the number of producers. Timers and producers belong to streams that the table has, and that are not deleted.
  */
 
@@ -19,7 +19,7 @@ import type { PackedMap, Snapshot, SortedMap } from '../collections/packedMap.ts
 import { type Erasures, withErasure } from '../schema/erasures.ts';
 import { finishOf } from '../schema/finish.ts';
 import type { PositionOperation } from '../schema/groupOperations.ts';
-import type { JobMark } from '../schema/jobMarks.ts';
+import type { JobMetadata } from '../schema/jobMarks.ts';
 import { type StreamSizes, streamSizes } from '../schema/limits.ts';
 import type {
   AppendOperation,
@@ -40,14 +40,14 @@ import {
   withMark,
 } from '../schema/rows.ts';
 import { jobCountOf, stepOfJob, timesPerJobOf } from '../schema/shorthand.ts';
-import { isShorthand, type Shorthand } from '../schema/slotOperations.ts';
+import { type BulkOperation, isBulkOperation } from '../schema/slotOperations.ts';
 import type { Step } from '../schema/steps.ts';
 import { type Timer, type TimersImage, TimerTable } from '../schema/timers.ts';
 import type { GroupImage } from './groups/group.ts';
 import { GroupTable } from './groups/table.ts';
 import { Activity } from './jobs/activity.ts';
 import { type JobsImage, JobTable, rowAt } from './jobs/table.ts';
-import { SlotChanges } from './slotChanges.ts';
+import { PackedJobChanges } from './slotChanges.ts';
 import { copyAheadOf, copyOverheadOf } from './space.ts';
 import { emptyRow, rowAfter } from './streams/appending.ts';
 import { DraftStreams } from './streams/draftStreams.ts';
@@ -101,7 +101,7 @@ export class StreamTable {
   readonly sizes: StreamSizes;
   /** The committed streams. A draft shares them with its base. */
   readonly #committed: StoredStreams;
-  readonly #slotChanges: SlotChanges;
+  readonly #slotChanges: PackedJobChanges;
   readonly #producers = new Map<StreamId, Map<string, ProducerRow>>();
   /** The number of forks of each stream that has any. */
   readonly #forks: Map<StreamId, number>;
@@ -132,7 +132,7 @@ export class StreamTable {
     this.timers = new TimerTable(base?.timers);
     this.jobs = new JobTable(base?.jobs);
     this.activity = new Activity(this.groups);
-    this.#slotChanges = new SlotChanges(draft ?? this.#committed, {
+    this.#slotChanges = new PackedJobChanges(draft ?? this.#committed, {
       groups: this.groups,
       jobs: this.jobs,
       activity: base ? undefined : this.activity,
@@ -250,7 +250,7 @@ export class StreamTable {
     }
     let at = firstAt;
     for (const { head, messages } of steps) {
-      if (isShorthand(head)) this.#applyShorthand(head, messages, at);
+      if (isBulkOperation(head)) this.#applyBulkOperation(head, messages, at);
       else if (this.#slotChanges.applyOperation(head, messages, at)) this.#noteTimeOf(head, at);
       else this.#applyOne(head, messages, at);
       at += 1 + messages.length;
@@ -258,7 +258,7 @@ export class StreamTable {
     this.appliedTo = at - 1;
   }
 
-  #applyShorthand(shorthand: Shorthand, contents: readonly Buffer[], at: Lamport): void {
+  #applyBulkOperation(shorthand: BulkOperation, contents: readonly Buffer[], at: Lamport): void {
     this.#noteTimeOf(shorthand, at);
     for (let job = 0; job < jobCountOf(shorthand); job++) {
       if (this.#slotChanges.applyJob(shorthand, contents, at, job)) continue;
@@ -369,7 +369,7 @@ export class StreamTable {
     this.#replace(before, { row, positions: this.groups.positionsIn(before, position) });
   }
 
-  #mark(id: StreamId, job: JobMark): void {
+  #mark(id: StreamId, job: JobMetadata): void {
     const before = this.streams.get(id);
     if (before) this.#replace(before, { row: withMark(before.row, job), positions: before.positions });
   }

@@ -20,7 +20,7 @@ const halfIndex = 2 ** 32;
 const fullest = 0.75;
 const roomy = 0.72;
 
-export class KeyMarks {
+export class KeyDigests {
   #slots: Uint32Array;
   #taken = 0;
   #isAppendOnly = true;

@@ -17,7 +17,7 @@ import type { Batch } from '../formats/batch.ts';
 import { type FirstTry, isTriedBefore } from '../formats/frames.ts';
 import { type CheckpointedBatch, type KeysMemory, keysOf, type LogPlace } from './keyedWrites.ts';
 import { type HashSeed, KeyHash } from './keyHash.ts';
-import { KeyMarks } from './keyMarks.ts';
+import { KeyDigests } from './keyMarks.ts';
 import { type Keys, type Span, spanOf, spansOf } from './keys.ts';
 import { type BatchMarks, checkpointAt, wholeAt, wordsOfBatch, wordsOfMark } from './packedMarks.ts';
 
@@ -49,7 +49,7 @@ export class KeyTable {
   readonly #hash: KeyHash;
   /** The stem whose digest `#hash` currently holds. */
   #stem: string | undefined;
-  #parts: (KeyMarks | undefined)[] = Array(parts);
+  #parts: (KeyDigests | undefined)[] = Array(parts);
   #volumes: Volume[] = [];
   /** The table has seen every batch from this index on. */
   knownFrom: Index = 1;
@@ -184,7 +184,7 @@ export class KeyTable {
       const part = (words[at + 2] as number) % parts;
       let marks = this.#parts[part];
       if (!marks) {
-        marks = new KeyMarks(this.#expectedInPart);
+        marks = new KeyDigests(this.#expectedInPart);
         this.#parts[part] = marks;
       }
       marks.add(words[at] as number, words[at + 1] as number, words[at + 3] as number, baseIndex, this.floor.index);

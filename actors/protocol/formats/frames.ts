@@ -301,7 +301,7 @@ export interface Ask {
   readonly nonce: number;
   readonly order: Order;
 }
-export interface Told {
+export interface AdminReply {
   readonly kind: 'told';
   readonly nonce: number;
   readonly answer: OrderAnswer;
@@ -385,7 +385,7 @@ export type Frame =
   | ReadIndexOk
   | ReadIndexNo
   | Ask
-  | Told
+  | AdminReply
   | Watch
   | View
   | RecallAsked

@@ -28,7 +28,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type { Index, Position } from '../epoch.ts';
-import { invariant, type LogMark } from '../logicalLog.ts';
+import { invariant, type LogBoundary } from '../logicalLog.ts';
 import { type Batch, batchHeaderBytes, batchLengthAt, decodeBatch } from './batch.ts';
 
 const recordVersion = 1;
@@ -76,7 +76,7 @@ export interface SegmentHeader {
   /** The checksum chain at the start of the segment. */
   readonly previousCrc: number;
   /** The end of the log when the segment was started. This is enough to open a log whose earlier segments were trimmed. */
-  readonly begin: LogMark;
+  readonly begin: LogBoundary;
 }
 export type Unreadable = 'malformed' | 'unsupported';
 

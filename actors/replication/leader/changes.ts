@@ -12,7 +12,7 @@
 
 import { type TrimTarget, withGaps } from '../../protocol/archive/state.ts';
 import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
-import type { Told } from '../../protocol/formats/frames.ts';
+import type { AdminReply } from '../../protocol/formats/frames.ts';
 import {
   type Candidate,
   formatOfTrims,
@@ -166,7 +166,7 @@ export class Changes {
     if (this.#waiting?.ask !== ask) this.#waiting = { ask, until: now + archiveWaitMs };
     return this.#core.archiveRandom !== undefined && now < this.#waiting.until;
   }
-  get #notArchived(): Extract<Told['answer'], { kind: 'refused' }> {
+  get #notArchived(): Extract<AdminReply['answer'], { kind: 'refused' }> {
     const reason = this.#core.archiveRandom
       ? 'the archive does not have these messages yet: see how far it is behind with "distributed-log status"'
       : 'the log is archived, but the leader has no ARCHIVE_URL: give it one, or run "distributed-log archive off"';
@@ -226,7 +226,7 @@ export class Changes {
     this.#unconfirmed.length = 0;
   }
 
-  #answer({ peer, nonce }: Ask, answer: Told['answer']): void {
+  #answer({ peer, nonce }: Ask, answer: AdminReply['answer']): void {
     const { self, scope } = this.#core;
     if (peer === self) tell(scope, 'council', { type: 'order.answered', nonce, answer });
     else this.#core.send(peer, { kind: 'told', nonce, answer });

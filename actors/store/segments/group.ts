@@ -10,7 +10,7 @@ import {
   type Place,
   segmentHeaderBytes,
 } from '../../protocol/formats/record.ts';
-import type { LogMark } from '../../protocol/logicalLog.ts';
+import type { LogBoundary } from '../../protocol/logicalLog.ts';
 
 /** A batch and the position that it follows. It replaces everything after that position. */
 export interface LogItem {
@@ -35,7 +35,7 @@ export interface GroupPlace {
   readonly at: Place;
   readonly write: number;
   readonly chain: number;
-  readonly end: LogMark;
+  readonly end: LogBoundary;
   readonly commit: Index;
 }
 

@@ -12,7 +12,7 @@ import { type Batch, expectedFirstId } from '../../protocol/formats/batch.ts';
 import type { Place } from '../../protocol/formats/record.ts';
 import {
   type EpochRun,
-  type LogMark,
+  type LogBoundary,
   logStart,
   markAfter,
   markBefore,
@@ -69,10 +69,10 @@ export class Replay {
   #tail: Batch[] = [];
   #tailFrom = 0;
   #tailBytes = 0;
-  #floor: LogMark = logStart;
+  #floor: LogBoundary = logStart;
   /** The Lamport time of the newest message before the tail. */
   #messageLamport: Lamport = 0;
-  #end: LogMark = logStart;
+  #end: LogBoundary = logStart;
   #configurations: Batch[] = [];
 
   /** Without `indexesStreams`, `streams` stays empty, and no stream write is decoded for it. */
@@ -82,12 +82,12 @@ export class Replay {
     this.#tailBytesMax = tailBytesMax;
   }
 
-  get end(): LogMark {
+  get end(): LogBoundary {
     return this.#end;
   }
 
   /** Resets the replay to a log that starts after `mark`. */
-  beginWith(mark: LogMark): void {
+  beginWith(mark: LogBoundary): void {
     this.reader.onStart?.(mark.position.index + 1);
     this.#lowestId = mark.nextId;
     this.#lowestLamport = mark.lamport + 1;
@@ -127,7 +127,7 @@ export class Replay {
   }
 
   /** Applies the summary of a fully committed segment that ends at `end`. */
-  adopt(segment: number, summary: Summary, end: LogMark, keys: Uint32Array | null): void {
+  adopt(segment: number, summary: Summary, end: LogBoundary, keys: Uint32Array | null): void {
     const { position, nextId, lamport } = this.#end;
     const sparseIndex = new SparseIndex(segment, position, nextId, lamport + 1, summary.marks);
     this.locations.adopt(sparseIndex, summary.jumps, end.position);

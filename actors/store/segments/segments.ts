@@ -31,7 +31,7 @@ import type { Disk, DiskError, DiskFile } from '../../ports.ts';
 import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
 import type { Extent } from '../../protocol/formats/identityRecord.ts';
 import { frameBytes, type Place, segmentHeaderBytes } from '../../protocol/formats/record.ts';
-import { invariant, type LogMark, logStart, type RecoveredLog } from '../../protocol/logicalLog.ts';
+import { invariant, type LogBoundary, logStart, type RecoveredLog } from '../../protocol/logicalLog.ts';
 import type { SegmentStart } from '../../runtime/events.ts';
 import { StreamStore } from '../streams/streamStore.ts';
 import { encodeGroup, type FrameItem, itemBytes, type LogItem } from './group.ts';
@@ -119,7 +119,7 @@ export class SegmentedLog {
   extentKeeper: ExtentKeeper | null = null;
   #damage: (Verdict & { readonly kind: 'damaged' }) | null = null;
   #locations = new Locations();
-  #end: LogMark = logStart;
+  #end: LogBoundary = logStart;
   #state: 'new' | 'recovering' | 'open' | 'failed' = 'new';
   #writing = false;
 

@@ -48,7 +48,7 @@ export async function appendInOrder(
 }
 
 /** Resolves with whether each job is new. Of two with the same id, the first counts. */
-export async function addMany(
+export async function appendJobs(
   source: StreamSource,
   jobs: readonly PreparedJob[],
   options: CallOptions,

@@ -5,7 +5,7 @@
  * cancellation ends it. Any other job's record is read first, and its outcome expects the tail that was read.
  */
 
-import { companionOf, folderOf, keyOf } from '../../../actors/database/schema/jobNames.ts';
+import { folderOf, keyOf, legacyDeadGroupName } from '../../../actors/database/schema/jobNames.ts';
 import { PermanentFailure } from '../../common/handlerErrors.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { listings } from '../../streams/listings.ts';
@@ -136,7 +136,7 @@ export class MessageRunner {
    */
   async #mayReplay({ message, lease }: Turn): Promise<boolean> {
     const { layout, source } = this.#context;
-    const areNoted = await listings.describeGroup(source(), companionOf(layout.name), boundsOf(message)).then(
+    const areNoted = await listings.describeGroup(source(), legacyDeadGroupName(layout.name), boundsOf(message)).then(
       ({ lag }) => lag === 0,
       // A declared queue needs no such group. Otherwise this worker is about to create it.
       (error) => (error.code === 'GROUP_NOT_FOUND' ? this.#isDeclared() : Promise.reject(error)),

@@ -1,5 +1,5 @@
 /** What a queue's worker needs on log format 7. It is apart from index.ts, so that a client without workers does not carry it. */
-import { companionOf } from '../../../actors/database/schema/jobNames.ts';
+import { legacyDeadGroupName } from '../../../actors/database/schema/jobNames.ts';
 import type { WorkerOptions } from '../../types.ts';
 import { groupOf } from '../../workers/group.ts';
 import type { GroupWork } from '../../workers/plan.ts';
@@ -26,7 +26,7 @@ export function format7Worker(
   return {
     handle: (message, lease) => messages.handle(message, lease),
     deaths: {
-      group: companionOf(name),
+      group: legacyDeadGroupName(name),
       // This group never gives up on a letter, because the job's `result()` would wait for ever.
       options: { streams: `dead/${name}`, tries: 0, maxBackoffMs: 5_000, leaseMs, worker },
       isSingle: true,

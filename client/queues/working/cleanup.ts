@@ -1,11 +1,11 @@
 /** Stores a worker's `keepFinished` in its queue, and says so if the jobs that have finished already are not affected. */
 import type { CountedQueue } from '../../wire.ts';
-import type { Crew } from '../../workers/plan.ts';
+import type { WorkerSet } from '../../workers/plan.ts';
 import type { QueueSettings, WorkerContext } from '../context.ts';
 import { declareQueue } from '../declaring.ts';
 import { askQueue } from '../requests.ts';
 
-export async function declareWithLimits(context: WorkerContext, { signal, warn }: Crew): Promise<QueueSettings> {
+export async function declareWithLimits(context: WorkerContext, { signal, warn }: WorkerSet): Promise<QueueSettings> {
   const options = { signal, timeoutMs: Infinity };
   const wanted = context.keepFinished;
   const before = await declareQueue(context, options);
@@ -26,7 +26,7 @@ export async function declareWithLimits(context: WorkerContext, { signal, warn }
 }
 
 /** The limits are stored by now, so a failure here must not stop the worker. */
-const countFinished = (context: WorkerContext, signal: Crew['signal']): Promise<number> =>
+const countFinished = (context: WorkerContext, signal: WorkerSet['signal']): Promise<number> =>
   askQueue<CountedQueue>(context, { route: '', expects: 'counts' }, { signal }).then(
     ({ counts }) => counts.done + counts.cancelled,
     () => 0,

@@ -6,7 +6,7 @@ import { formatOfQueues } from '../../common/limits.ts';
 import type { Signal } from '../../runtime/waiting.ts';
 import { lacksRight } from '../../streams/calls.ts';
 import { GroupCalls } from '../../workers/groupCalls.ts';
-import type { Crew, GroupWork } from '../../workers/plan.ts';
+import type { GroupWork, WorkerSet } from '../../workers/plan.ts';
 import type { WorkerContext } from '../context.ts';
 import { askQueue } from '../requests.ts';
 import { declareWithLimits } from './cleanup.ts';
@@ -25,7 +25,7 @@ export class Handover {
     this.#deaths = deaths;
   }
 
-  noteFormat(format: number, crew: Crew): Promise<unknown> | undefined {
+  noteFormat(format: number, crew: WorkerSet): Promise<unknown> | undefined {
     if (this.isDone) return undefined;
     if (format < formatOfQueues) this.#stopDeaths ??= crew.add(this.#deaths);
     else
@@ -35,7 +35,7 @@ export class Handover {
     return this.pending;
   }
 
-  async #declare(crew: Crew): Promise<void> {
+  async #declare(crew: WorkerSet): Promise<void> {
     const context = this.#context;
     const { signal, warn, fail } = crew;
     try {

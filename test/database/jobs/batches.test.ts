@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { BatchReply } from '../../../actors/database/decide/jobs/batches.ts';
-import { consequencesOf, logWithConsequences } from '../../../actors/database/decide/jobs/consequences.ts';
+import { consequencesOf, logWithFollowUps } from '../../../actors/database/decide/jobs/consequences.ts';
 import { decideWithJobs } from '../../../actors/database/decide/jobs/decide.ts';
 import { firingOf } from '../../../actors/database/decide/streams/decide.ts';
 import type { Journal } from '../../../actors/database/decide/streams/journal.ts';
@@ -196,7 +196,7 @@ class Twins {
         for (const leader of [this.batching, this.single])
           for (const timer of [...leader.table.timers.inTurn()]) {
             const head = firingOf(leader.table, timer, leader.moment);
-            logWithConsequences(leader, [{ head, messages: [Buffer.from(timer.value)] }]);
+            logWithFollowUps(leader, [{ head, messages: [Buffer.from(timer.value)] }]);
           }
       },
       () => {

@@ -6,7 +6,7 @@
 import type { Core } from '../../../actors/replication/core.ts';
 import type { OwnWrite, StreamWriter } from '../../../actors/replication/leader/streams/streamWriter.ts';
 import * as real from '../../../actors/replication/leader/trimming/copier.ts';
-import type { Errand } from '../../../actors/replication/leader/trimming/errand.ts';
+import type { AppendTask } from '../../../actors/replication/leader/trimming/errand.ts';
 
 export * from '../../../actors/replication/leader/trimming/copier.ts';
 
@@ -20,7 +20,7 @@ const byPlace = (write: OwnWrite): OwnWrite => ({
 });
 
 export class Copier extends real.Copier {
-  constructor(core: Core, writer: StreamWriter, errand: Errand) {
+  constructor(core: Core, writer: StreamWriter, errand: AppendTask) {
     super(core, { table: writer.table, entryOf: (own) => writer.entryOf(own.map(byPlace)) } as StreamWriter, errand);
   }
 }

@@ -11,7 +11,7 @@ import {
   timerOf,
 } from '../../../actors/database/reading/jobState.ts';
 import { isOpen, storedStates } from '../../../actors/database/schema/jobMarks.ts';
-import { folderOf, isLine, siblingOf } from '../../../actors/database/schema/jobNames.ts';
+import { folderOf, isOrderedFolder, siblingOf } from '../../../actors/database/schema/jobNames.ts';
 import { timersOf } from '../../../actors/database/schema/timers.ts';
 import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
 
@@ -54,11 +54,11 @@ export function audit(table: Table, queue: string): void {
   for (const { id, name, count, cut } of rows) {
     const folder = folderOf(name);
     const position = group.positionIn(id);
-    if (isLine(folder) && !position.lease && position.count < count)
+    if (isOrderedFolder(folder) && !position.lease && position.count < count)
       assert.ok(jobAt(table, position), `${name} waits for no job`);
     if (folder === 'attempts')
       assert.ok(table.named(siblingOf(name))?.job?.hasAttempts && count - cut.count <= 20, `${name} has leaked`);
-    if (isLine(folder) && folder !== 'schedules')
+    if (isOrderedFolder(folder) && folder !== 'schedules')
       for (const timer of timersOf(table.timers.all, id))
         assert.is(
           table.named(`jobs/${queue}/${timer.name}`)?.job?.state,

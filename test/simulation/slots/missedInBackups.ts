@@ -1,6 +1,6 @@
 /** A seeded bug: a backup skips the shorthand in the log, instead of expanding it. */
 
-import { isShorthand } from '../../../actors/database/schema/slotOperations.ts';
+import { isBulkOperation } from '../../../actors/database/schema/slotOperations.ts';
 import { streamWritesOf } from '../../../actors/database/table/committed.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import * as real from '../../../http/streams/prefixReader.ts';
@@ -8,7 +8,7 @@ import * as real from '../../../http/streams/prefixReader.ts';
 export * from '../../../http/streams/prefixReader.ts';
 
 const hasShorthand = (batch: Batch): boolean =>
-  streamWritesOf(batch).some(({ storedSteps }) => storedSteps.some(({ head }) => isShorthand(head)));
+  streamWritesOf(batch).some(({ storedSteps }) => storedSteps.some(({ head }) => isBulkOperation(head)));
 
 export const messagesBelow: typeof real.messagesBelow = (view, prefix, batches, after, upTo) =>
   real.messagesBelow(

@@ -3,7 +3,14 @@
 import { isLimit } from '../../schema/groupLimits.ts';
 import type { GroupOperation, GroupRefusalReason } from '../../schema/groupOperations.ts';
 import type { ControlRequest, GroupRequest, LettersRequest, PutGroupRequest } from '../../schema/groupRequests.ts';
-import { covers, deadLettersOf, defaultSettings, groupLimits, type Moment, noLimits } from '../../schema/groupRows.ts';
+import {
+  covers,
+  type DecisionTime,
+  deadLettersOf,
+  defaultSettings,
+  groupLimits,
+  noLimits,
+} from '../../schema/groupRows.ts';
 import { noStream } from '../../schema/letters.ts';
 import { withoutBackoff } from '../../table/groups/failures.ts';
 import type { Group } from '../../table/groups/group.ts';
@@ -15,7 +22,7 @@ import { roomIn } from './room.ts';
 
 type Decision = GroupOperation | GroupRefusalReason;
 
-export function decideForGroup(table: StreamTable, request: GroupRequest, moment: Moment): Decision {
+export function decideForGroup(table: StreamTable, request: GroupRequest, moment: DecisionTime): Decision {
   if (request.kind === 'putGroup') return put(table.groups, request, moment);
   const group = table.groups.get(request.group);
   if (!group) return 'groupNotFound';
@@ -40,7 +47,7 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, moment
   }
 }
 
-function put(groups: GroupTable, request: PutGroupRequest, { at, format }: Moment): Decision {
+function put(groups: GroupTable, request: PutGroupRequest, { at, format }: DecisionTime): Decision {
   const { name, streams, settings } = request;
   const known = groups.named(name)?.row;
   if (known && known.streams !== streams) return 'groupDiffers';
@@ -80,7 +87,7 @@ function control(
   table: StreamTable,
   group: Group,
   { action, stream }: ControlRequest,
-  { now, clock }: Moment,
+  { now, clock }: DecisionTime,
 ): Decision {
   const isPaused = action === 'pause';
   const endsHolds = !isPaused && group.limiter.heldUntil > clock;

@@ -2,7 +2,7 @@
 
 import type { GroupRefusalReason, PositionOperation } from '../../schema/groupOperations.ts';
 import type { ClaimRequest, Failure, Pacing, ReceiptRequest } from '../../schema/groupRequests.ts';
-import type { Lease, Moment, Point, Position } from '../../schema/groupRows.ts';
+import type { DecisionTime, Lease, Point, Position } from '../../schema/groupRows.ts';
 import { defaultPriority, type StreamRow } from '../../schema/rows.ts';
 import {
   afterFailure,
@@ -23,7 +23,7 @@ const noLease = { lease: null, place: 0 } as const;
 /** After a repeated hold, less urgent streams get at least this long to be claimed. */
 const minTurnMs = 100;
 
-export function grant(group: Group, claim: ClaimRequest, moment: Moment): Decision {
+export function grant(group: Group, claim: ClaimRequest, moment: DecisionTime): Decision {
   const turn = group.nextTurn(moment.clock);
   return turn ? leaseOn(group, turn, claim, moment) : 'nothingReady';
 }
@@ -32,7 +32,7 @@ export function leaseOn(
   group: Group,
   { stream, allowance }: Turn,
   { worker, max, isShared, isSupervised }: Omit<ClaimRequest, 'kind' | 'group'>,
-  { at, now, clock }: Moment,
+  { at, now, clock }: DecisionTime,
 ): PositionOperation {
   let position = group.positionIn(stream);
   if (position.letter && !group.letters.isReplaying(position.letter)) position = { ...position, ...noLetter };
@@ -53,7 +53,7 @@ export function leaseOn(
 /** The receipt of a replayed letter has the letter's offset, and counts it like the stream's next message. */
 export const pointAfterLetter = ({ count }: Point, { offset }: Point): Point => ({ offset, count: count + 1 });
 
-export function settle(table: StreamTable, group: Group, request: ReceiptRequest, moment: Moment): Decision {
+export function settle(table: StreamTable, group: Group, request: ReceiptRequest, moment: DecisionTime): Decision {
   const { receipt } = request;
   const stream = table.get(receipt.stream);
   const position = group.positionIn(receipt.stream);
@@ -87,7 +87,7 @@ export function charged(
   before: Position,
   operation: PositionOperation,
   started: number,
-  { clock }: Moment,
+  { clock }: DecisionTime,
   { startedMsAgo = 0, hold, retryAfterMs }: Pacing & Pick<Failure, 'retryAfterMs'> = {},
 ): PositionOperation {
   // No worker gets the lease of a message that has used all its tries (R56).
@@ -110,7 +110,7 @@ function decideReceipt(
   group: Group,
   position: Position,
   request: ReceiptRequest,
-  moment: Moment,
+  moment: DecisionTime,
 ): Decision {
   const { receipt } = request;
   const { letter } = position;
@@ -148,7 +148,7 @@ function failed(
   group: Group,
   position: Position,
   request: Extract<ReceiptRequest, { readonly kind: 'fail' }>,
-  moment: Moment,
+  moment: DecisionTime,
 ): Decision {
   const { receipt } = request;
   const lease = position.lease as Lease;
@@ -171,7 +171,7 @@ function afterRepeatedHold(
   group: Group,
   position: Position,
   holdMs: number,
-  moment: Moment,
+  moment: DecisionTime,
 ): Position {
   const { priority = defaultPriority } = table.get(position.stream)?.settings ?? {};
   if (!group.ready.hasLessUrgentThan(priority)) return released(position);
@@ -179,7 +179,7 @@ function afterRepeatedHold(
 }
 
 /** Ends the lease with a back-off that follows no failure. */
-const resting = (position: Position, ms: number, { now }: Moment): Position => ({
+const resting = (position: Position, ms: number, { now }: DecisionTime): Position => ({
   ...position,
   ...noLease,
   isBackingOff: true,

@@ -2,7 +2,7 @@
 
 import type { GroupRefusalReason, PositionOperation } from '../../schema/groupOperations.ts';
 import type { PlaceRequest } from '../../schema/groupRequests.ts';
-import { covers, groupLimits, type Moment, type Position, startOf } from '../../schema/groupRows.ts';
+import { covers, type DecisionTime, groupLimits, type Position, startOf } from '../../schema/groupRows.ts';
 import { isUsualBackoff, withChosenWait } from '../../table/groups/failures.ts';
 import type { Group } from '../../table/groups/group.ts';
 import type { StreamTable } from '../../table/table.ts';
@@ -13,7 +13,7 @@ export function place(
   table: StreamTable,
   group: Group,
   request: PlaceRequest,
-  moment: Moment,
+  moment: DecisionTime,
 ): PositionOperation | GroupRefusalReason {
   const row = table.get(request.stream);
   if (!row || row.isDeleted || !table.groups.covering(row.name).includes(group)) return 'streamNotInGroup';

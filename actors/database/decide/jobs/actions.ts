@@ -2,7 +2,7 @@
 
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { asJob, isActive, type JobRow, positionOf, timerOf } from '../../reading/jobState.ts';
-import { deadLettersOf, type Moment, type Point } from '../../schema/groupRows.ts';
+import { type DecisionTime, deadLettersOf, type Point } from '../../schema/groupRows.ts';
 import { plainMark } from '../../schema/jobMarks.ts';
 import { statesFor } from '../../schema/jobNames.ts';
 import type { ActionRequest } from '../../schema/jobRequests.ts';
@@ -14,7 +14,7 @@ import type { Group } from '../../table/groups/group.ts';
 import type { StreamTable } from '../../table/table.ts';
 import { decideForGroup } from '../groups/decide.ts';
 import { firingOf } from '../streams/decide.ts';
-import { type Consequence, logWithConsequences } from './consequences.ts';
+import { type FollowUp, logWithFollowUps } from './consequences.ts';
 import { inDueOrder } from './dueOrder.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
 import { JobLifecycle } from './lifecycle.ts';
@@ -35,14 +35,14 @@ export function isChosen(
 /** How many jobs a step changes, and the function that does so. */
 export interface Plan {
   readonly count: number;
-  readonly carryOut: Consequence;
+  readonly carryOut: FollowUp;
 }
 const nothing: Plan = { count: 0, carryOut: () => {} };
 
 export function planAction(
   table: StreamTable,
   request: ActionRequest,
-  moment: Moment,
+  moment: DecisionTime,
   limits: StreamLimits,
 ): Plan | RefusalReason {
   const group = table.groups.get(request.group);
@@ -57,7 +57,7 @@ export function planAction(
     if (!record || !isChosen(request, record)) return false;
     return request.action === 'cancel' || record.job.state !== 'delayed' || timerOf(table, record) !== undefined;
   });
-  const carryOut: Consequence = (journal) => {
+  const carryOut: FollowUp = (journal) => {
     const lifecycle = new JobLifecycle(journal, group);
     if (request.action === 'retry')
       runNow(
@@ -73,13 +73,11 @@ export function planAction(
 function runNow({ journal, table, group }: JobLifecycle, records: readonly JobRow[]): void {
   for (const record of records.filter(({ job }) => job.state === 'retrying')) {
     const position = withoutBackoff(positionOf(group, record), journal.moment.now);
-    logWithConsequences(journal, [{ head: { kind: 'position', position }, messages: [] }]);
+    logWithFollowUps(journal, [{ head: { kind: 'position', position }, messages: [] }]);
   }
   const timers = records.flatMap((record) => (record.job.state === 'delayed' && timerOf(table, record)) || []);
   for (const timer of inDueOrder(table, timers))
-    logWithConsequences(journal, [
-      { head: firingOf(table, timer, journal.moment), messages: [Buffer.from(timer.value)] },
-    ]);
+    logWithFollowUps(journal, [{ head: firingOf(table, timer, journal.moment), messages: [Buffer.from(timer.value)] }]);
 }
 
 interface Replay {
@@ -92,7 +90,7 @@ function planLetters(
   table: StreamTable,
   group: Group,
   request: ActionRequest,
-  moment: Moment,
+  moment: DecisionTime,
   limits: StreamLimits,
 ): Plan | RefusalReason {
   const stream = table.named(deadLettersOf(group.row.name))?.id ?? Infinity;
@@ -115,7 +113,7 @@ function planLetters(
   }
   const missing = replays.filter(({ record }) => !record).length;
   if (missing > 0 && table.size + missing > limits.streams) return 'tooManyStreams';
-  const carryOut: Consequence = (journal) => {
+  const carryOut: FollowUp = (journal) => {
     const lifecycle = new JobLifecycle(journal, group);
     journal.log({ ...discard, taken: replays.flatMap((each) => replay(lifecycle, each)) });
   };

@@ -20,7 +20,7 @@ import type { Group } from '../../table/groups/group.ts';
 import type { StreamTable } from '../../table/table.ts';
 import { isBetween } from '../groups/leases.ts';
 import { decide } from '../streams/decide.ts';
-import type { StreamMoment } from '../streams/lifetime.ts';
+import type { DecisionContext } from '../streams/lifetime.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { markAppends } from './marking.ts';
 import type { Decision } from './unique.ts';
@@ -43,7 +43,7 @@ export function decideAdds(
   table: StreamTable,
   { jobs }: AddJobsRequest,
   messages: readonly Buffer[],
-  moment: StreamMoment,
+  moment: DecisionContext,
   limits: StreamLimits,
 ): Decision {
   const batch = new BatchWrite(table, moment, limits);
@@ -61,7 +61,7 @@ export function decideCompletions(
   table: StreamTable,
   { queue, receipts }: CompleteJobsRequest,
   outcomes: readonly Buffer[],
-  moment: StreamMoment,
+  moment: DecisionContext,
   limits: StreamLimits,
 ): Decision {
   const batch = new BatchWrite(table, moment, limits);
@@ -110,13 +110,13 @@ class BatchWrite {
   readonly #table: StreamTable;
   readonly #firstAt: number;
   /** The moment of the next append, and the limits that are left for it. */
-  readonly #moment: Omit<StreamMoment, 'at'> & { at: number };
+  readonly #moment: Omit<DecisionContext, 'at'> & { at: number };
   readonly #limits: Omit<StreamLimits, 'streams'> & { streams: number };
   /** The names of the new jobs, or the ids of the completed ones. */
   readonly #taken = new Set<string | StreamId>();
   readonly #appends: Step<Operation>[] = [];
 
-  constructor(table: StreamTable, moment: StreamMoment, limits: StreamLimits) {
+  constructor(table: StreamTable, moment: DecisionContext, limits: StreamLimits) {
     this.#table = table;
     this.#firstAt = moment.at;
     this.#moment = { ...moment, at: moment.at + timesPerStep };

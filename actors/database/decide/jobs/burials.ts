@@ -17,7 +17,7 @@ import type { Group } from '../../table/groups/group.ts';
 import { maxLetterBytes } from '../groups/deadLetters.ts';
 import { buried } from '../groups/leases.ts';
 import { appendIn, type Journal } from '../streams/journal.ts';
-import { logWithConsequences } from './consequences.ts';
+import { logWithFollowUps } from './consequences.ts';
 import { JobLifecycle } from './lifecycle.ts';
 
 /** Whoever reads one letter, as a replay does, must read all that share its append. */
@@ -85,7 +85,7 @@ function buryTogether(journal: Journal, deaths: readonly PlainDeath[]): void {
     for (const death of deaths) bury(journal, death);
     return;
   }
-  logWithConsequences(journal, [{ head, messages }]);
+  logWithFollowUps(journal, [{ head, messages }]);
   const { tail, count } = journal.table.get(head.id) as StreamRow;
   const lifecycle = new JobLifecycle(journal, group);
   for (const [i, { position, letter, record }] of deaths.entries()) {
@@ -117,7 +117,7 @@ function bury(journal: Journal, death: Death): void {
   const append = isWritable && appendOfLetters(journal, group, [letter.contents], moment.at + 1);
   // A node that claims the stream can read the archive, note a loss, or tell its worker why the letter is refused (R56, R57).
   if (!append) return journal.log({ kind: 'position', position: withoutBackoff(position, moment.now) });
-  logWithConsequences(journal, [
+  logWithFollowUps(journal, [
     { head: buried(position, letter.message), messages: [] },
     { head: append, messages: [letter.contents] },
   ]);

@@ -20,7 +20,7 @@ import { messagesIn } from '../../reading/reading.ts';
 import type { PositionOperation } from '../../schema/groupOperations.ts';
 import { crashError, deadLettersOf, type Lease, noReason, type Point, type Position } from '../../schema/groupRows.ts';
 import { isOpen, withOutcome } from '../../schema/jobMarks.ts';
-import { folderOf, isLine, type OutcomeState, siblingOf } from '../../schema/jobNames.ts';
+import { folderOf, isOrderedFolder, type OutcomeState, siblingOf } from '../../schema/jobNames.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
 import type { StreamRequest } from '../../schema/requests.ts';
 import type { StreamRow } from '../../schema/rows.ts';
@@ -37,7 +37,7 @@ import { jobOfCopy, linkCopy, linkTimer, startRun } from './lines.ts';
 import { markAppends } from './marking.ts';
 
 /** It is made before the write is applied, and remembers what it needs of the earlier rows. It is called afterwards. */
-export type Consequence = (journal: Journal) => void;
+export type FollowUp = (journal: Journal) => void;
 
 /** `request` is the write's first, unless the leader has made the write itself. */
 interface Write {
@@ -46,8 +46,8 @@ interface Write {
   readonly request: StreamRequest | undefined;
 }
 
-export function consequencesOf(write: Write, firstAt: Lamport): Consequence[] {
-  const consequences: { readonly rank: number; readonly consequence: Consequence }[] = [];
+export function consequencesOf(write: Write, firstAt: Lamport): FollowUp[] {
+  const consequences: { readonly rank: number; readonly consequence: FollowUp }[] = [];
   let at = firstAt;
   for (const step of write.steps) {
     const consequence = consequenceOf(write, step, at);
@@ -60,10 +60,10 @@ export function consequencesOf(write: Write, firstAt: Lamport): Consequence[] {
 
 /** New copies must be linked to their jobs before anything advances their line, and a line must advance with its job's outcome. */
 const rankOf = (head: Operation): number =>
-  head.kind !== 'append' ? 2 : !head.job && isLine(folderOf(head.name)) ? 0 : 1;
+  head.kind !== 'append' ? 2 : !head.job && isOrderedFolder(folderOf(head.name)) ? 0 : 1;
 
 /** Logs operations of the leader's own as if a client had asked for them. */
-export function logWithConsequences(journal: Journal, steps: readonly Step<Operation>[]): void {
+export function logWithFollowUps(journal: Journal, steps: readonly Step<Operation>[]): void {
   const { table, moment } = journal;
   markAppends(table, steps, moment.at);
   const consequences = consequencesOf({ table, steps, request: undefined }, moment.at);
@@ -71,7 +71,7 @@ export function logWithConsequences(journal: Journal, steps: readonly Step<Opera
   for (const consequence of consequences) consequence(journal);
 }
 
-function consequenceOf(write: Write, { head, messages }: Step<Operation>, at: Lamport): Consequence | undefined {
+function consequenceOf(write: Write, { head, messages }: Step<Operation>, at: Lamport): FollowUp | undefined {
   const { table } = write;
   switch (head.kind) {
     case 'append':
@@ -103,12 +103,7 @@ function ownerOfLetters(table: StreamTable, stream: string): Group | undefined {
 
 // -------------------------------------------------------------------------------------------------------- appends
 
-function ofAppend(
-  write: Write,
-  head: AppendOperation,
-  messages: readonly Buffer[],
-  at: Lamport,
-): Consequence | undefined {
+function ofAppend(write: Write, head: AppendOperation, messages: readonly Buffer[], at: Lamport): FollowUp | undefined {
   const { table, request } = write;
   if (head.job && head.settings) return undefined; // A new job has its mark.
   const group = queueOf(table, head.name);
@@ -119,7 +114,7 @@ function ofAppend(
   const plain = head.job && !isOpen(head.job) && request?.kind !== 'ack' ? table.streams.plainJob(head.id) : undefined;
   if (plain && !plain.keep) return () => table.jobs.statsOf(group.row.name).outcomes[head.job?.state as OutcomeState]++;
   const folder = folderOf(head.name);
-  if (isLine(folder)) return ofAppendToLine(table, group, head, messages, at);
+  if (isOrderedFolder(folder)) return ofAppendToLine(table, group, head, messages, at);
   if (folder === 'progress')
     return (journal) => noteSideStream(new JobLifecycle(journal, group), head.name, 'hasProgress');
   const before = asOpenJob(table.get(head.id));
@@ -143,7 +138,7 @@ function ofAppendToLine(
   head: AppendOperation,
   messages: readonly Buffer[],
   at: Lamport,
-): Consequence {
+): FollowUp {
   const position = group.positionIn(head.id);
   // A finish passes the job whose turn it is. If that is a replay, it also passes the one that waits behind it.
   const passed = head.finish ? [jobAt(table, position), jobAt(table, { ...position, letter: null })] : [];
@@ -179,7 +174,7 @@ function endRuns(lifecycle: JobLifecycle, passed: readonly (JobRow | undefined)[
 const crashThrown = JSON.stringify({ name: 'WorkerCrashed', message: crashError });
 const lostMessage = { failures: 0, error: 'the job was truncated or trimmed before it could run' };
 
-function ofPosition(write: Write, { position, finished }: PositionOperation): Consequence | undefined {
+function ofPosition(write: Write, { position, finished }: PositionOperation): FollowUp | undefined {
   const { table } = write;
   const group = table.groups.get(position.group);
   if (!keepsJobs(group)) return undefined;
@@ -188,7 +183,7 @@ function ofPosition(write: Write, { position, finished }: PositionOperation): Co
   const before = group.positionIn(position.stream);
   const record = jobAt(table, position.lease && !before.lease ? position : before);
   const stream = table.get(position.stream);
-  const isInLine = stream !== undefined && !stream.job && isLine(folderOf(stream.name));
+  const isInLine = stream !== undefined && !stream.job && isOrderedFolder(folderOf(stream.name));
   const hasPassed = finished !== undefined || position.count > before.count;
   return (journal) => {
     const lifecycle = new JobLifecycle(journal, group);
@@ -259,28 +254,28 @@ function endPassedJob(lifecycle: JobLifecycle, { table, steps }: Write, { id }: 
 
 // ------------------------------------------------------------------------------------------------------ deletions
 
-function ofDeletion(table: StreamTable, row: StreamRow | undefined): Consequence | undefined {
+function ofDeletion(table: StreamTable, row: StreamRow | undefined): FollowUp | undefined {
   if (!row) return undefined;
   const record = asJob(row);
   if (record) return ofDeletedRecord(table, record);
   const group = queueOf(table, row.name);
-  if (!group || !isLine(folderOf(row.name))) return ofLostLetters(table, row, null);
+  if (!group || !isOrderedFolder(folderOf(row.name))) return ofLostLetters(table, row, null);
   const hasDelayedJobs = folderOf(row.name) === 'sequences' && table.timers.hasAny(row.id);
   const hasDueJobs = group.positionIn(row.id).count < row.count || group.letters.countWaitingIn(row.id) > 0;
   return hasDelayedJobs || hasDueJobs ? (journal) => sweepAgain(journal, group) : undefined;
 }
 
 /** To remove the message of an open job is to cancel it. A line can hold any number of those, so the sweep does that there. */
-function ofTruncation(table: StreamTable, row: StreamRow | undefined, cut: Point): Consequence | undefined {
+function ofTruncation(table: StreamTable, row: StreamRow | undefined, cut: Point): FollowUp | undefined {
   const group = row && queueOf(table, row.name);
   if (!group) return ofLostLetters(table, row, cut);
   if (cut.count <= group.positionIn(row.id).count) return undefined;
-  if (isLine(folderOf(row.name))) return (journal) => sweepAgain(journal, group);
+  if (isOrderedFolder(folderOf(row.name))) return (journal) => sweepAgain(journal, group);
   const record = asOpenJob(row);
   return record && cut.count === row.count ? (journal) => new JobLifecycle(journal, group).cancel(record) : undefined;
 }
 
-function ofDeletedRecord(table: StreamTable, record: JobRow): Consequence | undefined {
+function ofDeletedRecord(table: StreamTable, record: JobRow): FollowUp | undefined {
   const { name, job } = record;
   if (!job.hasProgress && !job.hasAttempts && !isOpen(job)) return undefined;
   return (journal) => {
@@ -294,7 +289,7 @@ function ofDeletedRecord(table: StreamTable, record: JobRow): Consequence | unde
 }
 
 /** The jobs whose letters are deleted, or truncated up to `cut`, can no longer be replayed. */
-function ofLostLetters(table: StreamTable, row: StreamRow | undefined, cut: Point | null): Consequence | undefined {
+function ofLostLetters(table: StreamTable, row: StreamRow | undefined, cut: Point | null): FollowUp | undefined {
   const group = row && ownerOfLetters(table, row.name);
   if (!group || group.letters.replaying === 0 || (cut && cut.count <= group.letters.passed.count)) return undefined;
   return (journal) => {

@@ -15,7 +15,7 @@ import type { StreamRow } from '../../schema/rows.ts';
 import type { Group } from '../../table/groups/group.ts';
 import { deadLetterOf, deliveredFieldsOf } from '../groups/deadLetters.ts';
 import { expectedBytesOf } from '../groups/delivery.ts';
-import type { ChorePorts, ReadMessages } from '../streams/journal.ts';
+import type { BackgroundTaskPorts, ReadMessages } from '../streams/journal.ts';
 import { buryAll, type Death } from './burials.ts';
 import { jobFieldsOf, jobMemberOf } from './letters.ts';
 
@@ -25,7 +25,7 @@ const readBytes = 64 * 1024;
 const shareWithAttempts = 1 / 4;
 
 /** Writes one batch of letters. The groups share it, so that many deaths in one do not hold up the others. */
-export function* recordDeaths(ports: ChorePorts): Task {
+export function* recordDeaths(ports: BackgroundTaskPorts): Task {
   const { committed, sizes } = ports;
   const groups = [...committed.groups.shortlists.get('dying')];
   const lists = groups.map((group) => ({ group, streams: group.dying.values() }));
@@ -51,7 +51,7 @@ export function* recordDeaths(ports: ChorePorts): Task {
   yield* ports.write((journal) => buryAll(journal, deaths));
 }
 
-function* deathAt({ committed, read, limits }: ChorePorts, group: Group, position: Position): Task<Death> {
+function* deathAt({ committed, read, limits }: BackgroundTaskPorts, group: Group, position: Position): Task<Death> {
   const { stream, letter } = position;
   const source = committed.get(stream);
   const record = keepsJobs(group) ? jobAt(committed, position) : undefined;

@@ -4,7 +4,7 @@ import { doneOutcome, outcomeStateOf, textOf } from '../../reading/jobMessages.t
 import { isActive, jobAt, keepsJobs, queueOf } from '../../reading/jobState.ts';
 import type { ReceiptRequest } from '../../schema/groupRequests.ts';
 import type { Position } from '../../schema/groupRows.ts';
-import { folderOf, isLine } from '../../schema/jobNames.ts';
+import { folderOf, isOrderedFolder } from '../../schema/jobNames.ts';
 import { type StreamLimits, timerLimits } from '../../schema/limits.ts';
 import { keptAppend, type StreamRequest } from '../../schema/requests.ts';
 import type { StreamRow } from '../../schema/rows.ts';
@@ -13,10 +13,10 @@ import type { Group } from '../../table/groups/group.ts';
 import type { StreamTable } from '../../table/table.ts';
 import { charged } from '../groups/leases.ts';
 import { decide } from '../streams/decide.ts';
-import type { StreamMoment } from '../streams/lifetime.ts';
+import type { DecisionContext } from '../streams/lifetime.ts';
 import { planAction } from './actions.ts';
 import { decideAdds, decideCompletions } from './batches.ts';
-import type { Consequence } from './consequences.ts';
+import type { FollowUp } from './consequences.ts';
 import { declarationOf } from './declaring.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { markAppends } from './marking.ts';
@@ -27,7 +27,7 @@ type Requests = readonly Step<StreamRequest>[];
 export function decideWithJobs(
   table: StreamTable,
   requests: Requests,
-  moment: StreamMoment,
+  moment: DecisionContext,
   limits: StreamLimits,
 ): Decision {
   const { head: first, messages } = requests[0] as Step<StreamRequest>;
@@ -69,7 +69,7 @@ export function decideWithJobs(
 function isStray(table: StreamTable, { head, messages }: Step<StreamRequest>): boolean {
   if ((head.kind !== 'append' && head.kind !== 'create') || !queueOf(table, head.name)) return false;
   const folder = folderOf(head.name);
-  if (!isLine(folder)) return false;
+  if (!isOrderedFolder(folder)) return false;
   const jobs = messages.filter((message) => !outcomeStateOf(message));
   if (folder === 'schedules') return jobs.some(({ length }) => length > timerLimits.valueBytes);
   const delayed = head.kind === 'append' ? (head.timers ?? []).flatMap(({ value }) => value ?? []) : [];
@@ -81,7 +81,7 @@ function settling(
   table: StreamTable,
   request: ReceiptRequest,
   requests: Requests,
-  moment: StreamMoment,
+  moment: DecisionContext,
 ): Requests | Decision {
   const group = table.groups.get(request.group);
   const position = group?.positionIn(request.receipt.stream);
@@ -100,11 +100,11 @@ function settling(
 }
 
 /** The job was cancelled while it ran in its line. Its handler has ended now, so the next job can start. */
-function releasing(group: Group, position: Position, request: ReceiptRequest): Consequence {
+function releasing(group: Group, position: Position, request: ReceiptRequest): FollowUp {
   return (journal) => {
     const stream = journal.table.get(position.stream) as StreamRow;
     const released = { kind: 'position', position: { ...position, lease: null, place: 0 } } as const;
     journal.log(charged(group, stream, position, released, 1, journal.moment, request));
-    if (isLine(folderOf(stream.name))) new JobLifecycle(journal, group).advance(stream.id);
+    if (isOrderedFolder(folderOf(stream.name))) new JobLifecycle(journal, group).advance(stream.id);
   };
 }

@@ -5,9 +5,15 @@ import { isActive } from '../../reading/jobState.ts';
 import type { FinishLimits } from '../../schema/finish.ts';
 import type { GroupOperation, GroupRefusalReason } from '../../schema/groupOperations.ts';
 import type { PutGroupRequest } from '../../schema/groupRequests.ts';
-import { deadLettersOf, type GroupRow, type Moment } from '../../schema/groupRows.ts';
+import { type DecisionTime, deadLettersOf, type GroupRow } from '../../schema/groupRows.ts';
 import type { QueuePhase } from '../../schema/jobMarks.ts';
-import { companionOf, defaultKeep, hasCompanionSettings, prefixOf, queueNamePattern } from '../../schema/jobNames.ts';
+import {
+  defaultKeep,
+  hasCompanionSettings,
+  legacyDeadGroupName,
+  prefixOf,
+  queueNamePattern,
+} from '../../schema/jobNames.ts';
 import type { PutQueueRequest } from '../../schema/jobRequests.ts';
 import { atTailOf } from '../../schema/packing.ts';
 import type { Group } from '../../table/groups/group.ts';
@@ -28,7 +34,7 @@ export const newGroupOf = (queue: string): PutGroupRequest => ({
 
 /** The second group of a queue that one of the library's workers has worked on. */
 export function companionIn({ groups }: Pick<StreamTable, 'groups'>, queue: string): Group | undefined {
-  const group = groups.named(companionOf(queue));
+  const group = groups.named(legacyDeadGroupName(queue));
   return group?.row.streams === deadLettersOf(queue) ? group : undefined;
 }
 
@@ -43,13 +49,13 @@ const withPhase = (row: GroupRow, phase: QueuePhase, since: Lamport): GroupRow =
   ...row,
   queue: { keep: defaultKeep, ...row.queue, phase, since },
 });
-const withKeep = (row: GroupRow, keep: FinishLimits | null, moment: Moment): GroupRow =>
+const withKeep = (row: GroupRow, keep: FinishLimits | null, moment: DecisionTime): GroupRow =>
   keep && row.queue ? { ...row, queue: withLimits(row.queue, keep, moment) } : row;
 
 export function declarationOf(
   table: StreamTable,
   { name, keep, isRestoring }: Omit<PutQueueRequest, 'kind'>,
-  moment: Moment,
+  moment: DecisionTime,
 ): GroupOperation | GroupRefusalReason {
   if (!queueNamePattern.test(name)) return 'groupDiffers';
   const put = decideForGroup(table, newGroupOf(name), moment);
@@ -86,7 +92,7 @@ export function declareIfPair(journal: Journal, group: Group): void {
 export function groupChanged(journal: Journal, { id, name, streams }: GroupRow, before: GroupRow | undefined): void {
   const { groups } = journal.table;
   const owner = streams.slice(deadLettersOf('').length);
-  const isCompanion = name === companionOf(owner) && streams === deadLettersOf(owner);
+  const isCompanion = name === legacyDeadGroupName(owner) && streams === deadLettersOf(owner);
   const group = groups.named(isCompanion ? owner : name);
   if (!group) return;
   const { queue } = group.row;

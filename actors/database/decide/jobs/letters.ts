@@ -3,7 +3,7 @@ import { elementsOf, membersIn, membersOf, objectText, parsed } from '../../../p
 import { isWake, maxAttempts, originOf, textOf, withMembers } from '../../reading/jobMessages.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
 import { parseOffset } from '../../schema/envelopes.ts';
-import { isLine, keyOf, placeOf, siblingOf, streamOf } from '../../schema/jobNames.ts';
+import { isOrderedFolder, keyOf, placeOf, siblingOf, streamOf } from '../../schema/jobNames.ts';
 import { nameError } from '../../schema/limits.ts';
 import { maxTenantBytes, type Routing, type StreamRow, worstPriority } from '../../schema/rows.ts';
 import { deliveredFieldsOf } from '../groups/deadLetters.ts';
@@ -58,7 +58,7 @@ export function deadJobIn(queue: string, letter: Buffer): DeadJob | undefined {
   const stream = textOf(parsed(members?.get('stream'))) ?? '';
   const offset = parseOffset(textOf(parsed(members?.get('offset'))) ?? '');
   const place = nameError(stream) === null ? placeOf(stream) : undefined;
-  if (!members || offset === undefined || place?.queue !== queue || (place.folder && !isLine(place.folder)))
+  if (!members || offset === undefined || place?.queue !== queue || (place.folder && !isOrderedFolder(place.folder)))
     return undefined;
   if (members.has('value') === members.has('base64')) return undefined;
   const message = members.get('value') ?? `{"base64":${members.get('base64')}}`;

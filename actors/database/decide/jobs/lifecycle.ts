@@ -21,7 +21,7 @@ import {
 } from '../../reading/jobState.ts';
 import { type FinishLimits, finishOf } from '../../schema/finish.ts';
 import { type Point, type Position, startOf } from '../../schema/groupRows.ts';
-import { isOpen, type JobMark, type QueueSettings, withOutcome, withState } from '../../schema/jobMarks.ts';
+import { isOpen, type JobMetadata, type QueueSettings, withOutcome, withState } from '../../schema/jobMarks.ts';
 import { folderOf, type OutcomeState, siblingOf } from '../../schema/jobNames.ts';
 import { noStream, type TakenLetter } from '../../schema/letters.ts';
 import { plainEnd } from '../../schema/plainJobs.ts';
@@ -55,7 +55,7 @@ export class JobLifecycle {
     return this.table.jobs.statsOf(this.group.row.name);
   }
 
-  mark({ id }: StreamRow, job: JobMark): void {
+  mark({ id }: StreamRow, job: JobMetadata): void {
     this.journal.log({ kind: 'mark', id, job });
   }
 
@@ -67,7 +67,7 @@ export class JobLifecycle {
     name: string,
     fields: Partial<AppendRequest>,
     messages: readonly Buffer[],
-    job?: JobMark,
+    job?: JobMetadata,
   ): StreamRow | undefined {
     const { table, moment, limits } = this.journal;
     const request = keptAppend(name, table.named(name) ? { ...fields, ifMissing: null } : fields);

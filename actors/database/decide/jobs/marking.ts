@@ -6,7 +6,7 @@ import type { Lamport } from '../../../protocol/epoch.ts';
 import { objectIn } from '../../../protocol/formats/json.ts';
 import { isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { isLinked, queueOf } from '../../reading/jobState.ts';
-import { isOpen, type JobMark, plainMark, unknownLine, withOutcome, withState } from '../../schema/jobMarks.ts';
+import { isOpen, type JobMetadata, plainMark, unknownLine, withOutcome, withState } from '../../schema/jobMarks.ts';
 import { folderOf, ownTimer, siblingOf } from '../../schema/jobNames.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
 import type { StreamRow } from '../../schema/rows.ts';
@@ -40,7 +40,7 @@ function markAfter(
   message: Buffer,
   isSwept: boolean,
   at: Lamport,
-): JobMark | undefined {
+): JobMetadata | undefined {
   const mark = before?.job;
   const outcome = outcomeStateOf(message);
   if (outcome) return withOutcome(mark, outcome, outcome === 'dead' ? mark?.letter : undefined);
@@ -55,7 +55,7 @@ function markAfter(
 }
 
 /** The record of a job with a delay or a sequence is finished from the start, so that no worker takes the job from there. */
-export function markOfNewJob({ finish, timers }: AppendOperation, message: Buffer): JobMark {
+export function markOfNewJob({ finish, timers }: AppendOperation, message: Buffer): JobMetadata {
   if (!finish) return plainMark('waiting');
   const state = timers.some(({ name, value }) => name === ownTimer && value !== null) ? 'delayed' : 'waiting';
   return timers.length === 0 || textOf(objectIn(message).sequence) ? { state, line: unknownLine } : plainMark(state);

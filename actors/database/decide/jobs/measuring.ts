@@ -10,12 +10,12 @@ import type { Task } from '../../../protocol/task.ts';
 import type { GroupId, Point } from '../../schema/groupRows.ts';
 import { erasedLetter, Letters, noStream } from '../../schema/letters.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
-import type { ChorePorts } from '../streams/journal.ts';
+import type { BackgroundTaskPorts } from '../streams/journal.ts';
 
 const pauseMs = { betweenRounds: 250, betweenReads: 2 };
 
 /** Runs until the leader's term ends. */
-export function* measureLetters(ports: ChorePorts): Task {
+export function* measureLetters(ports: BackgroundTaskPorts): Task {
   const { committed } = ports;
   const meters = new Map<StreamId, Meter>();
   for (;;) {
@@ -35,14 +35,14 @@ export function* measureLetters(ports: ChorePorts): Task {
 class Meter {
   /** It is null if the group has been deleted. All its letters are then open again, and are measured one last time. */
   readonly group: GroupId | null;
-  readonly #ports: ChorePorts;
+  readonly #ports: BackgroundTaskPorts;
   /** The last letter that has been read, and the running totals of the sizes up to it. Only their differences mean something. */
   #last: Point = { offset: 0, count: 0 };
   #totals = [0];
   /** How many letters were finished and truncated when the size was last known to be right. */
   #measured: { readonly finished: number; readonly truncated: number } | undefined;
 
-  constructor(ports: ChorePorts, group: GroupId | null) {
+  constructor(ports: BackgroundTaskPorts, group: GroupId | null) {
     this.#ports = ports;
     this.group = group;
   }

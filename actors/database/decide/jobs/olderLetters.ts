@@ -10,7 +10,7 @@ import { isOpen, type QueueSettings, withOutcome } from '../../schema/jobMarks.t
 import { noStream } from '../../schema/letters.ts';
 import type { StreamId } from '../../schema/rows.ts';
 import type { StreamTable } from '../../table/table.ts';
-import type { ChorePorts } from '../streams/journal.ts';
+import type { BackgroundTaskPorts } from '../streams/journal.ts';
 import { companionIn } from './declaring.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
 import type { JobLifecycle } from './lifecycle.ts';
@@ -32,7 +32,7 @@ export const recordedIn = (table: StreamTable, queue: string, letters: StreamId)
 const isSameJob = (first: Buffer, copy: Buffer): boolean => contentsOf(first) === contentsOf(copy) || isWake(copy);
 
 export function* matchLetter(
-  { committed, read }: ChorePorts,
+  { committed, read }: BackgroundTaskPorts,
   queue: string,
   { row, offset, count, value }: StreamMessage,
   isRestored: boolean,

@@ -4,12 +4,12 @@ import type { Task } from '../../../protocol/task.ts';
 import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { digestOf, isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { type JobRow, stateOf, timerOf } from '../../reading/jobState.ts';
-import { type JobMark, plainMark, unknownLine } from '../../schema/jobMarks.ts';
+import { type JobMetadata, plainMark, unknownLine } from '../../schema/jobMarks.ts';
 import { lastPartOf, type OutcomeState, siblingOf, streamOf } from '../../schema/jobNames.ts';
 import { maxTextBytes } from '../../schema/limits.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
 import { stateAt } from '../../table/jobs/table.ts';
-import type { ChorePorts } from '../streams/journal.ts';
+import type { BackgroundTaskPorts } from '../streams/journal.ts';
 import type { JobLifecycle } from './lifecycle.ts';
 
 /** What the messages of a record say. */
@@ -27,7 +27,7 @@ const possibleRunId = /@\d|^~/;
 
 /** Returns undefined if the record has a mark, or if none of its messages is left. */
 export function* findingsOf(
-  { committed, read }: ChorePorts,
+  { committed, read }: BackgroundTaskPorts,
   queue: string,
   id: StreamId,
   isRestored: boolean,
@@ -57,7 +57,7 @@ export function* findingsOf(
   return { line: streamOf(queue, sequence ?? '', 'sequences'), unique };
 }
 
-export function markFor({ table, group, journal }: JobLifecycle, row: StreamRow, found: Findings): JobMark {
+export function markFor({ table, group, journal }: JobLifecycle, row: StreamRow, found: Findings): JobMetadata {
   const runFlag = found.isRun && runFlagIn(journal.moment.format);
   if (found.outcome) return runFlag ? { state: found.outcome, ...runFlag } : plainMark(found.outcome);
   const { digest, unique } = found;
@@ -69,7 +69,7 @@ export function markFor({ table, group, journal }: JobLifecycle, row: StreamRow,
     position && position.count < (lineRow?.count ?? 0)
       ? { offset: position.offset + 1, count: position.count + 1 }
       : undefined;
-  const mark: JobMark = { state: 'waiting', line, copy, digest, ...runFlag };
+  const mark: JobMetadata = { state: 'waiting', line, copy, digest, ...runFlag };
   const record: JobRow = { ...row, job: mark };
   const state =
     line === undefined && !timerOf(table, record) ? stateAt(group.positionIn(row.id)) : stateOf(table, group, record);

@@ -16,7 +16,7 @@ import type { Step } from '../../schema/steps.ts';
 import type { Group } from '../../table/groups/group.ts';
 import { leaseOn } from '../groups/leases.ts';
 import { appendIn, type Journal } from '../streams/journal.ts';
-import { logWithConsequences } from './consequences.ts';
+import { logWithFollowUps } from './consequences.ts';
 
 export interface Shortcut {
   readonly head: Operation;
@@ -71,7 +71,7 @@ function pass(now: Now, group: Group, append: AppendOperation, { report }: PassR
     // The group has passed the messages by now, so the limits must not refuse the report any more.
     const limits = { ...journal.limits, streams: Infinity, keptBytes: Infinity };
     const reported = appendIn({ table: journal.table, moment: journal.moment, limits }, request, messages);
-    if (reported) logWithConsequences(journal, [{ head: reported, messages }]);
+    if (reported) logWithFollowUps(journal, [{ head: reported, messages }]);
   };
   return { head, afterwards };
 }

@@ -21,9 +21,9 @@ import { timersOf } from '../../schema/timers.ts';
 import { dying, hasUsedAllTries } from '../../table/groups/failures.ts';
 import type { Group } from '../../table/groups/group.ts';
 import { type NameRange, nextAfter, rangeBelow } from '../../table/streams/streamMap.ts';
-import type { ChorePorts } from '../streams/journal.ts';
+import type { BackgroundTaskPorts } from '../streams/journal.ts';
 import { deletionOf } from '../streams/lifetime.ts';
-import { logWithConsequences, noteSideStream } from './consequences.ts';
+import { logWithFollowUps, noteSideStream } from './consequences.ts';
 import { readsAtOnce } from './deaths.ts';
 import { beginPhase } from './declaring.ts';
 import { JobLifecycle } from './lifecycle.ts';
@@ -38,7 +38,7 @@ export const needsSweep = ({ row: { queue } }: Group): boolean =>
   queue !== undefined && queue.phase !== 'active' && queue.phase !== 'suspended';
 
 export class Sweep {
-  readonly #ports: ChorePorts;
+  readonly #ports: BackgroundTaskPorts;
   readonly #group: Group;
   /** After a restore, the offsets of different streams say nothing about their order. */
   readonly #isRestored: boolean;
@@ -47,7 +47,7 @@ export class Sweep {
   #isOutdated = false;
 
   /** `group` is that of the committed table. */
-  constructor(ports: ChorePorts, group: Group) {
+  constructor(ports: BackgroundTaskPorts, group: Group) {
     this.#ports = ports;
     this.#group = group;
     this.#row = group.row;
@@ -252,7 +252,7 @@ export class Sweep {
 function condemnIfSpent({ journal, table, group }: JobLifecycle, stream: StreamId): void {
   const position = group.positionIn(stream);
   if (hasUsedAllTries(group.row, position) && !position.lease && !group.dying.has(stream) && jobAt(table, position))
-    logWithConsequences(journal, [{ head: { kind: 'position', position: dying(position) }, messages: [] }]);
+    logWithFollowUps(journal, [{ head: { kind: 'position', position: dying(position) }, messages: [] }]);
 }
 
 /** Whether this is an open job whose line has been deleted, or truncated past its copy. */

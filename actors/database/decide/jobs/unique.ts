@@ -13,8 +13,8 @@ import type { Step } from '../../schema/steps.ts';
 import type { StreamTable } from '../../table/table.ts';
 import { roomIn } from '../groups/room.ts';
 import { decide, refusal } from '../streams/decide.ts';
-import type { StreamMoment } from '../streams/lifetime.ts';
-import type { Consequence } from './consequences.ts';
+import type { DecisionContext } from '../streams/lifetime.ts';
+import type { FollowUp } from './consequences.ts';
 import { declarationOf } from './declaring.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { markOfNewJob } from './marking.ts';
@@ -22,7 +22,7 @@ import { markOfNewJob } from './marking.ts';
 /** The operations of a write, and what the leader logs after them and their consequences. */
 export interface Decision {
   readonly steps: Step<Operation>[];
-  readonly afterwards?: Consequence;
+  readonly afterwards?: FollowUp;
 }
 
 export const refused = (table: StreamTable, request: StreamRequest, reason: RefusalReason): Decision => ({
@@ -37,7 +37,7 @@ const declaring = (name: string) => ({ name, keep: null, isRestoring: null });
 export function decideUnique(
   table: StreamTable,
   requests: readonly Step<StreamRequest>[],
-  moment: StreamMoment,
+  moment: DecisionContext,
   limits: StreamLimits,
 ): Decision {
   /** The record that holds each key after the earlier requests of this write, and the one that each duplicate has met. */
@@ -74,7 +74,7 @@ export function decideUnique(
     const job = head.kind === 'append' && { ...markOfNewJob(head, messages[0] as Buffer), unique: request.unique.key };
     steps[i] = { head: job ? { ...head, job } : { kind: 'reply' }, messages };
   }
-  const afterwards: Consequence = (journal) => {
+  const afterwards: FollowUp = (journal) => {
     for (const queue of undeclared) {
       const declaration = declarationOf(table, declaring(queue), journal.moment);
       if (typeof declaration !== 'string') journal.log(declaration);
@@ -88,7 +88,7 @@ export function decideUnique(
   return { steps, afterwards };
 }
 
-function canDeclare(table: StreamTable, queue: string, all: ReadonlySet<string>, moment: StreamMoment): boolean {
+function canDeclare(table: StreamTable, queue: string, all: ReadonlySet<string>, moment: DecisionContext): boolean {
   const newGroups = [...all].filter((name) => !table.groups.named(name)).length;
   const hasRoom = newGroups === 0 || table.groups.size + newGroups <= roomIn(moment.format).forProducers;
   return hasRoom && typeof declarationOf(table, declaring(queue), moment) !== 'string';

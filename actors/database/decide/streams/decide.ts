@@ -31,9 +31,9 @@ import { decideForGroup } from '../groups/decide.ts';
 import {
   changeOf,
   changesTenant,
+  type DecisionContext,
   deleteIfIdle,
   obstacleToKeeping,
-  type StreamMoment,
   truncate,
   usedAtOf,
 } from './lifetime.ts';
@@ -48,7 +48,7 @@ const binary = 'application/octet-stream';
 export function decide(
   table: StreamTable,
   requests: readonly Step<StreamRequest>[],
-  moment: StreamMoment,
+  moment: DecisionContext,
   limits: StreamLimits = streamLimits,
 ): Step<Operation>[] {
   const steps: Step<Operation>[] = [];
@@ -75,7 +75,7 @@ function decideOne(
   table: StreamTable,
   request: StreamRequest,
   messages: readonly Buffer[],
-  moment: StreamMoment,
+  moment: DecisionContext,
   limits: StreamLimits,
 ): Operation | RefusalReason {
   if (request.kind === 'touch') return { ...request, usedAt: moment.clock };
@@ -103,7 +103,7 @@ function decideOne(
 /** An append to a row. For a new stream, the row is what it begins with, and `fields` has its settings too. */
 const appendOf = (
   { name, id, tail, count, settings }: Pick<StreamRow, 'name' | 'id' | 'tail' | 'count' | 'settings'>,
-  moment: StreamMoment,
+  moment: DecisionContext,
   fields: Partial<AppendOperation>,
 ): AppendOperation => ({
   kind: 'append',
@@ -127,7 +127,7 @@ const appendOf = (
 
 const timersOf = (
   { timers }: AppendRequest,
-  moment: StreamMoment,
+  moment: DecisionContext,
   pending: (name: string) => Timer | undefined,
 ): readonly TimerChange[] =>
   timers?.length ? timers.map((timer) => changeFor(timer, moment, timer.schedule && pending(timer.name))) : noTimers;
@@ -135,7 +135,7 @@ const timersOf = (
 /** Setting the same schedule again keeps its next time, even if that is overdue (R85). */
 function changeFor(
   { name, value, ms, isDelay, schedule }: TimerRequest,
-  { now, latest = now }: StreamMoment,
+  { now, latest = now }: DecisionContext,
   pending: Timer | undefined,
 ): TimerChange {
   if (!schedule) return { name, dueAt: Math.min(isDelay ? latest + ms : ms, lastDate), value };
@@ -150,7 +150,7 @@ const lastDate = Date.UTC(9999, 11, 31, 23, 59, 59, 999);
 export function firingOf(
   table: StreamTable,
   { stream, name, dueAt, value, repeats }: Timer,
-  moment: StreamMoment,
+  moment: DecisionContext,
 ): AppendOperation {
   const row = table.get(stream) as StreamRow;
   if (!repeats) return appendOf(row, moment, { timers: [{ name, dueAt: 0, value: null }] });
@@ -196,7 +196,7 @@ function isTypeOf({ settings }: StreamRow, { contentType, ifMissing }: AppendReq
 function appendToMissing(
   request: AppendRequest,
   hasMessages: boolean,
-  moment: StreamMoment,
+  moment: DecisionContext,
 ): Operation | RefusalReason {
   const { name, contentType, ifMissing, ttlSeconds = null, expected, close, producer, seq, finish } = request;
   if (request.expectedTimers?.length) return 'timerNotPending';
@@ -224,7 +224,7 @@ function create(
   table: StreamTable,
   row: StreamRow | undefined,
   request: CreateRequest,
-  moment: StreamMoment,
+  moment: DecisionContext,
 ): AppendOperation | RefusalReason {
   if (row) return isRepeat(table, row, request) ? 'alreadyCreated' : 'settingsDiffer';
   const source = request.fork ? table.named(request.fork.source) : undefined;

@@ -8,14 +8,14 @@ import type { AppendRequest } from '../../schema/requests.ts';
 import type { StreamId } from '../../schema/rows.ts';
 import type { StreamTable } from '../../table/table.ts';
 import { decide } from './decide.ts';
-import type { StreamMoment } from './lifetime.ts';
+import type { DecisionContext } from './lifetime.ts';
 
 /** The end of the batch that the leader is forming. A batch is committed as a whole, so all that is logged here is atomic. */
 export interface Journal {
   /** The table with all that has been logged so far. */
   readonly table: StreamTable;
   /** The moment of the next operation. */
-  readonly moment: StreamMoment;
+  readonly moment: DecisionContext;
   readonly limits: StreamLimits;
   log(head: Operation, messages?: readonly Buffer[]): void;
 }
@@ -35,7 +35,7 @@ export function appendIn(
 export type ReadMessages = (id: StreamId, after: Lamport, maxBytes: number) => Task<readonly StreamMessage[]>;
 
 /** What a *chore* can do. That is work of the leader for which it must read messages, and which so takes several turns. */
-export interface ChorePorts {
+export interface BackgroundTaskPorts {
   readonly committed: StreamTable;
   readonly sizes: StreamSizes;
   readonly limits: StreamLimits;

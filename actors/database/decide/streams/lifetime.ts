@@ -2,7 +2,7 @@
 
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { finishOf } from '../../schema/finish.ts';
-import type { Moment } from '../../schema/groupRows.ts';
+import type { DecisionTime } from '../../schema/groupRows.ts';
 import type { StreamLimits } from '../../schema/limits.ts';
 import type { DeleteOperation, Operation, RefusalReason, TruncateOperation } from '../../schema/operations.ts';
 import type { Stream } from '../../schema/packing.ts';
@@ -11,7 +11,7 @@ import { type Routing, type Settings, type StreamId, type StreamRow, withRouting
 import type { StreamTable } from '../../table/table.ts';
 import { isBusy } from './expiry.ts';
 
-export interface StreamMoment extends Moment {
+export interface DecisionContext extends DecisionTime {
   /** Messages before this time have been trimmed, or are about to be. */
   readonly start: Lamport;
   /** The wall time from which a delay counts. It is later than `now` only while the clocks disagree (R101). */
@@ -19,18 +19,22 @@ export interface StreamMoment extends Moment {
 }
 
 /** The same moment for another step of a batch. Every field is named, because spreading takes several times as long. */
-export function momentAt({ now, format, clock, start, latest }: StreamMoment, at: Lamport): StreamMoment {
+export function momentAt({ now, format, clock, start, latest }: DecisionContext, at: Lamport): DecisionContext {
   return { at, now, format, clock, start, latest };
 }
 
-export const usedAtOf = ({ ttlSeconds }: Settings, { clock }: StreamMoment): number =>
+export const usedAtOf = ({ ttlSeconds }: Settings, { clock }: DecisionContext): number =>
   ttlSeconds === null ? 0 : clock;
 
 /** A fork and its source share messages, so neither may decide alone how long those stay. */
 const sharesMessages = (table: StreamTable, { id, settings }: StreamRow): boolean =>
   settings.fork !== null || table.forkCountOf(id) > 0;
 
-export function obstacleToKeeping(table: StreamTable, row: StreamRow, { start }: StreamMoment): RefusalReason | null {
+export function obstacleToKeeping(
+  table: StreamTable,
+  row: StreamRow,
+  { start }: DecisionContext,
+): RefusalReason | null {
   if (sharesMessages(table, row)) return 'hasForks';
   return row.count > row.cut.count && Math.max(row.first, row.cut.offset + 1) < start ? 'partlyGone' : null;
 }
@@ -44,7 +48,7 @@ export function changeOf(
   table: StreamTable,
   row: StreamRow,
   { keep, ttl, routing = {} }: ChangeRequest,
-  moment: StreamMoment,
+  moment: DecisionContext,
   limits: StreamLimits,
 ): Operation | RefusalReason {
   const expiry = ttl && { ttlSeconds: ttl.seconds, expiresAt: null };
@@ -94,7 +98,7 @@ export function deleteIfIdle(
   table: StreamTable,
   row: StreamRow,
   idleSince: number,
-  { now, format }: Moment,
+  { now, format }: DecisionTime,
 ): DeleteOperation | RefusalReason {
   const isSpared = idleSince > 0 && !isIdle(table, table.streams.named(row.name) as Stream, idleSince, format);
   return isSpared ? 'notIdle' : deletionOf(table, row, now);

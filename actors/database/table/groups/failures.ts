@@ -3,12 +3,12 @@
 import type { Failure } from '../../schema/groupRequests.ts';
 import {
   crashError,
+  type DecisionTime,
   defaultSettings,
   type GroupRow,
   type GroupSettings,
   isCrashBeforeFormat7,
   type Lease,
-  type Moment,
   type Position,
 } from '../../schema/groupRows.ts';
 import {
@@ -33,7 +33,7 @@ export function afterFailure(
   position: Position,
   suspects: number,
   { error, retryAfterMs, isPermanent = false }: Failure,
-  moment: Moment,
+  moment: DecisionTime,
 ): Position {
   const isSpared = suspects > 1 && isLastFailure(settings, position.failures + 1);
   const failures = isSpared ? position.failures : position.failures + 1;
@@ -47,7 +47,7 @@ function backingOff(
   settings: GroupSettings,
   failed: Position,
   suspects: number,
-  { at, now, format }: Moment,
+  { at, now, format }: DecisionTime,
   retryAfterMs?: number | null,
 ): Position {
   const isLast = hasUsedAllTries(settings, failed);
@@ -64,7 +64,11 @@ function backingOff(
 }
 
 /** Notes that the worker has chosen the position's back-off, if it has one. Only a queue keeps that. */
-export function withChosenWait({ queue }: GroupRow, position: Position, { format }: Pick<Moment, 'format'>): Position {
+export function withChosenWait(
+  { queue }: GroupRow,
+  position: Position,
+  { format }: Pick<DecisionTime, 'format'>,
+): Position {
   const { backoff, isBackingOff } = position;
   if (!queue || format < formatOfChosenWaits || !backoff || isBackingOff !== true) return position;
   return { ...position, backoff: { ...backoff, isChosen: true } };
@@ -106,7 +110,7 @@ export const hasUsedAllTries = (settings: GroupSettings, { failures, isDead }: P
   isDead || isLastFailure(settings, failures);
 
 /** What the leader logs when a position's deadline has passed: its lease has run out, or its back-off is over (R55). */
-export function afterDeadline(settings: GroupSettings, position: Position, moment: Moment): Position {
+export function afterDeadline(settings: GroupSettings, position: Position, moment: DecisionTime): Position {
   const { lease, error, failures } = position;
   // A stream that has rested after a hold is not a retry, so it does not go ahead of the others (R84).
   if (!lease) return { ...position, isBackingOff: false, ...(failures === 0 && error === null && { backoff: null }) };
@@ -127,7 +131,7 @@ export function afterDeadline(settings: GroupSettings, position: Position, momen
 }
 
 /** The worker has been restarted since its crash. That was pause enough, unless the message is proven to be the cause. */
-export function afterKnownCrash(settings: GroupSettings, position: Position, moment: Moment): Position {
+export function afterKnownCrash(settings: GroupSettings, position: Position, moment: DecisionTime): Position {
   const crashed = afterDeadline(settings, position, moment);
   const isBystander = crashed.isBackingOff === true && position.lease?.sharing !== 'alone';
   return isBystander ? withoutBackoff(crashed, moment.now) : crashed;

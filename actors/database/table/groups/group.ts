@@ -38,7 +38,7 @@ import { defaultPriority, type Routing, type StreamId, type StreamRow } from '..
 import { type NameRange, nextAfter, type PlainJob, rangeBelow, type StreamMap } from '../streams/streamMap.ts';
 import { Backlog } from './backlog.ts';
 import { hasUsedAllTries } from './failures.ts';
-import type { Lane } from './lane.ts';
+import type { TenantQueue } from './lane.ts';
 import { type ReadyImage, ReadyQueue, type Tenant } from './readyQueue.ts';
 import type { Shortlists } from './shortlists.ts';
 
@@ -275,7 +275,7 @@ export class Group {
   /** Takes one step of the sweep. After the last, this tracks more streams if there is room. */
   sweep(): void {
     this.#noteChange();
-    const lanes = new Set<Lane>();
+    const lanes = new Set<TenantQueue>();
     if (this.#unswept) {
       const { streams, rest } = this.#streams.step(this.#unswept, this.#sizes.sweepRows);
       for (const stream of streams) {
@@ -371,7 +371,7 @@ export class Group {
     }
     if (laneBefore.backlog) this.#refill(laneBefore, 0);
   }
-  #hasRoomIn(lane: Lane): boolean {
+  #hasRoomIn(lane: TenantQueue): boolean {
     return !lane.backlog && (lane.size === 0 || this.#ready.size < this.#sizes.readyStreams);
   }
   #countHeld(position: Position, tenant: Tenant, sign: 1 | -1): void {
@@ -391,7 +391,7 @@ export class Group {
     if (sign < 0) this.#ready.wake(tenant);
   }
 
-  #addToBacklog(stream: StreamId, routing: Routing, since: number): Lane {
+  #addToBacklog(stream: StreamId, routing: Routing, since: number): TenantQueue {
     const lane = this.#ready.laneOf(routing);
     lane.backlog ??= new Backlog();
     lane.backlog.add(stream, since);
@@ -399,7 +399,7 @@ export class Group {
       lane.backlog = lane.backlog.filtered((id) => this.#untrackedLagOf(id, lane) > 0);
     return lane;
   }
-  #untrackedLagOf(id: StreamId, lane: Lane): number {
+  #untrackedLagOf(id: StreamId, lane: TenantQueue): number {
     if (this.#lags.has(id)) return 0;
     const job = this.#plainJob(id);
     if (job && job.state !== 'running') return Number(job.state === 'waiting' && isSameLane(noRouting, lane));
@@ -407,7 +407,7 @@ export class Group {
     return stream && isSameLane(stream.row.settings, lane) ? this.#ownLagOf(stream, this.positionOf(stream)) : 0;
   }
   /** Tracks the next streams of a lane's backlog: one if the lane is empty, and up to `more` while there is room. Returns their number. */
-  #refill(lane: Lane, more: number): number {
+  #refill(lane: TenantQueue, more: number): number {
     const ready = this.#ready;
     let count = 0;
     while (lane.backlog && (lane.size === 0 || (count < more && ready.size < this.#sizes.readyStreams))) {

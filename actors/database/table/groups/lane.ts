@@ -75,7 +75,7 @@ export interface LaneImage {
 }
 
 /** A group may have 100,000 lanes, so each makes its rarer lines only when it needs them. */
-export class Lane {
+export class TenantQueue {
   readonly tenant: string;
   readonly priority: number;
   backlog: Backlog | undefined;

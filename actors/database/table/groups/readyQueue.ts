@@ -14,12 +14,12 @@ import type { Lamport } from '../../../protocol/epoch.ts';
 import { Heap } from '../../collections/heap.ts';
 import type { Usage } from '../../schema/groupLimits.ts';
 import { defaultPriority, type Routing, type StreamId, worstPriority } from '../../schema/rows.ts';
-import { Lane, type LaneImage, Line } from './lane.ts';
+import { type LaneImage, Line, TenantQueue } from './lane.ts';
 
 export class Tenant implements Usage {
   readonly name: string;
   /** By priority. */
-  readonly lanes: (Lane | undefined)[] = [];
+  readonly lanes: (TenantQueue | undefined)[] = [];
   lag = 0;
   leased = 0;
   reserved = 0;
@@ -40,7 +40,7 @@ export class ReadyQueue {
   size = 0;
   readonly #nameless = new Tenant('');
   readonly #tenants = new Map([['', this.#nameless]]);
-  readonly #turns = Array.from({ length: worstPriority + 1 }, () => new Line<Lane>());
+  readonly #turns = Array.from({ length: worstPriority + 1 }, () => new Line<TenantQueue>());
   readonly #alarms = new Heap<{ readonly tenant: Tenant; readonly at: number }>(
     (a, b) => a.at < b.at,
     ({ tenant, at }) => tenant.wakesAt === at,
@@ -71,10 +71,10 @@ export class ReadyQueue {
     if (!known) this.#tenants.set(name, tenant);
     return tenant;
   }
-  laneOf(routing: Routing): Lane {
+  laneOf(routing: Routing): TenantQueue {
     const { name, lanes } = this.tenantOf(routing);
     const { priority = defaultPriority } = routing;
-    lanes[priority] ??= new Lane(name, priority);
+    lanes[priority] ??= new TenantQueue(name, priority);
     return lanes[priority];
   }
   tidy(tenant: Tenant): void {
@@ -84,7 +84,7 @@ export class ReadyQueue {
   }
 
   /** The lanes that have streams: first in the order of their turns, and then those that are parked. */
-  *lanes(): Iterable<Lane> {
+  *lanes(): Iterable<TenantQueue> {
     for (const turns of this.#turns) yield* turns.items;
     for (const { lanes, wakesAt } of this.#tenants.values())
       if (wakesAt !== undefined)
@@ -94,7 +94,7 @@ export class ReadyQueue {
     for (const lane of this.lanes()) yield* lane;
   }
   /** The lane whose turn it is. */
-  get firstLane(): Lane | undefined {
+  get firstLane(): TenantQueue | undefined {
     for (const turns of this.#turns) if (turns.items.size > 0) return turns.first;
     return undefined;
   }
@@ -105,14 +105,14 @@ export class ReadyQueue {
     return this.#turns.some((turns, each) => each > priority && turns.items.size > 0);
   }
 
-  add(lane: Lane, id: StreamId, isRetry: boolean, place: Lamport): void {
+  add(lane: TenantQueue, id: StreamId, isRetry: boolean, place: Lamport): void {
     const before = lane.size;
     lane.add(id, isRetry, place);
     this.size += lane.size - before;
     if (before === 0) this.#turnsOf(lane).add(lane);
   }
   /** A lane that has got a lease goes to the back. */
-  remove(lane: Lane, id: StreamId, isLeased: boolean): void {
+  remove(lane: TenantQueue, id: StreamId, isLeased: boolean): void {
     lane.remove(id);
     this.size--;
     const turns = this.#turnsOf(lane);
@@ -121,7 +121,7 @@ export class ReadyQueue {
   }
 
   /** @param until On the stream clock. With Infinity, only a change of the tenant's leases wakes it. */
-  park(lane: Lane, until: number): void {
+  park(lane: TenantQueue, until: number): void {
     const tenant = this.tenantOf(lane);
     this.#turnsOf(lane).remove(lane);
     tenant.wakesAt = until;
@@ -139,7 +139,7 @@ export class ReadyQueue {
     return this.#alarms.first?.at ?? Infinity;
   }
 
-  #turnsOf({ priority }: Lane): Line<Lane> {
-    return this.#turns[priority] as Line<Lane>;
+  #turnsOf({ priority }: TenantQueue): Line<TenantQueue> {
+    return this.#turns[priority] as Line<TenantQueue>;
   }
 }

@@ -6,7 +6,7 @@
  */
 
 import { timeText } from '../../schema/envelopes.ts';
-import { isOpen, type JobMark } from '../../schema/jobMarks.ts';
+import { isOpen, type JobMetadata } from '../../schema/jobMarks.ts';
 import { folderOf, queueNameOf } from '../../schema/jobNames.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
 import type { Group } from '../groups/group.ts';
@@ -100,7 +100,7 @@ export class QueueActivity {
 
 /** What the table has just appended to a stream. */
 interface Appended extends Pick<StreamRow, 'id' | 'name' | 'time'> {
-  readonly job?: JobMark | null | undefined;
+  readonly job?: JobMetadata | null | undefined;
 }
 
 export class Activity {

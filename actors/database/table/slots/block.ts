@@ -10,10 +10,10 @@
 import type { FinishLimits } from '../../schema/finish.ts';
 import type { Position } from '../../schema/groupRows.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { type Slot, type SlotState, slotStates } from '../../schema/slotShape.ts';
+import { type PackedJob, type PackedState, packedStates } from '../../schema/slotShape.ts';
 
-const gone = slotStates.length;
-const firstEnded = slotStates.indexOf('done');
+const gone = packedStates.length;
+const firstEnded = packedStates.indexOf('done');
 /** The columns of the sizes and of the distances to the tails have 32 bits. */
 const maxUint32 = 2 ** 32 - 1;
 /** The widths of the columns add up to this. */
@@ -107,17 +107,17 @@ export class Block {
   isGone(place: number): boolean {
     return this.#states[place] === gone;
   }
-  stateAt(place: number): SlotState | undefined {
-    return slotStates[this.#states[place] as number];
+  stateAt(place: number): PackedState | undefined {
+    return packedStates[this.#states[place] as number];
   }
-  hasAny(state: SlotState): boolean {
-    return this.#states.subarray(0, this.used).includes(slotStates.indexOf(state));
+  hasAny(state: PackedState): boolean {
+    return this.#states.subarray(0, this.used).includes(packedStates.indexOf(state));
   }
   /** `running` has the positions of the slots that run. */
-  slotAt(place: number, prefix: string, running: ReadonlyMap<StreamId, Position>): Slot {
+  slotAt(place: number, prefix: string, running: ReadonlyMap<StreamId, Position>): PackedJob {
     const id = this.idAt(place);
     const code = this.#states[place] as number;
-    const state = slotStates[code] as SlotState;
+    const state = packedStates[code] as PackedState;
     return {
       prefix,
       id,
@@ -203,14 +203,14 @@ export class Block {
 
   // ------------------------------------------------------------------------------------------------------- changing
 
-  canHold({ id, tail, bytes, keep }: Slot): boolean {
+  canHold({ id, tail, bytes, keep }: PackedJob): boolean {
     if (tail - id > maxUint32 || bytes > maxUint32) return false;
     const own = this.#keep;
     return !keep || !own || (keep.keepSeconds === own.keepSeconds && keep.keepStreams === own.keepStreams);
   }
 
   /** The block must have room, and only lower ids. */
-  add(key: string, slot: Slot): void {
+  add(key: string, slot: PackedJob): void {
     const rank = this.rankOf(key);
     const place = this.used++;
     const start = this.#reserveKey(place, key.length);
@@ -221,8 +221,8 @@ export class Block {
     this.size++;
     this.put(place, slot);
   }
-  put(place: number, { id, state, time, bytes, tail, keep }: Slot): void {
-    this.#states[place] = slotStates.indexOf(state);
+  put(place: number, { id, state, time, bytes, tail, keep }: PackedJob): void {
+    this.#states[place] = packedStates.indexOf(state);
     this.#times[place] = time;
     this.#bytes[place] = bytes;
     this.#tails[place] = tail - id;

@@ -1,6 +1,6 @@
 /** Walks the slots of many blocks in the order of their keys. Each block is sorted, so this merges them. */
 import { Heap } from '../../collections/heap.ts';
-import type { SlotState } from '../../schema/slotShape.ts';
+import type { PackedState } from '../../schema/slotShape.ts';
 import type { Block } from './block.ts';
 
 /** The next slot of one block. */
@@ -16,7 +16,7 @@ export class Cursor {
   }
 
   /** Moves to the next slot that is not gone and, if a state is given, has that. Returns false if there is none. */
-  advance(state: SlotState | undefined): boolean {
+  advance(state: PackedState | undefined): boolean {
     const { block } = this;
     while (this.#rank < block.used) {
       this.place = block.placeAtRank(this.#rank++);
@@ -29,7 +29,7 @@ export class Cursor {
 }
 
 /** Yields a cursor at each slot from the key `low` on. It stays there only until the next one is asked for. */
-export function* inKeyOrder(blocks: readonly Block[], low: string, state?: SlotState): Iterable<Cursor> {
+export function* inKeyOrder(blocks: readonly Block[], low: string, state?: PackedState): Iterable<Cursor> {
   const cursors = blocks
     .filter((block) => !state || block.hasAny(state))
     .map((block) => new Cursor(block, low))

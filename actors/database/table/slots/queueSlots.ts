@@ -12,7 +12,7 @@ import { addTo } from '../../collections/packedMap.ts';
 import type { Position } from '../../schema/groupRows.ts';
 import { type Stream, streamPacking, sumOfBytes, weightsOf } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { type Slot, type SlotState, slotStates, streamOf } from '../../schema/slotShape.ts';
+import { type PackedJob, type PackedState, packedStates, streamOf } from '../../schema/slotShape.ts';
 import { Block } from './block.ts';
 import { hashOfBytes, hashOfKey } from './keyHash.ts';
 import { inKeyOrder } from './keyOrder.ts';
@@ -27,21 +27,21 @@ const minSlotsInBlock = 16;
 /** A full block is replaced by a smaller one when no more than this share of its slots is left. */
 const minShareLeft = 1 / 4;
 /** What a slot's row takes in a checkpoint besides its name, in a log with up to some billion entries. */
-const packedBytes: Readonly<Record<SlotState, number>> = { waiting: 22, running: 96, done: 40, cancelled: 40 };
+const packedBytes: Readonly<Record<PackedState, number>> = { waiting: 22, running: 96, done: 40, cancelled: 40 };
 
 interface Totals {
-  readonly byState: Record<SlotState, number>;
+  readonly byState: Record<PackedState, number>;
   bytes: number;
   keyBytes: number;
 }
 
-export interface QueueSlotsImage {
+export interface PackedQueueImage {
   readonly prefix: string;
   readonly running: readonly Position[];
   readonly blocks: readonly Block[];
 }
 
-export class QueueSlots {
+export class PackedQueue {
   /** The names of the slots are this, followed by their keys. */
   readonly prefix: string;
   size = 0;
@@ -65,8 +65,8 @@ export class QueueSlots {
   }
 
   /** The slots as they are now, for reading. Call `release` on it afterwards. */
-  snapshot(): QueueSlots {
-    const copy = new QueueSlots(this.prefix, this.#sizes);
+  snapshot(): PackedQueue {
+    const copy = new PackedQueue(this.prefix, this.#sizes);
     copy.size = this.size;
     copy.#blocks = this.#sharedBlocks();
     copy.#idByHash = this.#idByHash;
@@ -84,11 +84,11 @@ export class QueueSlots {
     return this.#blocks.slice();
   }
 
-  image(): QueueSlotsImage {
+  image(): PackedQueueImage {
     return { prefix: this.prefix, running: [...this.#running.values()], blocks: this.#sharedBlocks() };
   }
   /** Call this only on a new queue. */
-  load({ running, blocks }: QueueSlotsImage): void {
+  load({ running, blocks }: PackedQueueImage): void {
     const positions = new Map(running.map((position) => [position.stream, position]));
     this.#blocks = blocks.slice();
     this.#idByHash = new NumberMap(this.#blocks.reduce((sum, { size }) => sum + size, 0));
@@ -107,7 +107,7 @@ export class QueueSlots {
   has(id: StreamId): boolean {
     return this.#find(id) !== undefined;
   }
-  slot(id: StreamId): Slot | undefined {
+  slot(id: StreamId): PackedJob | undefined {
     return this.#find(id)?.slotAt(this.#place, this.prefix, this.#running);
   }
   get(id: StreamId): Stream | undefined {
@@ -129,7 +129,7 @@ export class QueueSlots {
   }
 
   /** The streams from this name on, in order. With a state, only those that have it. */
-  *from(name: string, state?: SlotState): Iterable<Stream> {
+  *from(name: string, state?: PackedState): Iterable<Stream> {
     const { prefix } = this;
     const low = name.startsWith(prefix) ? name.slice(prefix.length) : '';
     if ((low === '' && name > prefix) || (state && this.#totals.byState[state] === 0)) return;
@@ -147,7 +147,7 @@ export class QueueSlots {
   }
   #addAllTo(sums: number[]): void {
     const { byState, bytes } = this.#totals;
-    for (const state of slotStates) {
+    for (const state of packedStates) {
       const hasEnded = state === 'done' || state === 'cancelled';
       if (byState[state] > 0) addTo(sums, weightsOf(hasEnded ? 2 : 1, 0, 0, hasEnded ? 2 : 0, state), byState[state]);
     }
@@ -158,7 +158,7 @@ export class QueueSlots {
   get packedBytes(): number {
     const { byState, keyBytes } = this.#totals;
     const names = this.size * this.prefix.length + keyBytes;
-    return slotStates.reduce((sum, state) => sum + byState[state] * packedBytes[state], names);
+    return packedStates.reduce((sum, state) => sum + byState[state] * packedBytes[state], names);
   }
   /** One of the streams, with the average size of all. */
   get average(): Stream {
@@ -169,7 +169,7 @@ export class QueueSlots {
   // ------------------------------------------------------------------------------------------------------- changing
 
   /** Returns false if the job cannot be a slot, because its id is not the highest, or its key has another one's hash. */
-  add(key: string, slot: Slot): boolean {
+  add(key: string, slot: PackedJob): boolean {
     const last = this.#blocks.at(-1);
     const hash = hashOfKey(key, this.#sizes.hashSeed);
     if (last && (last.idAt(last.used - 1) >= slot.id || this.#idByHash.get(hash) !== undefined)) return false;
@@ -185,7 +185,7 @@ export class QueueSlots {
   }
 
   /** Returns false, and changes nothing, if the block cannot hold the new slot. */
-  put(before: Slot, slot: Slot): boolean {
+  put(before: PackedJob, slot: PackedJob): boolean {
     const block = this.#findEditable(slot.id);
     if (!block?.canHold(slot)) return false;
     this.#count(before, -1);
@@ -194,7 +194,7 @@ export class QueueSlots {
     return true;
   }
 
-  remove(slot: Slot): void {
+  remove(slot: PackedJob): void {
     const block = this.#findEditable(slot.id) as Block;
     const place = this.#place;
     this.#count(slot, -1);
@@ -206,7 +206,7 @@ export class QueueSlots {
       this.#blocks[this.#at] = block.copy(block.size);
   }
 
-  #count({ id, state, bytes, position }: Slot, sign: 1 | -1): void {
+  #count({ id, state, bytes, position }: PackedJob, sign: 1 | -1): void {
     this.#built = undefined;
     this.size += sign;
     this.#totals.byState[state] += sign;

@@ -7,52 +7,52 @@
 import { prefixOf, queueNameOf } from '../../schema/jobNames.ts';
 import type { Stream } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { isSlotKey, type Slot, type SlotState, slotOf } from '../../schema/slotShape.ts';
-import { QueueSlots, type QueueSlotsImage, type SlotSizes } from './queueSlots.ts';
+import { isSlotKey, type PackedJob, type PackedState, packedJobOf } from '../../schema/slotShape.ts';
+import { PackedQueue, type PackedQueueImage, type SlotSizes } from './queueSlots.ts';
 
-export class Slots {
+export class PackedJobs {
   readonly #sizes: SlotSizes;
-  readonly #byName = new Map<string | undefined, QueueSlots>();
+  readonly #byName = new Map<string | undefined, PackedQueue>();
   /** An id does not say which queue has it. So the queues that were used last come first here. */
-  readonly #queues: QueueSlots[] = [];
+  readonly #queues: PackedQueue[] = [];
 
   constructor(sizes: SlotSizes) {
     this.#sizes = sizes;
   }
 
   /** The slots as they are now. Call `release` on it afterwards. */
-  snapshot(): Slots {
-    const copy = new Slots(this.#sizes);
+  snapshot(): PackedJobs {
+    const copy = new PackedJobs(this.#sizes);
     for (const queue of this.#queues) copy.#adopt(queue.snapshot());
     return copy;
   }
   release(): void {
     for (const queue of this.#queues) queue.release();
   }
-  image(): QueueSlotsImage[] {
+  image(): PackedQueueImage[] {
     return this.#queues.map((queue) => queue.image());
   }
-  load(images: readonly QueueSlotsImage[]): void {
-    for (const image of images) this.#adopt(new QueueSlots(image.prefix, this.#sizes)).load(image);
+  load(images: readonly PackedQueueImage[]): void {
+    for (const image of images) this.#adopt(new PackedQueue(image.prefix, this.#sizes)).load(image);
   }
-  #adopt(queue: QueueSlots): QueueSlots {
+  #adopt(queue: PackedQueue): PackedQueue {
     this.#byName.set(queueNameOf(queue.prefix), queue);
     this.#queues.push(queue);
     return queue;
   }
 
-  get queues(): readonly QueueSlots[] {
+  get queues(): readonly PackedQueue[] {
     return this.#queues;
   }
   /** The slots of the queue that a name, or a prefix, belongs to. */
-  queueOf(name: string): QueueSlots | undefined {
+  queueOf(name: string): PackedQueue | undefined {
     return this.#byName.get(queueNameOf(name));
   }
   /** The slots of the queue that has a slot with this id. */
-  queueWith(id: StreamId): QueueSlots | undefined {
+  queueWith(id: StreamId): PackedQueue | undefined {
     const queues = this.#queues;
     for (let at = 0; at < queues.length; at++) {
-      const queue = queues[at] as QueueSlots;
+      const queue = queues[at] as PackedQueue;
       if (!queue.has(id)) continue;
       if (at > 0) queues.copyWithin(1, 0, at)[0] = queue;
       return queue;
@@ -67,35 +67,38 @@ export class Slots {
     if (queue === undefined) return false;
     const prefix = prefixOf(queue);
     const key = name.slice(prefix.length);
-    const slot = isSlotKey(key) && slotOf(prefix, stream);
+    const slot = isSlotKey(key) && packedJobOf(prefix, stream);
     return !!slot && this.add(key, slot);
   }
-  slotOf({ row }: Stream): Slot | undefined {
+  packedJobOf({ row }: Stream): PackedJob | undefined {
     return this.queueOf(row.name)?.slot(row.id);
   }
 
   /** The slot's prefix must be that of a queue. */
-  add(key: string, slot: Slot): boolean {
+  add(key: string, slot: PackedJob): boolean {
     if (this.#sizes.slotsInBlock === 0) return false;
-    return (this.#queueWithPrefix(slot.prefix) ?? this.#adopt(new QueueSlots(slot.prefix, this.#sizes))).add(key, slot);
+    return (this.#queueWithPrefix(slot.prefix) ?? this.#adopt(new PackedQueue(slot.prefix, this.#sizes))).add(
+      key,
+      slot,
+    );
   }
-  put(before: Slot, after: Slot): boolean {
-    return (this.#queueWithPrefix(before.prefix) as QueueSlots).put(before, after);
+  put(before: PackedJob, after: PackedJob): boolean {
+    return (this.#queueWithPrefix(before.prefix) as PackedQueue).put(before, after);
   }
-  remove(slot: Slot): void {
-    const queue = this.#queueWithPrefix(slot.prefix) as QueueSlots;
+  remove(slot: PackedJob): void {
+    const queue = this.#queueWithPrefix(slot.prefix) as PackedQueue;
     queue.remove(slot);
     if (queue.size > 0) return;
     this.#byName.delete(queueNameOf(queue.prefix));
     this.#queues.splice(this.#queues.indexOf(queue), 1);
   }
-  #queueWithPrefix(prefix: string): QueueSlots | undefined {
+  #queueWithPrefix(prefix: string): PackedQueue | undefined {
     const last = this.#queues[0];
     return last?.prefix === prefix ? last : this.queueOf(prefix);
   }
 
   /** Puts the slots from the name `low` on between rows that are sorted by name. With a state, it takes only the slots that have it. */
-  *among(rows: Iterable<Stream>, low: string, state?: SlotState): Iterable<Stream> {
+  *among(rows: Iterable<Stream>, low: string, state?: PackedState): Iterable<Stream> {
     const queues = this.#queues.filter(({ prefix }) => prefix >= low || low.startsWith(prefix));
     const unread = rows[Symbol.iterator]();
     let next: Stream | undefined = unread.next().value;

@@ -4,13 +4,13 @@ import { Changes } from '../../collections/overlay.ts';
 import { addTo, type ReadonlySortedMap } from '../../collections/packedMap.ts';
 import { type Stream, streamPacking } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { type Slot, type SlotStore, streamOf } from '../../schema/slotShape.ts';
+import { type PackedJob, type SlotStore, streamOf } from '../../schema/slotShape.ts';
 import type { StoredStreams } from './storedStreams.ts';
 import { type PlainJob, SortedStreams, type StreamMap } from './streamMap.ts';
 
 /** A stream keeps its name, so only a new one is noted by that. A change is a slot only if the committed table has the stream. */
 class ChangedStreams implements ReadonlySortedMap<string, Stream> {
-  readonly byId = new Changes<StreamId, Stream | Slot>();
+  readonly byId = new Changes<StreamId, Stream | PackedJob>();
   readonly created = new Changes<string, StreamId>();
   readonly #below: StoredStreams;
 
@@ -95,7 +95,7 @@ export class DraftStreams extends SortedStreams implements StreamMap, SlotStore 
     this.#changed.byId.change(row.id, undefined);
   }
 
-  slot(id: StreamId): Slot | undefined {
+  slot(id: StreamId): PackedJob | undefined {
     const change = this.#changed.byId.of(id);
     if (!change) return this.#below.slot(id);
     return change.value && !('row' in change.value) ? change.value : undefined;
@@ -103,11 +103,11 @@ export class DraftStreams extends SortedStreams implements StreamMap, SlotStore 
   addSlot(): boolean {
     return false;
   }
-  putSlot(_before: Slot, after: Slot): boolean {
+  putSlot(_before: PackedJob, after: PackedJob): boolean {
     this.#changed.byId.change(after.id, after);
     return true;
   }
-  removeSlot({ id }: Slot): void {
+  removeSlot({ id }: PackedJob): void {
     this.#changed.byId.change(id, undefined);
   }
 }

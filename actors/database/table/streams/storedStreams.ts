@@ -11,14 +11,14 @@ import type { StoredState } from '../../schema/jobMarks.ts';
 import type { StreamSizes } from '../../schema/limits.ts';
 import { encodedOf, type Stream, sumOfBytes, sumOfState, textAt } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { type Slot, type SlotStore, slotOf, slotStates } from '../../schema/slotShape.ts';
-import type { QueueSlotsImage } from '../slots/queueSlots.ts';
-import { Slots } from '../slots/slots.ts';
+import { type PackedJob, packedJobOf, packedStates, type SlotStore } from '../../schema/slotShape.ts';
+import type { PackedQueueImage } from '../slots/queueSlots.ts';
+import { PackedJobs } from '../slots/slots.ts';
 import { CachedRows } from './cachedRows.ts';
 
 export interface StreamsImage {
   readonly pages: readonly PageImage[];
-  readonly slots: readonly QueueSlotsImage[];
+  readonly slots: readonly PackedQueueImage[];
 }
 
 /** A stream that stands for `factor` streams, and its packed size. */
@@ -30,9 +30,9 @@ export interface Sample {
 
 class BothForms<Rows extends ReadonlySortedMap<string, Stream>> implements ReadonlySortedMap<string, Stream> {
   protected readonly rows: Rows;
-  readonly slots: Slots;
+  readonly slots: PackedJobs;
 
-  constructor(rows: Rows, slots: Slots) {
+  constructor(rows: Rows, slots: PackedJobs) {
     this.rows = rows;
     this.slots = slots;
   }
@@ -52,7 +52,7 @@ class BothForms<Rows extends ReadonlySortedMap<string, Stream>> implements Reado
 
 export class StoredStreams extends BothForms<CachedRows> implements SlotStore {
   constructor(sizes: StreamSizes) {
-    super(new CachedRows(sizes.cachedRows), new Slots(sizes));
+    super(new CachedRows(sizes.cachedRows), new PackedJobs(sizes));
   }
 
   hasId(id: StreamId): boolean {
@@ -69,7 +69,7 @@ export class StoredStreams extends BothForms<CachedRows> implements SlotStore {
 
   *inState(low: string, high: string, state: StoredState): Iterable<Stream> {
     const rows = this.rows.pages.weighing(low, high, sumOfState(state));
-    const slotState = slotStates.find((each) => each === state);
+    const slotState = packedStates.find((each) => each === state);
     for (const stream of slotState ? this.slots.among(rows, low, slotState) : rows) {
       if (stream.row.name >= high) return;
       yield stream;
@@ -85,46 +85,46 @@ export class StoredStreams extends BothForms<CachedRows> implements SlotStore {
   }
 
   set(stream: Stream): void {
-    const slot = this.slots.slotOf(stream);
+    const slot = this.slots.packedJobOf(stream);
     if (slot ? !this.#replace(slot, stream) : this.rows.hasId(stream.row.id) || !this.slots.addStream(stream))
       this.rows.set(stream);
   }
   /** The streams of a checkpoint come in the order of their names, and slots can only be added in that of their ids. */
   setEncoded(stream: Stream, encoded: Buffer): void {
-    const slot = this.slots.slotOf(stream);
+    const slot = this.slots.packedJobOf(stream);
     if (!slot || !this.#replace(slot, stream)) this.rows.setEncoded(stream, encoded);
   }
   /** If the stream no longer fits, this removes its slot instead, and returns false. */
-  #replace(slot: Slot, stream: Stream): boolean {
-    const after = slotOf(slot.prefix, stream);
+  #replace(slot: PackedJob, stream: Stream): boolean {
+    const after = packedJobOf(slot.prefix, stream);
     if (after && this.slots.put(slot, after)) return true;
     this.slots.remove(slot);
     return false;
   }
   promote(stream: Stream): void {
-    const slot = this.slots.slotOf(stream);
+    const slot = this.slots.packedJobOf(stream);
     if (!slot) return;
     this.slots.remove(slot);
     this.rows.set(stream);
   }
   remove(stream: Stream): void {
-    const slot = this.slots.slotOf(stream);
+    const slot = this.slots.packedJobOf(stream);
     if (slot) this.slots.remove(slot);
     else this.rows.delete(stream.row.name);
   }
 
-  slot(id: StreamId): Slot | undefined {
+  slot(id: StreamId): PackedJob | undefined {
     const { queues } = this.slots;
     const slot = queues[0]?.slot(id);
     return slot || queues.length < 2 || this.rows.hasId(id) ? slot : this.slots.queueWith(id)?.slot(id);
   }
-  addSlot(key: string, slot: Slot): boolean {
+  addSlot(key: string, slot: PackedJob): boolean {
     return this.slots.add(key, slot);
   }
-  putSlot(before: Slot, after: Slot): boolean {
+  putSlot(before: PackedJob, after: PackedJob): boolean {
     return this.slots.put(before, after);
   }
-  removeSlot(slot: Slot): void {
+  removeSlot(slot: PackedJob): void {
     this.slots.remove(slot);
   }
 

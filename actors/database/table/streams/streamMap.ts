@@ -5,7 +5,7 @@ import type { StoredState } from '../../schema/jobMarks.ts';
 import { streamSizes } from '../../schema/limits.ts';
 import type { Stream } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import type { Slot } from '../../schema/slotShape.ts';
+import type { PackedJob } from '../../schema/slotShape.ts';
 import { type Sample, StoredStreams, type StreamsImage } from './storedStreams.ts';
 
 /** The names from `low` up to but not including `high`. */
@@ -69,7 +69,7 @@ export class SortedStreams {
  * The record of a job to which nothing has happened but a lease and an outcome. It has the usual settings, and no timer or producer.
  * Only a running one has a position. So much can be decided about it without its row.
  */
-export type PlainJob = Pick<Slot, 'id' | 'prefix' | 'state' | 'time' | 'bytes' | 'tail' | 'keep'>;
+export type PlainJob = Pick<PackedJob, 'id' | 'prefix' | 'state' | 'time' | 'bytes' | 'tail' | 'keep'>;
 
 export interface StreamMap extends SortedStreams {
   get(id: StreamId): Stream | undefined;

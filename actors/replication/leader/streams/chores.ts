@@ -9,7 +9,7 @@ import { recordDeaths } from '../../../database/decide/jobs/deaths.ts';
 import { declareIfPair, isUndeclaredPair } from '../../../database/decide/jobs/declaring.ts';
 import { measureLetters } from '../../../database/decide/jobs/measuring.ts';
 import { needsSweep, Sweep } from '../../../database/decide/jobs/sweep.ts';
-import type { ChorePorts, Journal } from '../../../database/decide/streams/journal.ts';
+import type { BackgroundTaskPorts, Journal } from '../../../database/decide/streams/journal.ts';
 import { hasGapBefore, messagesIn, rangeFor, type StreamMessage } from '../../../database/reading/reading.ts';
 import type { StreamChunk } from '../../../database/schema/chunks.ts';
 import type { GroupId } from '../../../database/schema/groupRows.ts';
@@ -22,14 +22,14 @@ import type { Core } from '../../core.ts';
 
 type Write = (journal: Journal) => void;
 /** A sweep is named by its queue's group. */
-type ChoreName = 'deaths' | 'measuring' | GroupId;
+type BackgroundTaskName = 'deaths' | 'measuring' | GroupId;
 
-export class Chores {
+export class BackgroundTasks {
   readonly #core: Core;
-  readonly #ports: ChorePorts;
+  readonly #ports: BackgroundTaskPorts;
   readonly #draft: Journal['table'];
   #hasQueues = false;
-  readonly #running = new Set<ChoreName>();
+  readonly #running = new Set<BackgroundTaskName>();
   readonly #writes: Write[] = [];
   /** The chores that go on once the log is committed up to an index. */
   #waiting: { readonly index: Index; readonly resume: () => void }[] = [];
@@ -82,7 +82,7 @@ export class Chores {
       if (needsSweep(group)) this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
   }
 
-  #start(name: ChoreName, chore: () => Task): void {
+  #start(name: BackgroundTaskName, chore: () => Task): void {
     if (this.#running.has(name)) return;
     this.#running.add(name);
     run(chore(), () => void this.#running.delete(name));

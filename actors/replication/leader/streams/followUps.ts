@@ -1,7 +1,7 @@
 /** Collects the operations that the leader adds to a batch for jobs, dead letters and expired streams (R89, R90, R47), and makes writes of them. */
 
 import type { Journal } from '../../../database/decide/streams/journal.ts';
-import { momentAt, type StreamMoment } from '../../../database/decide/streams/lifetime.ts';
+import { type DecisionContext, momentAt } from '../../../database/decide/streams/lifetime.ts';
 import { formatOfShorthand, type StreamLimits } from '../../../database/schema/limits.ts';
 import { followUpTag } from '../../../database/schema/loggedWrites.ts';
 import { type Operation, operationCodec } from '../../../database/schema/operations.ts';
@@ -27,12 +27,12 @@ type Apply = (steps: readonly Step<Operation>[], at: Lamport) => void;
 export class FollowUps implements Journal {
   readonly table: StreamTable;
   readonly limits: StreamLimits;
-  moment: StreamMoment;
+  moment: DecisionContext;
   readonly #firstAt: Lamport;
   readonly #apply: Apply;
   readonly #steps: Step<Operation>[] = [];
 
-  constructor(table: StreamTable, limits: StreamLimits, moment: StreamMoment, apply: Apply) {
+  constructor(table: StreamTable, limits: StreamLimits, moment: DecisionContext, apply: Apply) {
     this.table = table;
     this.limits = limits;
     this.moment = moment;
@@ -69,7 +69,7 @@ export function encodedWriteOf(
   submitted: Pick<Write, 'tag' | 'seen' | 'physicalSeconds'>,
   key: WriteKey | undefined,
   steps: readonly Step<Operation>[],
-  { at, now, format }: StreamMoment,
+  { at, now, format }: DecisionContext,
 ): EncodedWrite {
   const { tag, seen } = submitted;
   const physicalSeconds = now > 0 ? now / 1000 : submitted.physicalSeconds; // A search by time compares these (R75).

@@ -11,14 +11,14 @@ import { Deadlines } from '../../../database/decide/groups/deadlines.ts';
 import { decideForGroup } from '../../../database/decide/groups/decide.ts';
 import { claimBytes, expectedBytesIn } from '../../../database/decide/groups/delivery.ts';
 import { charged } from '../../../database/decide/groups/leases.ts';
-import { type Consequence, consequencesOf, logWithConsequences } from '../../../database/decide/jobs/consequences.ts';
+import { consequencesOf, type FollowUp, logWithFollowUps } from '../../../database/decide/jobs/consequences.ts';
 import { decideWithJobs } from '../../../database/decide/jobs/decide.ts';
 import { areTied, inDueOrder, recordDelayedBy } from '../../../database/decide/jobs/dueOrder.ts';
 import { markAppends } from '../../../database/decide/jobs/marking.ts';
 import { decideShortcut } from '../../../database/decide/jobs/shortcuts.ts';
 import { needsSweep } from '../../../database/decide/jobs/sweep.ts';
 import { decide, firingOf } from '../../../database/decide/streams/decide.ts';
-import { deletionOf, momentAt, type StreamMoment } from '../../../database/decide/streams/lifetime.ts';
+import { type DecisionContext, deletionOf, momentAt } from '../../../database/decide/streams/lifetime.ts';
 import { producersToForget } from '../../../database/decide/streams/producers.ts';
 import {
   type ClaimRequest,
@@ -47,7 +47,7 @@ import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
 import type { Core } from '../../core.ts';
 import type { InternalEntry } from '../internalEntry.ts';
-import { Chores } from './chores.ts';
+import { BackgroundTasks } from './chores.ts';
 import { Expirer } from './expirer.ts';
 import { encodedWriteOf, FollowUps } from './followUps.ts';
 import { Garbage } from './garbage.ts';
@@ -64,7 +64,7 @@ const maxBurstsInFlight = 2;
 
 /** A write of the leader's own. Its operation is computed once its time is known and the previous one has been applied. */
 export interface OwnWrite {
-  readonly head: (moment: StreamMoment) => Operation;
+  readonly head: (moment: DecisionContext) => Operation;
   readonly messages?: readonly Buffer[];
   /** Whether the consequences of an earlier write in the same entry have made this one needless. */
   readonly isOutdated?: () => boolean;
@@ -80,9 +80,9 @@ export class StreamWriter {
     () => this.#core.wallClock.now(),
     (lease) => this.#core.leaseHolders?.graceMsOf(lease) ?? 0,
   );
-  #chores: Chores | undefined;
+  #chores: BackgroundTasks | undefined;
   /** The consequences of the last write, which have yet to be logged. */
-  #consequences: Consequence[] = [];
+  #consequences: FollowUp[] = [];
   #wasChore = false;
   #wasDiskFull = false;
   /** The streams to which a producer has written since we last checked the number of producers. */
@@ -123,7 +123,7 @@ export class StreamWriter {
     return this.#expiry.clock;
   }
   /** Its times are 0 while the log format has no place for them. */
-  #momentAt(at: Lamport): StreamMoment {
+  #momentAt(at: Lamport): DecisionContext {
     const { wallClock, configuration } = this.#core;
     const { isLogged, clock } = this.#expiry;
     const start = Math.max(configuration.startLamport, this.plannedStart());
@@ -165,14 +165,14 @@ export class StreamWriter {
   followUps(at: Lamport): readonly EncodedWrite[] {
     return this.#consequences.length === 0 ? [] : this.#writesOf(this.#consequences.splice(0), at);
   }
-  #writesOf(consequences: readonly Consequence[], at: Lamport): EncodedWrite[] {
+  #writesOf(consequences: readonly FollowUp[], at: Lamport): EncodedWrite[] {
     const journal = new FollowUps(this.table, this.#core.streamLimits, this.#momentAt(at), this.#apply);
     for (const consequence of consequences) consequence(journal);
     return journal.writes;
   }
 
   /** Adds further leases to the first step of a claim. Each is applied at once, so that the next one goes to another stream. */
-  #grantMore(claim: ClaimRequest, steps: Step<Operation>[], moment: StreamMoment): void {
+  #grantMore(claim: ClaimRequest, steps: Step<Operation>[], moment: DecisionContext): void {
     const { table } = this;
     const first = steps[0]?.head;
     if (first?.kind !== 'position') return;
@@ -189,7 +189,7 @@ export class StreamWriter {
     }
   }
 
-  #addShortcut(request: ShortcutRequest, steps: Step<Operation>[], first: StreamMoment, limits: StreamLimits): void {
+  #addShortcut(request: ShortcutRequest, steps: Step<Operation>[], first: DecisionContext, limits: StreamLimits): void {
     const { table } = this;
     const moment = momentAt(first, table.appliedTo + 1);
     const { head, afterwards } = decideShortcut({ table, moment, limits }, request, steps);
@@ -250,13 +250,13 @@ export class StreamWriter {
     unswept[this.#sweeps++ % unswept.length]?.sweep();
     if (configuration.tableFrom === 0) return null;
     const { table } = this;
-    this.#chores ??= new Chores(this.#core, table);
+    this.#chores ??= new BackgroundTasks(this.#core, table);
     // Jobs can be cancelled or discarded only once the chores have marked them or written their letters.
     if (diskFull) return this.removalRoom.allows('leader') ? (this.#nextExpired() ?? this.#nextChore()) : null;
     // Workers could not renew their leases while the disks were full, so they get their time again (R58).
     if (this.#wasDiskFull) this.#deadlines.startAll(table.groups, clock.now());
     this.#wasDiskFull = false;
-    // Chores take turns with timers and deadlines, because either can have work for a long time.
+    // Background tasks take turns with timers and deadlines, because either can have work for a long time.
     const goesFirst = !this.#wasChore;
     this.#wasChore = false;
     return goesFirst ? (this.#nextChore() ?? this.#nextTimed()) : (this.#nextTimed() ?? this.#nextChore());
@@ -291,7 +291,7 @@ export class StreamWriter {
     const { table } = this;
     const expired = this.#expiry.takeExpired(maxOwnWrites);
     if (expired.length === 0) return null;
-    const remove: Consequence = (journal) => {
+    const remove: FollowUp = (journal) => {
       const time = journal.moment.now;
       for (const id of expired) {
         if (table.streams.plainJob(id)?.keep && table.forkCountOf(id) === 0) {
@@ -300,7 +300,7 @@ export class StreamWriter {
         }
         // A job takes its progress and its attempts with it, and those may have expired too.
         const row = table.get(id);
-        if (row) logWithConsequences(journal, [{ head: deletionOf(table, row, time), messages: [] }]);
+        if (row) logWithFollowUps(journal, [{ head: deletionOf(table, row, time), messages: [] }]);
       }
     };
     return { type: 'streams', count: expired.length, writes: (at) => this.#writesOf([remove], at) };
@@ -309,7 +309,7 @@ export class StreamWriter {
   #endOf(position: Position): OwnWrite {
     const group = this.table.groups.get(position.group) as Group;
     const stream = this.table.get(position.stream) as StreamRow;
-    const head = (moment: StreamMoment): Operation => {
+    const head = (moment: DecisionContext): Operation => {
       const ended = { kind: 'position', position: afterDeadline(group.row, position, moment) } as const;
       return charged(group, stream, position, ended, position.lease?.size ?? 0, moment);
     };

@@ -18,7 +18,7 @@ import { all, run, type Task, wait } from '../../../protocol/task.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { Core } from '../../core.ts';
 import type { OwnWrite, StreamWriter } from '../streams/streamWriter.ts';
-import type { Errand } from './errand.ts';
+import type { AppendTask } from './errand.ts';
 
 const maxWritesInEntry = 1_000;
 const readsAtOnce = 16;
@@ -34,11 +34,11 @@ export interface Survey {
 export class Copier {
   readonly #core: Core;
   readonly #writer: StreamWriter;
-  readonly #errand: Errand;
+  readonly #errand: AppendTask;
   /** The names among which the survey has found streams. */
   #names: NameRange | null = null;
 
-  constructor(core: Core, writer: StreamWriter, errand: Errand) {
+  constructor(core: Core, writer: StreamWriter, errand: AppendTask) {
     this.#core = core;
     this.#writer = writer;
     this.#errand = errand;

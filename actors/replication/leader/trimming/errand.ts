@@ -8,7 +8,7 @@ import { tell } from '../../../runtime/system.ts';
 import type { Core } from '../../core.ts';
 import type { InternalEntry } from '../internalEntry.ts';
 
-export class Errand {
+export class AppendTask {
   readonly #core: Core;
   #resume: (() => void) | undefined;
   #entry: (() => InternalEntry) | undefined;
@@ -16,7 +16,7 @@ export class Errand {
   #isInTurn = false;
 
   /** The task begins once the log is committed up to its present end. */
-  constructor(core: Core, task: (errand: Errand) => Task) {
+  constructor(core: Core, task: (errand: AppendTask) => Task) {
     this.#core = core;
     this.#awaited = core.log.last.index;
     this.#resume = () => run(task(this), () => this.#wake());

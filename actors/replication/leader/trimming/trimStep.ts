@@ -17,7 +17,7 @@ import type { InternalEntry } from '../internalEntry.ts';
 import type { Garbage } from '../streams/garbage.ts';
 import type { StreamWriter } from '../streams/streamWriter.ts';
 import { Copier, type Survey } from './copier.ts';
-import { Errand } from './errand.ts';
+import { AppendTask } from './errand.ts';
 
 /** A step plans with this share of the spare room. Clients write meanwhile, and the nodes of a local cluster share one disk. */
 const shareOfRoom = 1 / 4;
@@ -48,7 +48,7 @@ export class TrimStep {
   outcome: Plan | BlockedTrim | undefined;
   readonly #core: Core;
   readonly #goal: Start;
-  readonly #errand: Errand;
+  readonly #errand: AppendTask;
   readonly #copier: Copier;
   readonly #garbage: Garbage;
   #floor = Number.NEGATIVE_INFINITY;
@@ -59,7 +59,7 @@ export class TrimStep {
     this.#goal = goal;
     this.#garbage = writer.garbage;
     // An errand first waits for the log's end, where a stream may just have become a kept one.
-    this.#errand = new Errand(core, () => this.#run(isOptional));
+    this.#errand = new AppendTask(core, () => this.#run(isOptional));
     this.#copier = new Copier(core, writer, this.#errand);
     if (core.configuration.tableFrom === 0) this.outcome = this.#atOnce();
   }

@@ -2,14 +2,14 @@
  * A simulated opening of a shared folder (R105). It stands in for the threads, the lock and the presence of server/embedded/, and
  * wires the production code for leases as they do:
  *
- *   application --LeaseReports--> its thread, which has the Holdings --at most every 100 ms--> the LeaseKeeper of the node
+ *   application --LeaseReports--> its thread, which has the HeldLeases --at most every 100 ms--> the LeaseKeeper of the node
  *
  * The application and the thread are simulated processes of their own, so a breakpoint stops only the first. The node is a third one.
  */
 import { connectIn } from '../../../../client/session/full.ts';
 import type { Log } from '../../../../client/types.ts';
 import type { LeaseHost, StartWorkers } from '../../../../client/workers/plan.ts';
-import { Holdings, type LeaseReport } from '../../../../server/embedded/holdings.ts';
+import { HeldLeases, type LeaseReport } from '../../../../server/embedded/holdings.ts';
 import { LeaseKeeper, type OpeningWatcher } from '../../../../server/embedded/leaseKeeper.ts';
 import { LeaseReports } from '../../../../server/embedded/leaseReports.ts';
 import { untilWritable } from '../../../../server/writable.ts';
@@ -35,14 +35,14 @@ export type Stage = 'starting' | 'serving';
 export interface Folder extends World {
   readonly rules: LeaseRules;
   /** All that there have ever been, by their ids. */
-  readonly openings: Map<string, Opening>;
+  readonly openings: Map<string, EmbeddedInstance>;
   readonly stopNotes: Set<string>;
   /** The opening that has the lock. */
-  owner: Opening | undefined;
-  tookOver(owner: Opening, stage: Stage): void;
+  owner: EmbeddedInstance | undefined;
+  tookOver(owner: EmbeddedInstance, stage: Stage): void;
 }
 
-export class Opening implements Holder {
+export class EmbeddedInstance implements Holder {
   readonly id: string;
   readonly app: AppProcess;
   /** Whether it has been asked to stop. */
@@ -54,24 +54,24 @@ export class Opening implements Holder {
   readonly #folder: Folder;
   readonly #workerName: string;
   readonly #thread: Host;
-  readonly #holdings = new Holdings();
+  readonly #holdings = new HeldLeases();
   readonly #reports: LeaseReports;
   /** The node that watches this opening. */
-  #watchedBy: { readonly owner: Opening; readonly watcher: OpeningWatcher } | undefined;
+  #watchedBy: { readonly owner: EmbeddedInstance; readonly watcher: OpeningWatcher } | undefined;
   #reporting: 'idle' | 'resting' | 'due' = 'idle';
   /** This opening's own node, which `#serves` guests once its keeper has started. */
   #node: SimulatedProcess | undefined;
   #serves = false;
   #isLeaving = false;
   /** The owner as the thread knows it, and the last one that the application has heard of. */
-  #visited: Opening | undefined;
-  #reached: Opening | undefined;
+  #visited: EmbeddedInstance | undefined;
+  #reached: EmbeddedInstance | undefined;
   #main: (() => void) | undefined;
   /** How many faults keep each process paused. */
   readonly #pauses = new Map<SimulatedProcess, number>();
 
   /** `main` runs in the application once the node can be reached. */
-  constructor(folder: Folder, machine: Machine, workerName: string, main: (opening: Opening) => void) {
+  constructor(folder: Folder, machine: Machine, workerName: string, main: (opening: EmbeddedInstance) => void) {
     this.id = `${idPrefix}${folder.openings.size + 1}~`;
     this.app = machine.start(() => {});
     this.#folder = folder;
@@ -128,7 +128,7 @@ export class Opening implements Holder {
     return connectIn(this.app.runtime, () => this.#workerName, hosting, { locate, isEmbedded: true })(url, { notice });
   }
 
-  #hearOf(owner: Opening): void {
+  #hearOf(owner: EmbeddedInstance): void {
     if (this.#reached) this.#reports.noteMove(owner.id);
     this.#reached = owner;
     this.#main?.();
@@ -167,7 +167,7 @@ export class Opening implements Holder {
     });
   }
 
-  #announce(owner: Opening): void {
+  #announce(owner: EmbeddedInstance): void {
     this.#post(this.app.host.process, () => this.#hearOf(owner));
   }
 
@@ -194,10 +194,10 @@ export class Opening implements Holder {
     if (!this.#watchedBy) return;
     const { owner, watcher } = this.#watchedBy;
     const { text } = this.#holdings;
-    this.#post(owner.#node, () => watcher.hear(Holdings.parse(text)));
+    this.#post(owner.#node, () => watcher.hear(HeldLeases.parse(text)));
   }
 
-  #beWatched(owner: Opening, watcher: OpeningWatcher): void {
+  #beWatched(owner: EmbeddedInstance, watcher: OpeningWatcher): void {
     if (!this.isAlive) return this.#post(owner.#node, watcher.gone);
     this.#watchedBy = { owner, watcher };
     if (owner === this) watcher.hear(this.#holdings);
@@ -217,7 +217,7 @@ export class Opening implements Holder {
         setTimeout: (callback, ms) => node().clock.setTimeout(callback, ms),
         clearTimeout: (timer) => node().clock.clearTimeout(timer),
       },
-      watch: (id, watcher) => (folder.openings.get(id) as Opening).#beWatched(this, watcher),
+      watch: (id, watcher) => (folder.openings.get(id) as EmbeddedInstance).#beWatched(this, watcher),
       wasStopping: (id) => folder.stopNotes.has(id),
       livesOn: () => false,
       forget: (id) => folder.stopNotes.delete(id),

@@ -19,7 +19,7 @@ import { type LibraryOptions, type LibraryResult, resultOf } from '../result.ts'
 import { Host } from '../scheduler.ts';
 import { Application, unlessBug, workerNames } from './application.ts';
 import { LeaseRules, type Terms, tickMs } from './leaseRules.ts';
-import { type Folder, idPrefix, nodeId, Opening, type Stage } from './opening.ts';
+import { EmbeddedInstance, type Folder, idPrefix, nodeId, type Stage } from './opening.ts';
 
 /** The work has begun by then. */
 const startMs = 1_500;
@@ -33,9 +33,9 @@ export class EmbeddedRun implements Folder {
   readonly nodes: Nodes;
   readonly journal: Journal;
   readonly rules: LeaseRules;
-  readonly openings = new Map<string, Opening>();
+  readonly openings = new Map<string, EmbeddedInstance>();
   readonly stopNotes = new Set<string>();
-  owner: Opening | undefined;
+  owner: EmbeddedInstance | undefined;
   readonly #options: LibraryOptions;
   readonly #plan: Plan;
   readonly #root: SeededRandom;
@@ -46,9 +46,9 @@ export class EmbeddedRun implements Folder {
   readonly #supervisor: Host;
   readonly #faults: Map<EmbeddedFaultName, number>;
   /** The open client of each opening. */
-  readonly #clients = new Map<Opening, Log<string>>();
+  readonly #clients = new Map<EmbeddedInstance, Log<string>>();
   /** Each of these machines runs one opening at a time, except while a closing one overlaps with the next. */
-  readonly #places = new Map<Machine, Opening>();
+  readonly #places = new Map<Machine, EmbeddedInstance>();
   #outsider: AppProcess | undefined;
   /** The faults that wait for their moment. */
   #hitsTakeoverAt: Stage | undefined;
@@ -149,17 +149,17 @@ export class EmbeddedRun implements Folder {
 
   #open(machine: Machine): void {
     const name = this.#random.chance(0.8) ? workerNames[0] : workerNames[1];
-    this.#places.set(machine, new Opening(this, machine, name, (opening) => this.#startClient(opening)));
+    this.#places.set(machine, new EmbeddedInstance(this, machine, name, (opening) => this.#startClient(opening)));
   }
 
-  #startClient(opening: Opening): void {
+  #startClient(opening: EmbeddedInstance): void {
     const log = opening.connect();
     this.#clients.set(opening, log);
     this.#application.run(opening.app, log, () => this.#clients.get(opening) === log);
   }
 
   /** Call it in the application. Resolves with false if the opening has no client that is open. */
-  async #closeClient(opening: Opening): Promise<boolean> {
+  async #closeClient(opening: EmbeddedInstance): Promise<boolean> {
     const log = this.#clients.get(opening);
     this.#clients.delete(opening);
     await log?.close({ timeoutMs: this.#random.pick([0, 200, 2000]) });
@@ -167,14 +167,14 @@ export class EmbeddedRun implements Folder {
   }
 
   /** Sometimes that takes so long that no opening is left meanwhile. */
-  #replace(opening: Opening): void {
+  #replace(opening: EmbeddedInstance): void {
     const { machine } = opening.app;
     if (this.#places.get(machine) !== opening) return;
     this.#places.delete(machine);
     this.#supervisor.setTimer(this.#random.between(10, this.#random.pick([300, 3000])), () => this.#open(machine));
   }
 
-  #kill(opening: Opening): void {
+  #kill(opening: EmbeddedInstance): void {
     opening.end();
     this.#replace(opening);
   }
@@ -222,7 +222,7 @@ export class EmbeddedRun implements Folder {
   }
 
   /** Each returns what it did. */
-  readonly #strikes: Readonly<Record<EmbeddedFaultName, (victim: Opening) => string>> = {
+  readonly #strikes: Readonly<Record<EmbeddedFaultName, (victim: EmbeddedInstance) => string>> = {
     openingKill: (victim) => {
       const outsider = this.#outsider as AppProcess;
       if (this.#random.chance(0.2)) {
@@ -324,7 +324,7 @@ export class EmbeddedRun implements Folder {
     this.#hitsTakeoverAt = this.#random.pick(['starting', 'serving', 'serving']);
   }
 
-  tookOver(owner: Opening, stage: Stage): void {
+  tookOver(owner: EmbeddedInstance, stage: Stage): void {
     const random = this.#random;
     if (stage === 'serving' && this.journal.now > startMs) this.journal.counts.takeovers++;
     if (stage !== this.#hitsTakeoverAt) return;
