@@ -164,8 +164,8 @@ function importsOfInternals(file: string, source: string): string[] {
 
 const inDatabase = (...names: string[]): string[] => names.map((name) => `actors/database/${name}.ts`);
 const slots = [
-  'actors/database/table/slots/',
-  ...inDatabase('schema/slotOperations', 'schema/shorthand', 'schema/slotShape', 'table/slotChanges'),
+  'actors/database/table/packed/',
+  ...inDatabase('schema/bulkOperations', 'schema/folding', 'schema/packedJob', 'table/packedJobChanges'),
 ];
 const streamTable = inDatabase('table/streams/streamMap', 'table/streams/draftStreams', 'table/table');
 const logReaders = inDatabase('schema/operations', 'schema/loggedWrites', 'reading/segmentIndex', 'reading/entries');
@@ -175,9 +175,9 @@ const followUps = 'actors/replication/leader/streams/followUps.ts';
  * streams through `StreamMap`, leases through `Group`, and logged operations through `LoggedWrite.steps`, and so cannot miss a slot.
  */
 const secrets: readonly { readonly of: string; readonly knownTo: readonly string[] }[] = [
-  { of: 'actors/database/schema/slotOperations.ts', knownTo: [...slots, ...logReaders, ...inDatabase('table/table')] },
+  { of: 'actors/database/schema/bulkOperations.ts', knownTo: [...slots, ...logReaders, ...inDatabase('table/table')] },
   {
-    of: 'actors/database/schema/shorthand.ts',
+    of: 'actors/database/schema/folding.ts',
     knownTo: [...slots, ...inDatabase('schema/loggedWrites', 'table/table'), followUps],
   },
   ...slots.map((of) => ({
@@ -339,9 +339,9 @@ Arrows('keep slots and shorthand to the table and the readers of the log', () =>
     [],
   );
   const planted =
-    "import { PackedJobs } from '../actors/database/table/slots/slots.ts';\nconst [first] = write.storedSteps;";
+    "import { PackedJobs } from '../actors/database/table/packed/packedJobs.ts';\nconst [first] = write.storedSteps;";
   assert.equal(leaksOfSecrets('http/x.ts', planted), [
-    'http/x.ts must not import actors/database/table/slots/slots.ts',
+    'http/x.ts must not import actors/database/table/packed/packedJobs.ts',
     'http/x.ts must not use storedSteps',
   ]);
 });

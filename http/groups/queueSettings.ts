@@ -1,6 +1,6 @@
 /** Shows the settings of a queue. Pure. */
 import type { GroupRow } from '../../actors/database/schema/groupRows.ts';
-import type { QueueSettings } from '../../actors/database/schema/jobMarks.ts';
+import type { QueueSettings } from '../../actors/database/schema/jobMetadata.ts';
 import type { queue } from '../api/queues.ts';
 import type { TypeOf } from '../schema/shapes.ts';
 

@@ -1,6 +1,6 @@
 /** Which jobs a call on many jobs is about, and the cursor that leads from one of its steps to the next. Pure. */
 import { crc32 } from 'node:zlib';
-import type { JobState } from '../../actors/database/schema/jobMarks.ts';
+import type { JobState } from '../../actors/database/schema/jobMetadata.ts';
 import type { ActionRequest } from '../../actors/database/schema/jobRequests.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { objectIn } from '../../actors/protocol/formats/json.ts';

@@ -8,7 +8,7 @@
 
 import { type JobRow, statusOf } from '../../actors/database/reading/jobState.ts';
 import { lastOffsetOf, type StreamChunk } from '../../actors/database/schema/chunks.ts';
-import { isOpen } from '../../actors/database/schema/jobMarks.ts';
+import { isOpen } from '../../actors/database/schema/jobMetadata.ts';
 import type { StreamId } from '../../actors/database/schema/rows.ts';
 import { recordToFind } from '../api/jobs.ts';
 import type { Edge } from '../edge.ts';

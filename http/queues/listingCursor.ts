@@ -1,6 +1,6 @@
 /** The filters of a listing of jobs, and the cursor that leads from one of its pages to the next. Pure. */
 
-import type { JobState } from '../../actors/database/schema/jobMarks.ts';
+import type { JobState } from '../../actors/database/schema/jobMetadata.ts';
 import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { objectIn } from '../../actors/protocol/formats/json.ts';

@@ -1,7 +1,7 @@
 /** `POST /v1/queues/NAME/outcomes`: a read that waits until some of many jobs have finished. */
 
 import { outcomeIn } from '../../actors/database/reading/jobMessages.ts';
-import { isOpen } from '../../actors/database/schema/jobMarks.ts';
+import { isOpen } from '../../actors/database/schema/jobMetadata.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { ReadQuery } from '../api/common.ts';
 import type { outcome as outcomeShape } from '../api/jobStatus.ts';

@@ -14,7 +14,7 @@ import {
 } from '../../actors/database/reading/jobMessages.ts';
 import { asJob, type JobRow, type JobStatus, statusOf, tenantOf } from '../../actors/database/reading/jobState.ts';
 import type { StreamMessage } from '../../actors/database/reading/reading.ts';
-import { isOpen } from '../../actors/database/schema/jobMarks.ts';
+import { isOpen } from '../../actors/database/schema/jobMetadata.ts';
 import { siblingOf } from '../../actors/database/schema/jobNames.ts';
 import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';

@@ -14,7 +14,7 @@ import { openingOf } from '../../actors/database/schema/holders.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { Clock, LeaseHolders } from '../../actors/ports.ts';
 import { endLeases, leasesIn, mayHaveLease } from './goneLeases.ts';
-import type { HeldLeases } from './holdings.ts';
+import type { HeldLeases } from './heldLeases.ts';
 
 export interface OpeningWatcher {
   hear(holdings: HeldLeases): void;

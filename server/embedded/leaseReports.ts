@@ -4,7 +4,7 @@
  */
 import { holderName } from '../../actors/database/schema/holders.ts';
 import type { LeaseHost, Runtime } from '../../client/host.ts';
-import type { LeaseReport } from './holdings.ts';
+import type { LeaseReport } from './heldLeases.ts';
 
 /** After this time with a new node, the answers of the old one have been read. */
 const catchUpMs = 500;

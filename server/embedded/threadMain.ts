@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Keep } from '../../actors/protocol/membership/changes.ts';
 import { answerCalls, notify } from '../thread/answerCalls.ts';
 import type { Access } from './access.ts';
-import type { LeaseReport } from './holdings.ts';
+import { EmbeddedInstance } from './embeddedInstance.ts';
+import type { LeaseReport } from './heldLeases.ts';
 import { Loopback } from './loopback.ts';
 import type { Place } from './nodeConfig.ts';
-import { EmbeddedInstance } from './opening.ts';
 import type { Obstacle } from './owner.ts';
 
 /** A stuck disk must not block `close()`. */

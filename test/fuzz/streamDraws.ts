@@ -5,7 +5,7 @@ import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.
 import { holdScopes } from '../../actors/database/schema/groupLimits.ts';
 import { controlActions } from '../../actors/database/schema/groupRequests.ts';
 import { crashError, groupLimits, sharings } from '../../actors/database/schema/groupRows.ts';
-import { jobStates, storedStates } from '../../actors/database/schema/jobMarks.ts';
+import { jobStates, storedStates } from '../../actors/database/schema/jobMetadata.ts';
 import { jobActions } from '../../actors/database/schema/jobRequests.ts';
 import { maxTextBytes } from '../../actors/database/schema/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../actors/database/schema/operations.ts';

@@ -1,6 +1,7 @@
 /** A stream table with the leader's decisions around it. Every write goes through both encodings, as it does in a node. */
 
 import { decide } from '../../actors/database/decide/streams/decide.ts';
+import { expand, fold } from '../../actors/database/schema/folding.ts';
 import type { GroupRequest } from '../../actors/database/schema/groupRequests.ts';
 import {
   formatOfShorthand,
@@ -17,7 +18,6 @@ import {
   requestCodec,
   type StreamRequest,
 } from '../../actors/database/schema/requests.ts';
-import { expand, fold } from '../../actors/database/schema/shorthand.ts';
 import type { Step } from '../../actors/database/schema/steps.ts';
 import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import { StreamTable } from '../../actors/database/table/table.ts';

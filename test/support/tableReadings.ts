@@ -1,7 +1,7 @@
 /** All that can be read from a committed stream table. A table with slots must read exactly like one without (R96). */
 import { isDeepStrictEqual } from 'node:util';
 import { countsOf, recordsIn, statusOf } from '../../actors/database/reading/jobState.ts';
-import { storedStates } from '../../actors/database/schema/jobMarks.ts';
+import { storedStates } from '../../actors/database/schema/jobMetadata.ts';
 import { streamSizes } from '../../actors/database/schema/limits.ts';
 import { Checkpoint } from '../../actors/database/table/checkpoint.ts';
 import { nextAfter, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';

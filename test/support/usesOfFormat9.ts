@@ -1,9 +1,9 @@
 /** Tells from a node's files which features of log format 9 were really used. No answer of a node shows that, because they only save work. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isBulkOperation } from '../../actors/database/schema/bulkOperations.ts';
 import { openingOf } from '../../actors/database/schema/holders.ts';
 import { type LoggedWrite, writesIn } from '../../actors/database/schema/loggedWrites.ts';
-import { isBulkOperation } from '../../actors/database/schema/slotOperations.ts';
 import { decodeFrameBatch, findFrames } from '../../actors/protocol/formats/record.ts';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 

@@ -1,9 +1,9 @@
 /** Decodes the writes that a stream index has located, and groups those that lie close enough together to share a read. */
 import { crc32 } from 'node:zlib';
 import { ByteReader } from '../../protocol/formats/bytes.ts';
+import { chunkAfter } from '../schema/bulkOperations.ts';
 import { decodeChunks, type StreamChunk } from '../schema/chunks.ts';
 import { operationCodec } from '../schema/operations.ts';
-import { chunkAfter } from '../schema/slotOperations.ts';
 import type { Entry } from './segmentIndex.ts';
 
 export const endOf = ({ fileOffset, bytes }: Entry): number => fileOffset + bytes;

@@ -7,7 +7,7 @@
 import type { Lamport } from '../../protocol/epoch.ts';
 import { type FinishLimits, finishOf } from '../schema/finish.ts';
 import type { DecisionTime } from '../schema/groupRows.ts';
-import { maxRaises, type QueueSettings, type Raise } from '../schema/jobMarks.ts';
+import { maxRaises, type QueueSettings, type Raise } from '../schema/jobMetadata.ts';
 import { folderOf, queueNameOf } from '../schema/jobNames.ts';
 import { formatOfQueueCleanup } from '../schema/limits.ts';
 import type { StreamRow } from '../schema/rows.ts';

@@ -2,7 +2,7 @@
 
 import { deadLettersOf, type Point, type Position } from '../schema/groupRows.ts';
 import { workerOf } from '../schema/holders.ts';
-import { isOpen, type JobMetadata, type StoredState } from '../schema/jobMarks.ts';
+import { isOpen, type JobMetadata, type StoredState } from '../schema/jobMetadata.ts';
 import { type JobState, lastPartOf, ownTimer, prefixOf, queueNameOf } from '../schema/jobNames.ts';
 import type { StreamLimits } from '../schema/limits.ts';
 import type { StreamId, StreamRow } from '../schema/rows.ts';

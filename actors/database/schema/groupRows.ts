@@ -3,7 +3,7 @@
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
 import { isLimit, type Limits, noLimit, readLimit, writeLimit } from './groupLimits.ts';
-import { type QueueSettings, readQueueSettings, writeQueueSettings } from './jobMarks.ts';
+import { type QueueSettings, readQueueSettings, writeQueueSettings } from './jobMetadata.ts';
 import { readOptional, readText, type StreamId, writeOptional, writeText } from './rows.ts';
 
 /** Like a stream's id, a group's id is the time of its creation. */

@@ -7,9 +7,9 @@
 import type { Lamport } from '../../protocol/epoch.ts';
 import { varintBytes } from '../../protocol/formats/bytes.ts';
 import type { Write, WriteTag } from '../../protocol/formats/write.ts';
+import { isBulkOperation } from './bulkOperations.ts';
+import { expand, stepOfJob } from './folding.ts';
 import { type LoggedOperation, type Operation, operationCodec } from './operations.ts';
-import { expand, stepOfJob } from './shorthand.ts';
-import { isBulkOperation } from './slotOperations.ts';
 import type { Step } from './steps.ts';
 
 /** What the leader has logged for a write and, if it has them at hand, the operations that this stands for. */

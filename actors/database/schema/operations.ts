@@ -9,6 +9,7 @@
 
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { type BulkOperation, bulkOperationCodecs } from './bulkOperations.ts';
 import { type Erasures, readErasures, writeErasures } from './erasures.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
 import { readWindow, type WindowRow, writeWindow } from './groupLimits.ts';
@@ -23,7 +24,7 @@ import {
   writePoint,
   writePosition,
 } from './groupRows.ts';
-import { type JobMetadata, readMark, writeMark } from './jobMarks.ts';
+import { type JobMetadata, readMark, writeMark } from './jobMetadata.ts';
 import { type GroupsSummary, readLettersRow, writeLettersRow } from './letters.ts';
 import {
   type Copy,
@@ -55,7 +56,6 @@ import {
   writeSettings,
   writeText,
 } from './rows.ts';
-import { type BulkOperation, bulkOperationCodecs } from './slotOperations.ts';
 import { StepCodec } from './steps.ts';
 import {
   noTimers,

@@ -10,7 +10,7 @@ import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
 import type { Packing } from '../collections/packedMap.ts';
 import { readFinish, writeFinish } from './finish.ts';
 import { type Position, readPoint, readPosition, startOf, writePoint, writePosition } from './groupRows.ts';
-import { codeOf, readMarkFields, type StoredState, stateOfCode, storedStates, writeMarkFields } from './jobMarks.ts';
+import { codeOf, readMarkFields, type StoredState, stateOfCode, storedStates, writeMarkFields } from './jobMetadata.ts';
 import {
   isUsual,
   type ProducerRow,

@@ -8,7 +8,7 @@
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
 import type { Finish } from './finish.ts';
-import type { JobMetadata } from './jobMarks.ts';
+import type { JobMetadata } from './jobMetadata.ts';
 import { maxTextBytes } from './limits.ts';
 
 export type StreamId = Lamport;

@@ -26,9 +26,9 @@ import {
   writeText,
 } from '../schema/rows.ts';
 import type { GroupImage } from './groups/group.ts';
-import type { LaneImage } from './groups/lane.ts';
-import { Block, bytesPerPlace } from './slots/block.ts';
-import type { PackedQueueImage } from './slots/queueSlots.ts';
+import type { LaneImage } from './groups/tenantQueue.ts';
+import { Block, bytesPerPlace } from './packed/block.ts';
+import type { PackedQueueImage } from './packed/packedQueue.ts';
 import type { TableImage } from './table.ts';
 
 export const imageLayout = 5;

@@ -16,10 +16,12 @@
 import type { Lamport } from '../../protocol/epoch.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
 import type { PackedMap, Snapshot, SortedMap } from '../collections/packedMap.ts';
+import { type BulkOperation, isBulkOperation } from '../schema/bulkOperations.ts';
 import { type Erasures, withErasure } from '../schema/erasures.ts';
 import { finishOf } from '../schema/finish.ts';
+import { jobCountOf, stepOfJob, timesPerJobOf } from '../schema/folding.ts';
 import type { PositionOperation } from '../schema/groupOperations.ts';
-import type { JobMetadata } from '../schema/jobMarks.ts';
+import type { JobMetadata } from '../schema/jobMetadata.ts';
 import { type StreamSizes, streamSizes } from '../schema/limits.ts';
 import type {
   AppendOperation,
@@ -39,15 +41,13 @@ import {
   unsettledBytesOf,
   withMark,
 } from '../schema/rows.ts';
-import { jobCountOf, stepOfJob, timesPerJobOf } from '../schema/shorthand.ts';
-import { type BulkOperation, isBulkOperation } from '../schema/slotOperations.ts';
 import type { Step } from '../schema/steps.ts';
 import { type Timer, type TimersImage, TimerTable } from '../schema/timers.ts';
 import type { GroupImage } from './groups/group.ts';
 import { GroupTable } from './groups/table.ts';
 import { Activity } from './jobs/activity.ts';
 import { type JobsImage, JobTable, rowAt } from './jobs/table.ts';
-import { PackedJobChanges } from './slotChanges.ts';
+import { PackedJobChanges } from './packedJobChanges.ts';
 import { copyAheadOf, copyOverheadOf } from './space.ts';
 import { emptyRow, rowAfter } from './streams/appending.ts';
 import { DraftStreams } from './streams/draftStreams.ts';

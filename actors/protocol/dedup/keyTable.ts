@@ -15,9 +15,9 @@
 import type { Epoch, Index } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
 import { type FirstTry, isTriedBefore } from '../formats/frames.ts';
+import { KeyDigests } from './keyDigests.ts';
 import { type CheckpointedBatch, type KeysMemory, keysOf, type LogPlace } from './keyedWrites.ts';
 import { type HashSeed, KeyHash } from './keyHash.ts';
-import { KeyDigests } from './keyMarks.ts';
 import { type Keys, type Span, spanOf, spansOf } from './keys.ts';
 import { type BatchMarks, checkpointAt, wholeAt, wordsOfBatch, wordsOfMark } from './packedMarks.ts';
 

@@ -3,7 +3,7 @@
 import type { PackedMap } from '../../../actors/database/collections/packedMap.ts';
 import { isActive, queueNamed } from '../../../actors/database/reading/jobState.ts';
 import { deadLettersOf } from '../../../actors/database/schema/groupRows.ts';
-import { storedStates } from '../../../actors/database/schema/jobMarks.ts';
+import { storedStates } from '../../../actors/database/schema/jobMetadata.ts';
 import { prefixOf, queueNameOf, queueNamePattern } from '../../../actors/database/schema/jobNames.ts';
 import type { Timer } from '../../../actors/database/schema/timers.ts';
 import { copyOverheadOf } from '../../../actors/database/table/space.ts';

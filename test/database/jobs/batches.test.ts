@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { BatchReply } from '../../../actors/database/decide/jobs/batches.ts';
-import { consequencesOf, logWithFollowUps } from '../../../actors/database/decide/jobs/consequences.ts';
 import { decideWithJobs } from '../../../actors/database/decide/jobs/decide.ts';
+import { consequencesOf, logWithFollowUps } from '../../../actors/database/decide/jobs/followUps.ts';
 import { firingOf } from '../../../actors/database/decide/streams/decide.ts';
 import type { Journal } from '../../../actors/database/decide/streams/journal.ts';
 import { countsOf } from '../../../actors/database/reading/jobState.ts';

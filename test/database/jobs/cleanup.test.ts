@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { raisedLimits, withLimits } from '../../../actors/database/reading/jobCleanup.ts';
-import { maxRaises, type QueueSettings } from '../../../actors/database/schema/jobMarks.ts';
+import { maxRaises, type QueueSettings } from '../../../actors/database/schema/jobMetadata.ts';
 import { keptAppend } from '../../../actors/database/schema/requests.ts';
 import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
 import { jobSteps, QueueWorld, step } from '../../simulation/jobs/queueWorld.ts';

@@ -5,8 +5,8 @@
 
 import type { Core } from '../../../actors/replication/core.ts';
 import type { OwnWrite, StreamWriter } from '../../../actors/replication/leader/streams/streamWriter.ts';
+import type { AppendTask } from '../../../actors/replication/leader/trimming/appendTask.ts';
 import * as real from '../../../actors/replication/leader/trimming/copier.ts';
-import type { AppendTask } from '../../../actors/replication/leader/trimming/errand.ts';
 
 export * from '../../../actors/replication/leader/trimming/copier.ts';
 

@@ -17,7 +17,7 @@ export interface Mutant {
 
 const built = fileURLToPath(new URL('../../../', import.meta.url));
 /** The simulated opening stands in for a module of the product. */
-const affected = /^(actors|http|client|server\/embedded)\/|\/library\/embedded\/opening\.js$/;
+const affected = /^(actors|http|client|server\/embedded)\/|\/library\/embedded\/embeddedInstance\.js$/;
 /** The compiler puts each import on one line. */
 const relativeImport = /^((?:import|export) (?:.* from )?)['"](\.[^'"]+)['"];/gm;
 

@@ -10,7 +10,7 @@ import {
   type Table,
   timerOf,
 } from '../../../actors/database/reading/jobState.ts';
-import { isOpen, storedStates } from '../../../actors/database/schema/jobMarks.ts';
+import { isOpen, storedStates } from '../../../actors/database/schema/jobMetadata.ts';
 import { folderOf, isOrderedFolder, siblingOf } from '../../../actors/database/schema/jobNames.ts';
 import { timersOf } from '../../../actors/database/schema/timers.ts';
 import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';

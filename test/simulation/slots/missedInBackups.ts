@@ -1,6 +1,6 @@
 /** A seeded bug: a backup skips the shorthand in the log, instead of expanding it. */
 
-import { isBulkOperation } from '../../../actors/database/schema/slotOperations.ts';
+import { isBulkOperation } from '../../../actors/database/schema/bulkOperations.ts';
 import { streamWritesOf } from '../../../actors/database/table/committed.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import * as real from '../../../http/streams/prefixReader.ts';

@@ -1,5 +1,5 @@
 /** A seeded bug: the listing of the jobs in one state reads only the rows. */
-import type { StoredState } from '../../../actors/database/schema/jobMarks.ts';
+import type { StoredState } from '../../../actors/database/schema/jobMetadata.ts';
 import { sumOfState } from '../../../actors/database/schema/packing.ts';
 import * as real from '../../../actors/database/table/streams/storedStreams.ts';
 

@@ -3,7 +3,7 @@
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { asJob, isActive, type JobRow, positionOf, timerOf } from '../../reading/jobState.ts';
 import { type DecisionTime, deadLettersOf, type Point } from '../../schema/groupRows.ts';
-import { plainMark } from '../../schema/jobMarks.ts';
+import { plainMark } from '../../schema/jobMetadata.ts';
 import { statesFor } from '../../schema/jobNames.ts';
 import type { ActionRequest } from '../../schema/jobRequests.ts';
 import type { TakenLetter } from '../../schema/letters.ts';
@@ -14,8 +14,8 @@ import type { Group } from '../../table/groups/group.ts';
 import type { StreamTable } from '../../table/table.ts';
 import { decideForGroup } from '../groups/decide.ts';
 import { firingOf } from '../streams/decide.ts';
-import { type FollowUp, logWithFollowUps } from './consequences.ts';
 import { inDueOrder } from './dueOrder.ts';
+import { type FollowUp, logWithFollowUps } from './followUps.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { recordOfLetter, recreateRecord, reopen } from './replay.ts';

@@ -7,7 +7,7 @@ import { doneOutcome, outcomeStateOf } from '../../reading/jobMessages.ts';
 import { canEndPlainly, type JobRow, jobAt, keepsJobs, queueNamed, queueOf } from '../../reading/jobState.ts';
 import type { FinishLimits } from '../../schema/finish.ts';
 import type { Lease, Receipt } from '../../schema/groupRows.ts';
-import type { QueueSettings } from '../../schema/jobMarks.ts';
+import type { QueueSettings } from '../../schema/jobMetadata.ts';
 import { folderOf } from '../../schema/jobNames.ts';
 import type { AddJobsRequest, CompleteJobsRequest } from '../../schema/jobRequests.ts';
 import type { StreamLimits } from '../../schema/limits.ts';

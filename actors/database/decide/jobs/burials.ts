@@ -8,7 +8,7 @@
 import { deadOutcome } from '../../reading/jobMessages.ts';
 import { asOpenJob, type JobRow, jobAt, keepsJobs, timerOf } from '../../reading/jobState.ts';
 import { deadLettersOf, type Point, type Position } from '../../schema/groupRows.ts';
-import { withState } from '../../schema/jobMarks.ts';
+import { withState } from '../../schema/jobMetadata.ts';
 import type { AppendOperation } from '../../schema/operations.ts';
 import { keptAppend } from '../../schema/requests.ts';
 import type { StreamRow } from '../../schema/rows.ts';
@@ -17,7 +17,7 @@ import type { Group } from '../../table/groups/group.ts';
 import { maxLetterBytes } from '../groups/deadLetters.ts';
 import { buried } from '../groups/leases.ts';
 import { appendIn, type Journal } from '../streams/journal.ts';
-import { logWithFollowUps } from './consequences.ts';
+import { logWithFollowUps } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 
 /** Whoever reads one letter, as a replay does, must read all that share its append. */

@@ -6,7 +6,7 @@ import type { FinishLimits } from '../../schema/finish.ts';
 import type { GroupOperation, GroupRefusalReason } from '../../schema/groupOperations.ts';
 import type { PutGroupRequest } from '../../schema/groupRequests.ts';
 import { type DecisionTime, deadLettersOf, type GroupRow } from '../../schema/groupRows.ts';
-import type { QueuePhase } from '../../schema/jobMarks.ts';
+import type { QueuePhase } from '../../schema/jobMetadata.ts';
 import {
   defaultKeep,
   hasCompanionSettings,

@@ -21,7 +21,7 @@ import {
 } from '../../reading/jobState.ts';
 import { type FinishLimits, finishOf } from '../../schema/finish.ts';
 import { type Point, type Position, startOf } from '../../schema/groupRows.ts';
-import { isOpen, type JobMetadata, type QueueSettings, withOutcome, withState } from '../../schema/jobMarks.ts';
+import { isOpen, type JobMetadata, type QueueSettings, withOutcome, withState } from '../../schema/jobMetadata.ts';
 import { folderOf, type OutcomeState, siblingOf } from '../../schema/jobNames.ts';
 import { noStream, type TakenLetter } from '../../schema/letters.ts';
 import { plainEnd } from '../../schema/plainJobs.ts';

@@ -5,7 +5,7 @@ import { digestOf, outcomeStateOf, textOf, withMembers } from '../../reading/job
 import { asOpenJob, type JobRow, jobAt } from '../../reading/jobState.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
 import { timeText } from '../../schema/envelopes.ts';
-import { withState } from '../../schema/jobMarks.ts';
+import { withState } from '../../schema/jobMetadata.ts';
 import { keyOf, prefixOf, streamOf } from '../../schema/jobNames.ts';
 import { hasRouting, type Routing, type StreamRow } from '../../schema/rows.ts';
 import { recordNameOf } from './letters.ts';

@@ -6,7 +6,7 @@ import type { Lamport } from '../../../protocol/epoch.ts';
 import { objectIn } from '../../../protocol/formats/json.ts';
 import { isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { isLinked, queueOf } from '../../reading/jobState.ts';
-import { isOpen, type JobMetadata, plainMark, unknownLine, withOutcome, withState } from '../../schema/jobMarks.ts';
+import { isOpen, type JobMetadata, plainMark, unknownLine, withOutcome, withState } from '../../schema/jobMetadata.ts';
 import { folderOf, ownTimer, siblingOf } from '../../schema/jobNames.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
 import type { StreamRow } from '../../schema/rows.ts';

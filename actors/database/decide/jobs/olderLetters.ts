@@ -6,7 +6,7 @@ import { contentsOf, deadOutcome, isWake, textOf } from '../../reading/jobMessag
 import { asJob, type JobRow, positionOf, timerOf } from '../../reading/jobState.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
 import type { Point } from '../../schema/groupRows.ts';
-import { isOpen, type QueueSettings, withOutcome } from '../../schema/jobMarks.ts';
+import { isOpen, type QueueSettings, withOutcome } from '../../schema/jobMetadata.ts';
 import { noStream } from '../../schema/letters.ts';
 import type { StreamId } from '../../schema/rows.ts';
 import type { StreamTable } from '../../table/table.ts';

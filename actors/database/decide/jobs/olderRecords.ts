@@ -4,7 +4,7 @@ import type { Task } from '../../../protocol/task.ts';
 import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { digestOf, isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { type JobRow, stateOf, timerOf } from '../../reading/jobState.ts';
-import { type JobMetadata, plainMark, unknownLine } from '../../schema/jobMarks.ts';
+import { type JobMetadata, plainMark, unknownLine } from '../../schema/jobMetadata.ts';
 import { lastPartOf, type OutcomeState, siblingOf, streamOf } from '../../schema/jobNames.ts';
 import { maxTextBytes } from '../../schema/limits.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';

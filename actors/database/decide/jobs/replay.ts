@@ -4,7 +4,7 @@ import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { asJob, type JobRow, type Table } from '../../reading/jobState.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
 import type { Point } from '../../schema/groupRows.ts';
-import { plainMark } from '../../schema/jobMarks.ts';
+import { plainMark } from '../../schema/jobMetadata.ts';
 import { folderOf, keyOf } from '../../schema/jobNames.ts';
 import type { TakenLetter } from '../../schema/letters.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';

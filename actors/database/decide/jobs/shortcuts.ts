@@ -9,14 +9,14 @@ import { isActive, queueOf } from '../../reading/jobState.ts';
 import { offsetText } from '../../schema/envelopes.ts';
 import type { PassRequest, ShortcutRequest, TakeRequest } from '../../schema/groupRequests.ts';
 import { covers, startOf } from '../../schema/groupRows.ts';
-import { plainMark } from '../../schema/jobMarks.ts';
+import { plainMark } from '../../schema/jobMetadata.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
 import { keptAppend } from '../../schema/requests.ts';
 import type { Step } from '../../schema/steps.ts';
 import type { Group } from '../../table/groups/group.ts';
 import { leaseOn } from '../groups/leases.ts';
 import { appendIn, type Journal } from '../streams/journal.ts';
-import { logWithFollowUps } from './consequences.ts';
+import { logWithFollowUps } from './followUps.ts';
 
 export interface Shortcut {
   readonly head: Operation;

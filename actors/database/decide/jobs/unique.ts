@@ -14,8 +14,8 @@ import type { StreamTable } from '../../table/table.ts';
 import { roomIn } from '../groups/room.ts';
 import { decide, refusal } from '../streams/decide.ts';
 import type { DecisionContext } from '../streams/lifetime.ts';
-import type { FollowUp } from './consequences.ts';
 import { declarationOf } from './declaring.ts';
+import type { FollowUp } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { markOfNewJob } from './marking.ts';
 

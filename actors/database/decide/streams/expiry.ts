@@ -9,7 +9,7 @@
 import { Heap } from '../../collections/heap.ts';
 import { canCountJobs, limitsOf, queueOfRecord, raisedLimits } from '../../reading/jobCleanup.ts';
 import { type FinishLimits, finishGraceMs } from '../../schema/finish.ts';
-import { isOpen } from '../../schema/jobMarks.ts';
+import { isOpen } from '../../schema/jobMetadata.ts';
 import { formatOfSharedLeases } from '../../schema/limits.ts';
 import type { Stream } from '../../schema/packing.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';

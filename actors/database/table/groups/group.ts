@@ -38,9 +38,9 @@ import { defaultPriority, type Routing, type StreamId, type StreamRow } from '..
 import { type NameRange, nextAfter, type PlainJob, rangeBelow, type StreamMap } from '../streams/streamMap.ts';
 import { Backlog } from './backlog.ts';
 import { hasUsedAllTries } from './failures.ts';
-import type { TenantQueue } from './lane.ts';
 import { type ReadyImage, ReadyQueue, type Tenant } from './readyQueue.ts';
 import type { Shortlists } from './shortlists.ts';
+import type { TenantQueue } from './tenantQueue.ts';
 
 const noRouting: Routing = {};
 const nothingReady = new ReadyQueue();

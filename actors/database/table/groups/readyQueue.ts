@@ -14,7 +14,7 @@ import type { Lamport } from '../../../protocol/epoch.ts';
 import { Heap } from '../../collections/heap.ts';
 import type { Usage } from '../../schema/groupLimits.ts';
 import { defaultPriority, type Routing, type StreamId, worstPriority } from '../../schema/rows.ts';
-import { type LaneImage, Line, TenantQueue } from './lane.ts';
+import { type LaneImage, Line, TenantQueue } from './tenantQueue.ts';
 
 export class Tenant implements Usage {
   readonly name: string;

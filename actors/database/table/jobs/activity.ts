@@ -6,7 +6,7 @@
  */
 
 import { timeText } from '../../schema/envelopes.ts';
-import { isOpen, type JobMetadata } from '../../schema/jobMarks.ts';
+import { isOpen, type JobMetadata } from '../../schema/jobMetadata.ts';
 import { folderOf, queueNameOf } from '../../schema/jobNames.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
 import type { Group } from '../groups/group.ts';

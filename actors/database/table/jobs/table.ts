@@ -10,7 +10,7 @@ import { invariant } from '../../../protocol/logicalLog.ts';
 import { Overlay } from '../../collections/overlay.ts';
 import { PackedMap, type Packing, type PageImage, type Snapshot, type SortedMap } from '../../collections/packedMap.ts';
 import type { Position } from '../../schema/groupRows.ts';
-import { isOpen, type StoredState, storedStates, withState } from '../../schema/jobMarks.ts';
+import { isOpen, type StoredState, storedStates, withState } from '../../schema/jobMetadata.ts';
 import { queueNameOf } from '../../schema/jobNames.ts';
 import { compareTextAt, textAt } from '../../schema/packing.ts';
 import { type StreamId, type StreamRow, withMark } from '../../schema/rows.ts';

@@ -2,9 +2,9 @@
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { Changes } from '../../collections/overlay.ts';
 import { addTo, type ReadonlySortedMap } from '../../collections/packedMap.ts';
+import { type PackedJob, type SlotStore, streamOf } from '../../schema/packedJob.ts';
 import { type Stream, streamPacking } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { type PackedJob, type SlotStore, streamOf } from '../../schema/slotShape.ts';
 import type { StoredStreams } from './storedStreams.ts';
 import { type PlainJob, SortedStreams, type StreamMap } from './streamMap.ts';
 

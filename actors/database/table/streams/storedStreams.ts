@@ -7,13 +7,13 @@
  */
 
 import type { PageImage, ReadonlySortedMap, Snapshot } from '../../collections/packedMap.ts';
-import type { StoredState } from '../../schema/jobMarks.ts';
+import type { StoredState } from '../../schema/jobMetadata.ts';
 import type { StreamSizes } from '../../schema/limits.ts';
+import { type PackedJob, packedJobOf, packedStates, type SlotStore } from '../../schema/packedJob.ts';
 import { encodedOf, type Stream, sumOfBytes, sumOfState, textAt } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { type PackedJob, packedJobOf, packedStates, type SlotStore } from '../../schema/slotShape.ts';
-import type { PackedQueueImage } from '../slots/queueSlots.ts';
-import { PackedJobs } from '../slots/slots.ts';
+import { PackedJobs } from '../packed/packedJobs.ts';
+import type { PackedQueueImage } from '../packed/packedQueue.ts';
 import { CachedRows } from './cachedRows.ts';
 
 export interface StreamsImage {

@@ -1,11 +1,11 @@
 /** The streams of a table, by name and by id. They are sorted by name, so a prefix is a range. */
 
 import type { ReadonlySortedMap, Snapshot } from '../../collections/packedMap.ts';
-import type { StoredState } from '../../schema/jobMarks.ts';
+import type { StoredState } from '../../schema/jobMetadata.ts';
 import { streamSizes } from '../../schema/limits.ts';
+import type { PackedJob } from '../../schema/packedJob.ts';
 import type { Stream } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import type { PackedJob } from '../../schema/slotShape.ts';
 import { type Sample, StoredStreams, type StreamsImage } from './storedStreams.ts';
 
 /** The names from `low` up to but not including `high`. */

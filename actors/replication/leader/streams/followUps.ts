@@ -2,10 +2,10 @@
 
 import type { Journal } from '../../../database/decide/streams/journal.ts';
 import { type DecisionContext, momentAt } from '../../../database/decide/streams/lifetime.ts';
+import { fold } from '../../../database/schema/folding.ts';
 import { formatOfShorthand, type StreamLimits } from '../../../database/schema/limits.ts';
 import { followUpTag } from '../../../database/schema/loggedWrites.ts';
 import { type Operation, operationCodec } from '../../../database/schema/operations.ts';
-import { fold } from '../../../database/schema/shorthand.ts';
 import { bytesOf, type Step } from '../../../database/schema/steps.ts';
 import type { StreamTable } from '../../../database/table/table.ts';
 import type { Lamport } from '../../../protocol/epoch.ts';

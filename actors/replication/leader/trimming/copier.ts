@@ -18,7 +18,7 @@ import { all, run, type Task, wait } from '../../../protocol/task.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { Core } from '../../core.ts';
 import type { OwnWrite, StreamWriter } from '../streams/streamWriter.ts';
-import type { AppendTask } from './errand.ts';
+import type { AppendTask } from './appendTask.ts';
 
 const maxWritesInEntry = 1_000;
 const readsAtOnce = 16;

@@ -16,8 +16,8 @@ import type { Core } from '../../core.ts';
 import type { InternalEntry } from '../internalEntry.ts';
 import type { Garbage } from '../streams/garbage.ts';
 import type { StreamWriter } from '../streams/streamWriter.ts';
+import { AppendTask } from './appendTask.ts';
 import { Copier, type Survey } from './copier.ts';
-import { AppendTask } from './errand.ts';
 
 /** A step plans with this share of the spare room. Clients write meanwhile, and the nodes of a local cluster share one disk. */
 const shareOfRoom = 1 / 4;

@@ -303,7 +303,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a unique key is not freed when its job starts',
     file: 'keyNeverFreed',
-    replaces: 'actors/database/schema/jobMarks',
+    replaces: 'actors/database/schema/jobMetadata',
     breaks: 'L37',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, isSlow: true } },
@@ -321,7 +321,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: "a job's attempts outlive its cleanup",
     file: 'attemptsStay',
-    replaces: 'actors/database/schema/jobMarks',
+    replaces: 'actors/database/schema/jobMetadata',
     breaks: 'L26',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, keepFinished: { seconds: 0 } } },
@@ -569,7 +569,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a lease that was given up stays reported',
     file: 'staleHoldings',
-    replaces: 'server/embedded/holdings',
+    replaces: 'server/embedded/heldLeases',
     breaks: 'L49',
     measured: 1,
     plan: { faults: ['clientReload'], faultEveryMs: 1500 },

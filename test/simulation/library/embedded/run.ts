@@ -18,8 +18,8 @@ import { Journal } from '../promises.ts';
 import { type LibraryOptions, type LibraryResult, resultOf } from '../result.ts';
 import { Host } from '../scheduler.ts';
 import { Application, unlessBug, workerNames } from './application.ts';
+import { EmbeddedInstance, type Folder, idPrefix, nodeId, type Stage } from './embeddedInstance.ts';
 import { LeaseRules, type Terms, tickMs } from './leaseRules.ts';
-import { EmbeddedInstance, type Folder, idPrefix, nodeId, type Stage } from './opening.ts';
 
 /** The work has begun by then. */
 const startMs = 1_500;

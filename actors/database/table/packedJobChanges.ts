@@ -5,12 +5,12 @@
  * It applies only while the queue's own group is the only one that reads the job, and has no limits.
  */
 import type { Lamport } from '../../protocol/epoch.ts';
+import type { AddSlots, BulkOperation, EndSlots } from '../schema/bulkOperations.ts';
+import { kindFor, leasedPositionOf } from '../schema/folding.ts';
 import type { Position } from '../schema/groupRows.ts';
 import type { Operation } from '../schema/operations.ts';
+import { isSlotKey, type PackedJob, rowOf, type SlotStore } from '../schema/packedJob.ts';
 import type { StreamId, StreamRow } from '../schema/rows.ts';
-import { kindFor, leasedPositionOf } from '../schema/shorthand.ts';
-import type { AddSlots, BulkOperation, EndSlots } from '../schema/slotOperations.ts';
-import { isSlotKey, type PackedJob, rowOf, type SlotStore } from '../schema/slotShape.ts';
 import type { GroupTable } from './groups/table.ts';
 import type { Activity } from './jobs/activity.ts';
 import type { JobTable } from './jobs/table.ts';

@@ -10,11 +10,6 @@
  * Invariant: `expand(fold(steps, at), at)` equals `steps`.
  */
 import type { Lamport } from '../../protocol/epoch.ts';
-import type { PositionOperation } from './groupOperations.ts';
-import { type Position, startOf } from './groupRows.ts';
-import type { AppendOperation, DeleteOperation, LoggedOperation, Operation } from './operations.ts';
-import { plainAdd, plainEnd } from './plainJobs.ts';
-import type { StreamId } from './rows.ts';
 import {
   type AddSlots,
   type BulkOperation,
@@ -24,8 +19,13 @@ import {
   type LeaseSlots,
   maxJobsInOperation,
   tagOf,
-} from './slotOperations.ts';
-import { isPlainMark, isUsualKept } from './slotShape.ts';
+} from './bulkOperations.ts';
+import type { PositionOperation } from './groupOperations.ts';
+import { type Position, startOf } from './groupRows.ts';
+import type { AppendOperation, DeleteOperation, LoggedOperation, Operation } from './operations.ts';
+import { isPlainMark, isUsualKept } from './packedJob.ts';
+import { plainAdd, plainEnd } from './plainJobs.ts';
+import type { StreamId } from './rows.ts';
 import type { Step } from './steps.ts';
 
 const noMessages: readonly Buffer[] = [];

@@ -9,7 +9,7 @@
 import { connectIn } from '../../../../client/session/full.ts';
 import type { Log } from '../../../../client/types.ts';
 import type { LeaseHost, StartWorkers } from '../../../../client/workers/plan.ts';
-import { HeldLeases, type LeaseReport } from '../../../../server/embedded/holdings.ts';
+import { HeldLeases, type LeaseReport } from '../../../../server/embedded/heldLeases.ts';
 import { LeaseKeeper, type OpeningWatcher } from '../../../../server/embedded/leaseKeeper.ts';
 import { LeaseReports } from '../../../../server/embedded/leaseReports.ts';
 import { untilWritable } from '../../../../server/writable.ts';

@@ -9,8 +9,8 @@
 
 import type { FinishLimits } from '../../schema/finish.ts';
 import type { Position } from '../../schema/groupRows.ts';
+import { type PackedJob, type PackedState, packedStates } from '../../schema/packedJob.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { type PackedJob, type PackedState, packedStates } from '../../schema/slotShape.ts';
 
 const gone = packedStates.length;
 const firstEnded = packedStates.indexOf('done');

@@ -10,9 +10,9 @@
 import { NumberMap } from '../../collections/numberMap.ts';
 import { addTo } from '../../collections/packedMap.ts';
 import type { Position } from '../../schema/groupRows.ts';
+import { type PackedJob, type PackedState, packedStates, streamOf } from '../../schema/packedJob.ts';
 import { type Stream, streamPacking, sumOfBytes, weightsOf } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { type PackedJob, type PackedState, packedStates, streamOf } from '../../schema/slotShape.ts';
 import { Block } from './block.ts';
 import { hashOfBytes, hashOfKey } from './keyHash.ts';
 import { inKeyOrder } from './keyOrder.ts';

@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { identityName } from '../../actors/protocol/formats/fileNames.ts';
 import { realClock } from '../node/realPorts.ts';
 import { type Access, pidOf } from './access.ts';
-import { HeldLeases, type LeaseReport } from './holdings.ts';
+import { HeldLeases, type LeaseReport } from './heldLeases.ts';
 import { LeaseKeeper, type OpeningWatcher } from './leaseKeeper.ts';
 import type { Place } from './nodeConfig.ts';
 import { admissionBy, folderGone, folderIdOf, type Obstacle, ownerOf, silentOwner, unreachableOwner } from './owner.ts';

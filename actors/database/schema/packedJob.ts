@@ -9,7 +9,7 @@
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { FinishLimits } from './finish.ts';
 import type { Position } from './groupRows.ts';
-import { codeOf, type JobMetadata, plainMark } from './jobMarks.ts';
+import { codeOf, type JobMetadata, plainMark } from './jobMetadata.ts';
 import type { Stream } from './packing.ts';
 import { isUsual, type StreamId, type StreamRow, uncut, usualSettings } from './rows.ts';
 

@@ -1,6 +1,6 @@
 /** Walks the slots of many blocks in the order of their keys. Each block is sorted, so this merges them. */
 import { Heap } from '../../collections/heap.ts';
-import type { PackedState } from '../../schema/slotShape.ts';
+import type { PackedState } from '../../schema/packedJob.ts';
 import type { Block } from './block.ts';
 
 /** The next slot of one block. */

@@ -19,7 +19,7 @@ import {
 import { messagesIn } from '../../reading/reading.ts';
 import type { PositionOperation } from '../../schema/groupOperations.ts';
 import { crashError, deadLettersOf, type Lease, noReason, type Point, type Position } from '../../schema/groupRows.ts';
-import { isOpen, withOutcome } from '../../schema/jobMarks.ts';
+import { isOpen, withOutcome } from '../../schema/jobMetadata.ts';
 import { folderOf, isOrderedFolder, type OutcomeState, siblingOf } from '../../schema/jobNames.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
 import type { StreamRequest } from '../../schema/requests.ts';

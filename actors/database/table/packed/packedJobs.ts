@@ -5,10 +5,10 @@
  * Invariant: `#queues` and `#byName` have the same queues, and none of those is empty.
  */
 import { prefixOf, queueNameOf } from '../../schema/jobNames.ts';
+import { isSlotKey, type PackedJob, type PackedState, packedJobOf } from '../../schema/packedJob.ts';
 import type { Stream } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { isSlotKey, type PackedJob, type PackedState, packedJobOf } from '../../schema/slotShape.ts';
-import { PackedQueue, type PackedQueueImage, type SlotSizes } from './queueSlots.ts';
+import { PackedQueue, type PackedQueueImage, type SlotSizes } from './packedQueue.ts';
 
 export class PackedJobs {
   readonly #sizes: SlotSizes;
