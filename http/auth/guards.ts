@@ -7,7 +7,7 @@
  *   origin. Without a list of allowed hosts, this applies only to requests that arrive on loopback. A request with two Host
  *   headers is malformed (RFC 9112 §3.2), since a proxy may have used the other one.
  * - Authentication: if a token is configured, every write needs one. If tokens are required for all calls, so does every call
- *   that reveals anything from the log (access.ts). The token's rights are checked once the route is known (rights.ts).
+ *   that reveals anything from the log (access.ts). The token's rights are checked once the route is known (../api/rights.ts).
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';

@@ -6,7 +6,7 @@
  *
  * - We accept only requests that every parser reads the same way: a POST to a simple path, headers from a short list, each
  *   given once in printable ASCII, and a body of the declared length in the same chunk. Nothing is validated or refused here.
- * - We serve one request at a time, and only while the node has room, so the same limits apply as in Node's server (admissionControl.ts).
+ * - We serve one request at a time, and only while the node has room, so the same limits apply as in Node's server (../load/admissionControl.ts).
  * - Idle connections time out as they do there.
  */
 import { IncomingMessage, STATUS_CODES } from 'node:http';

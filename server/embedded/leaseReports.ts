@@ -1,5 +1,5 @@
 /**
- * Tells an opening's thread which leases the application's workers hold (holdings.ts). A claim costs one message, which is sent before
+ * Tells an opening's thread which leases the application's workers hold (heldLeases.ts). A claim costs one message, which is sent before
  * any of its handlers can block. The news that a lease has ended in the log is never urgent, so it goes with the next message.
  */
 import { holderName } from '../../actors/database/schema/holders.ts';

@@ -1,5 +1,5 @@
 /**
- * The application's side of an opening (opening.ts). All calls of `openLog` that a thread makes for a folder share one, and the last
+ * The application's side of an opening (embeddedInstance.ts). All calls of `openLog` that a thread makes for a folder share one, and the last
  * client to leave ends it.
  *
  * They find each other through `globalThis`, which outlives a hot reload and is the same for every copy of this release.

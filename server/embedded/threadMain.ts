@@ -1,4 +1,4 @@
-/** The program of an embedded log's worker thread. sharedNode.ts starts it, and opening.ts does its work. */
+/** The program of an embedded log's worker thread. sharedNode.ts starts it, and embeddedInstance.ts does its work. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Keep } from '../../actors/protocol/membership/changes.ts';
 import { answerCalls, notify } from '../thread/answerCalls.ts';

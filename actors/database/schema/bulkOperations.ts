@@ -1,5 +1,5 @@
 /**
- * The four operations that are shorthand for those of many plain jobs (R97), and their encoding. shorthand.ts says what they stand for.
+ * The four operations that are shorthand for those of many plain jobs (R97), and their encoding. folding.ts says what they stand for.
  *
  * Each takes as many Lamport times as its expansion, so a job has the same id, offsets and lease number either way. For that, every job
  * but the first has a *tag* where the head of its own operation would be:

@@ -9,7 +9,7 @@
  * - Writes are applied in the order of the log, each once. A draft is never behind its committed table.
  * - A name belongs to one row at a time. A stream's id and name never change, and its count never decreases.
  * - `size`, `expiring`, the sizes of the kept streams and the numbers of forks are sums over the rows of the streams, and so is all that a group counts
- *   (group.ts). They stay right because every change goes through `#replace` or `PackedJobChanges`.
+ *   (groups/group.ts). They stay right because every change goes through `#replace` or `PackedJobChanges`.
  * - `producerCount` is the number of producers. Timers and producers belong to streams that the table has, and that are not deleted.
  */
 

@@ -14,7 +14,7 @@
  * - `version` is the lowest log format that can express the batch, so a node must know that format to read it (R40). Version 2
  *   adds configurations, 3 adds configurations with an extent and key checkpoints, 4 adds runs, and 5 adds streams.
  *   From format 6 on, every `streams` batch has the agreed format as its version, whichever fields its operations use.
- * - The writes of a `streams` batch hold operations on named streams (streams/operations.ts). They take no message ids.
+ * - The writes of a `streams` batch hold operations on named streams (database/schema/operations.ts). They take no message ids.
  */
 
 import { crc32 } from 'node:zlib';

@@ -41,7 +41,7 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, moment
       return grant(group, request, moment);
     case 'take':
     case 'pass':
-      return 'receiptInvalid'; // Those that stand in their right place are decided by shortcuts.ts.
+      return 'receiptInvalid'; // Those that stand in their right place are decided by ../jobs/shortcuts.ts.
     default:
       return settle(table, group, request, moment);
   }

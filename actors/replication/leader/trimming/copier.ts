@@ -1,5 +1,5 @@
 /**
- * Copies kept streams to the end of the log before a trim passes their messages (R51). streamCopy.ts decides which messages.
+ * Copies kept streams to the end of the log before a trim passes their messages (R51). database/decide/streams/streamCopy.ts decides which messages.
  *
  *   find the streams that are due --> read them --> append `copy` parts --> append `copied`, which points to them
  *
