@@ -47,7 +47,7 @@ const pure = ['actors/protocol/', 'actors/database/'];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', ...pure];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
-  ...['http/api/', 'http/api/rights.ts'],
+  ...['http/api/', 'http/schema/'],
   ...['actors/status.ts', 'actors/observation.ts', ...pure],
   ...['http/live/protocol.ts', 'diagnosis/incidents/view.ts'],
 ];
@@ -69,6 +69,10 @@ const branches = ['ingress', 'reads', 'election', 'membership', 'replication', '
   (name) => `actors/${name}/`,
 );
 const belowBranches = [...edge, 'actors/runtime/', 'xstate-pinned', 'node:buffer', 'node:zlib'];
+const belowDeclarations = [
+  ...['http/schema/', 'http/errors.ts', ...edge],
+  ...['json', 'offsets', 'query', 'span', 'times'].map((name) => `http/request/${name}.ts`),
+];
 const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
 const building = ['node:', 'esbuild', 'elkjs'];
 const belowServer = ['actors/', 'transport/', 'storage/', 'diagnosis/', 'http/', 'client/', 'node:'];
@@ -92,14 +96,8 @@ const rules: readonly Rule[] = [
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', ...pure, 'node:'] },
   { of: 'diagnosis/', may: ['diagnosis/', ...edge, 'node:timers/promises', 'node:zlib'] },
   // The declarations do no I/O and know no handler, so that the clients can take their types from them.
-  {
-    of: 'http/api/',
-    may: [
-      ...['http/api/', 'http/errors.ts', 'http/api/covers.ts', 'http/api/rights.ts', 'diagnosis/', ...edge],
-      ...['json', 'offsets', 'query', 'span', 'times'].map((name) => `http/request/${name}.ts`),
-      'http/live/protocol.ts',
-    ],
-  },
+  { of: 'http/schema/', may: belowDeclarations },
+  { of: 'http/api/', may: ['http/api/', 'http/live/protocol.ts', 'diagnosis/', ...belowDeclarations] },
   { of: 'http/', may: ['http/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
   { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
@@ -110,7 +108,7 @@ const rules: readonly Rule[] = [
   { of: 'client/workflows/xstateVersion.ts', may: ['xstate'] },
   { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
   { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
-  { of: 'client/wire.ts', may: ['client/', 'http/api/'] },
+  { of: 'client/wire.ts', may: ['client/', 'http/api/', 'http/schema/'] },
   { of: 'client/queues/', may: ['client/', jobNames, jobWording] },
   { of: 'client/workers/tryReports.ts', may: ['client/', jobNames] },
   { of: 'client/', may: ['client/'] },
@@ -329,7 +327,7 @@ Arrows('reach the library only through its named modules', () => {
     "import type { Shared } from '../client/session/session.ts';\nimport { connectIn } from '../client/host.ts';";
   assert.match(
     importsOfInternals('tools/x.ts', planted).join('\n'),
-    /^tools\/x.ts must not import client\/session.ts.*$/,
+    /^tools\/x.ts must not import client\/session\/session.ts.*$/,
   );
 });
 
