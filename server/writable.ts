@@ -1,7 +1,8 @@
 /** Waits until a node that is alone in its cluster takes writes. Such a node depends on nobody else, so the wait is short. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isError, type NodeFacade } from '../actors/facade.ts';
-import { formatOfTrims } from '../actors/protocol/membership/changes.ts';
+import { formatOfTrims } from '../actors/protocol/formats/logFormats.ts';
 
 /** The longest waits. They are in real time, because the node's own clock may be one that stands still. */
 export interface WaitLimits {

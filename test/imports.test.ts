@@ -43,6 +43,7 @@ const library = [
 /** The one module that the nodes, the library and the dashboard share. */
 const jobNames = 'actors/database/schema/jobNames.ts';
 const jobWording = 'actors/database/schema/jobWording.ts';
+const logFormats = 'actors/protocol/formats/logFormats.ts';
 const pure = ['actors/protocol/', 'actors/database/'];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', ...pure];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
@@ -55,6 +56,7 @@ const shown = [
 const atBothEnds = [
   jobNames,
   jobWording,
+  logFormats,
   'http/api/covers.ts',
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts'],
@@ -80,6 +82,7 @@ const fromOutside = ['scripts/', 'server/', 'command/', 'client/'];
 /** The first rule that matches a file applies. */
 const rules: readonly Rule[] = [
   { of: jobNames, may: [] },
+  { of: logFormats, may: [] },
   { of: jobWording, may: [jobNames] },
   { of: 'actors/protocol/dedup/keys.ts', may: [...pure, 'node:crypto'] }, // For hashing, never for randomness.
   { of: 'actors/database/decide/streams/schedules.ts', may: [...pure, 'croner'] }, // It is given the time, and sets no timer.

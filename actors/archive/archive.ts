@@ -8,11 +8,13 @@
  *
  * No write waits for this actor. The only thing that does is a trim (R64).
  */
+
 import { errorKind, type RequestError } from '../facade.ts';
 import type { Clock, LogLines, ObjectStore } from '../ports.ts';
 import type { ArchiveSizes } from '../protocol/archive/sizes.ts';
-import { formatOfArchives, type Timeline } from '../protocol/archive/state.ts';
+import type { Timeline } from '../protocol/archive/state.ts';
 import type { Epoch, Index } from '../protocol/epoch.ts';
+import { formatOfArchives } from '../protocol/formats/logFormats.ts';
 import type { ArchiveEvent } from '../runtime/archiveEvents.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import type { ArchiveProgress } from '../status.ts';

@@ -13,14 +13,13 @@
  * - A claim that waits at the leader (R80) is no load: it counts neither for a linger nor for the window.
  */
 
-import { formatOfStreams } from '../database/schema/limits.ts';
 import type { LoggedWrite } from '../database/table/committed.ts';
 import { type Appended, type AppendRequest, isError, type RequestError, type RunRequest } from '../facade.ts';
 import type { Clock, WallClock } from '../ports.ts';
-import { formatOfRuns } from '../protocol/dedup/keys.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { type ForwardedWrite, type ForwardNo, type ForwardResult, triedAt } from '../protocol/formats/frames.ts';
+import { formatOfRuns, formatOfStreams } from '../protocol/formats/logFormats.ts';
 import {
   defaultStream,
   type EncodedWrite,

@@ -18,6 +18,7 @@
  *   other nodes that lost their logs is not enough. If a node met them first and then lost its connections, the others would
  *   never learn of its loss, and no majority could vote. The claim is safe, because without a leader its log is still empty.
  */
+
 import { assign, enqueueActions, setup } from 'xstate-pinned';
 import type { Clock, LogLines, RandomSource } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
@@ -30,13 +31,8 @@ import {
   protocolVersion,
 } from '../protocol/formats/frames.ts';
 import { drawId, type Identity, sameMembers } from '../protocol/formats/identityRecord.ts';
-import {
-  type Configuration,
-  type Founding,
-  formatOfFounding,
-  newestFormat,
-  type Roster,
-} from '../protocol/membership/configuration.ts';
+import { formatOfFounding, newestFormat } from '../protocol/formats/logFormats.ts';
+import type { Configuration, Founding, Roster } from '../protocol/membership/configuration.ts';
 import { isLostEverywhere } from '../protocol/membership/lostLog.ts';
 import { originalClusterId } from '../protocol/membership/rescue.ts';
 import type { ConnectionKey, FormationEvent } from '../runtime/events.ts';

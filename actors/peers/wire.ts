@@ -16,15 +16,8 @@ import type { Clock, Connection, LogLines } from '../ports.ts';
 import { RoundTrips } from '../protocol/election/timing.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../protocol/formats/frameCodec.ts';
-import {
-  type Frame,
-  type FrameKind,
-  formatOf,
-  formatOfRoom,
-  isLegacy,
-  maxFrameBytes,
-} from '../protocol/formats/frames.ts';
-import { formatOfVitals } from '../protocol/formats/vitals.ts';
+import { type Frame, type FrameKind, formatOf, isLegacy, maxFrameBytes } from '../protocol/formats/frames.ts';
+import { formatOfRoom, formatOfVitals } from '../protocol/formats/logFormats.ts';
 import type { FrameCounts, WireEvent } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell, tellLink, tellWire } from '../runtime/system.ts';
 import { Outbox } from './outbox.ts';

@@ -18,16 +18,10 @@ import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { type About, type DiskSpace, type Frame, formatOf, type Hello } from '../protocol/formats/frames.ts';
+import { formatOfFounding, newestFormat } from '../protocol/formats/logFormats.ts';
 import { invariant, type LogicalLog } from '../protocol/logicalLog.ts';
 import type { Candidate } from '../protocol/membership/changes.ts';
-import {
-  type Configuration,
-  type Founding,
-  formatOfFounding,
-  type Incarnation,
-  newestFormat,
-  type Voter,
-} from '../protocol/membership/configuration.ts';
+import type { Configuration, Founding, Incarnation, Voter } from '../protocol/membership/configuration.ts';
 import type { AgreedClock } from '../runtime/agreedClock.ts';
 import type { LogFacts } from '../runtime/archiveEvents.ts';
 import type { Recovered } from '../runtime/events.ts';

@@ -13,6 +13,7 @@
 import type { DiskError } from '../ports.ts';
 import type { Epoch, Index } from '../protocol/epoch.ts';
 import type { Extent, Identity } from '../protocol/formats/identityRecord.ts';
+import { formatOfTrims } from '../protocol/formats/logFormats.ts';
 import { frameBytes } from '../protocol/formats/record.ts';
 import { invariant } from '../protocol/logicalLog.ts';
 import type { Founding, Incarnation, Roster } from '../protocol/membership/configuration.ts';
@@ -30,8 +31,6 @@ type QueuedWrite =
   | { readonly kind: 'heal' };
 export type IdentityUpdate = Exclude<QueuedWrite, { kind: 'batch' }>;
 
-/** The format needed to delete the first segment. Older releases would take such a log for a damaged one. */
-export const beginningFormat = 3;
 const maxGroupBytes = 4 * 1024 * 1024;
 
 export class WriteQueue implements ExtentKeeper {
@@ -75,7 +74,8 @@ export class WriteQueue implements ExtentKeeper {
 
   addBatch(ticket: number, epoch: Epoch, item: LogItem): void {
     invariant(epoch >= this.#promised, 'R3', `a batch of epoch ${epoch} after a promise to ${this.#promised}`);
-    const format = item.begins ? Math.max(beginningFormat, item.batch.format) : item.batch.format;
+    // Releases before that format would take a log without its first segment for a damaged one.
+    const format = item.begins ? Math.max(formatOfTrims, item.batch.format) : item.batch.format;
     if (format > this.#format) {
       this.#format = format;
       this.#queue.push({ kind: 'format', format });

@@ -23,6 +23,7 @@
 import type { TableSize } from '../database/table/space.ts';
 import type { Clock, Failpoints, LogLines } from '../ports.ts';
 import type { Index, Lamport } from '../protocol/epoch.ts';
+import { formatOfTrims } from '../protocol/formats/logFormats.ts';
 import type { ReadReply, TableReport, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
@@ -31,7 +32,7 @@ import type { ImageKeeper } from './image/imageKeeper.ts';
 import { RoomGauge } from './roomGauge.ts';
 import type { ReadOutcome, WriteOutcome } from './segments/segments.ts';
 import type { ChunksOutcome } from './streams/chunkReader.ts';
-import { beginningFormat, type WriteQueue } from './writeQueue.ts';
+import type { WriteQueue } from './writeQueue.ts';
 
 export interface WriterInput {
   readonly queue: WriteQueue;
@@ -351,7 +352,7 @@ export class Writer {
       if (commit === markedCommit) return drop();
       segments.mark(commit, (outcome) => (outcome.kind === 'written' ? drop() : finish(outcome)));
     };
-    if (!queue.agreeOn(beginningFormat)) return mark();
+    if (!queue.agreeOn(formatOfTrims)) return mark();
     queue.identityFile.save(queue.identity, (outcome) =>
       outcome.kind === 'saved' ? mark() : this.#fail(outcome.error.message),
     );

@@ -1,6 +1,7 @@
 /** `distributed-log archive retention` and `archive off`: change what a running cluster does with its archive. */
+
 import { setTimeout as pause } from 'node:timers/promises';
-import { formatOfArchives } from '../../actors/protocol/archive/state.ts';
+import { formatOfArchives } from '../../actors/protocol/formats/logFormats.ts';
 import type { ArchiveChange } from '../../actors/protocol/membership/changes.ts';
 import { named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';

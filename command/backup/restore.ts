@@ -6,6 +6,7 @@
  */
 
 import { createHash, type Hash } from 'node:crypto';
+import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
 import { LogError, type Message } from '../../client/node.ts';
@@ -22,9 +23,6 @@ import { BackupParser } from './record.ts';
 import { wordsOfTotals } from './streamsFile.ts';
 import { planStreams } from './streamsPlan.ts';
 import { restoreStreams } from './streamsRestore.ts';
-
-/** The first log format that can skip ids. */
-const formatOfGaps = 3;
 
 export const restore = clientCommand({
   word: 'restore',
@@ -168,12 +166,12 @@ async function skipTo(nextId: number, context: Pick<CommandContext, 'target' | '
   for (;;) {
     const { url, view } = await clusterNow(context);
     const { format, revision } = view;
-    if (format.known < formatOfGaps)
+    if (format.known < formatOfTrims)
       throw new ExitError(
         'failed',
         `The backup skips to id ${nextId}, which these nodes cannot do. Upgrade them first.`,
       );
-    const isUpgraded = format.agreed >= formatOfGaps;
+    const isUpgraded = format.agreed >= formatOfTrims;
     const change: Change = isUpgraded ? { next_id: nextId } : { format: format.known };
     const result = await changeCluster({ url, revision, change }, context);
     if (result.kind === 'refused') throw new ExitError('failed', result.words);

@@ -11,11 +11,12 @@
  * The file is written under another name and then renamed: after any failure, the previous one is still there. Whatever grows with
  * the number of streams is in temporary files too.
  */
+
 import { existsSync, statSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { offsetText } from '../../actors/database/schema/envelopes.ts';
-import { formatOfJobs, formatOfStreams } from '../../actors/database/schema/limits.ts';
+import { formatOfJobs, formatOfStreams } from '../../actors/protocol/formats/logFormats.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
 import { clusterSeenBy } from '../shared/clusterCalls.ts';

@@ -5,10 +5,10 @@
  */
 
 import { isNodeId } from '../../actors/protocol/epoch.ts';
+import { formatOfChanges } from '../../actors/protocol/formats/logFormats.ts';
 import type { VoterChoice } from '../../actors/protocol/membership/changes.ts';
 import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
-import { formatOfChanges } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterView.ts';
 import { called } from '../shared/called.ts';
 

@@ -1,5 +1,6 @@
 /** `distributed-log retention`: sets the retention limits. */
-import { formatOfRetention, keepLess, reasonFor } from '../../diagnosis/cluster/clusterSteps.ts';
+import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
+import { keepLess, reasonFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { retentionCommand } from '../../diagnosis/cluster/space/sizeLimit.ts';
 import { called } from '../shared/called.ts';
@@ -41,7 +42,7 @@ The command is also called keep.
       if (view.keep.bytes === limits.bytes && view.keep.seconds === limits.seconds)
         await confirmState(seen, change, context);
       else {
-        checkReleases(view, formatOfRetention);
+        checkReleases(view, formatOfTrims);
         context.warn(`${[wordsOf(limits, view), ...removedLimits(view.keep, limits)].join('\n')}\n`);
         const step = keepLess(view, limits, expectedBytes(view, limits, await oldestAt(seen, context.target)));
         if (step !== null) context.warn(`${reasonFor(step)}: ${called} ${step.command}\n`);

@@ -1,5 +1,5 @@
 /** `distributed-log trim ID`: deletes the messages before an id. */
-import { formatOfRetention } from '../../diagnosis/cluster/clusterSteps.ts';
+import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import type { LimitStep, SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
 import { english, limitLines } from '../../diagnosis/cluster/space/words.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
@@ -49,7 +49,7 @@ With an archive, the messages stay in the bucket and can still be read. The comm
       }
       // The first id only grows, so a stale view cannot show a trim that has not happened.
       if (id > first) {
-        checkReleases(view, formatOfRetention);
+        checkReleases(view, formatOfTrims);
         const which = id === first + 1 ? `Message ${first}` : `Messages ${first} to ${id - 1}`;
         const fate = archive
           ? `removed from the disks of all nodes. ${stayInArchive(archive)}`

@@ -3,9 +3,10 @@
  *
  * The change is not requested until the new voters have nearly caught up. Until then, Ctrl-C leaves the cluster unchanged.
  */
+
 import { setTimeout as pause } from 'node:timers/promises';
+import { formatOfChanges } from '../../actors/protocol/formats/logFormats.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
-import { formatOfChanges } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterView.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import {

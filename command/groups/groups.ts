@@ -2,7 +2,7 @@
 
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import { legacyDeadGroupName } from '../../actors/database/schema/jobNames.ts';
-import { formatOfStreams } from '../../actors/database/schema/limits.ts';
+import { formatOfStreams } from '../../actors/protocol/formats/logFormats.ts';
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import type { GroupSettingsJson } from '../../client/wire.ts';

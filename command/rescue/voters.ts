@@ -3,13 +3,15 @@
  *
  * A voter that does not answer counts as lost. One that answers but cannot be queried does not, and it blocks the rescue.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../actors/ports.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
 import { type Hello, isLegacy, maxFrameBytes, protocolVersion } from '../../actors/protocol/formats/frames.ts';
 import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
-import { newestFormat, type Voter } from '../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
+import type { Voter } from '../../actors/protocol/membership/configuration.ts';
 import { release } from '../../server/release.ts';
 import type { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 

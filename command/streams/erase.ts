@@ -5,7 +5,8 @@
  */
 
 import { placeOf, siblingOf } from '../../actors/database/schema/jobNames.ts';
-import { formatOfTimers, nameError } from '../../actors/database/schema/limits.ts';
+import { nameError } from '../../actors/database/schema/limits.ts';
+import { formatOfTimers } from '../../actors/protocol/formats/logFormats.ts';
 import { readStream, tooOld } from '../../client/raw.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { quoted } from '../../server/cluster/shell.ts';

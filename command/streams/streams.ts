@@ -1,8 +1,9 @@
 /** `distributed-log streams`: lists named streams, or changes, truncates or deletes them. */
+
 import { covers } from '../../actors/database/schema/groupRows.ts';
 import { queueNameOf } from '../../actors/database/schema/jobNames.ts';
-import { formatOfStreams } from '../../actors/database/schema/limits.ts';
 import { defaultPriority, worstPriority } from '../../actors/database/schema/rows.ts';
+import { formatOfStreams } from '../../actors/protocol/formats/logFormats.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import type { Seen } from '../shared/clusterCalls.ts';

@@ -4,14 +4,11 @@
  *
  * A command is suggested only if the leader would accept it (actors/protocol/membership/changes.ts), or if it waits until the leader does.
  */
+
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { formatOfChanges, formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import type { ClusterView, MemberView } from './clusterView.ts';
 import { advisedLimitOf, advisedShare, retentionCommand, voterDisksOf } from './space/sizeLimit.ts';
-
-/** The first log format that supports membership changes. */
-export const formatOfChanges = 2;
-/** The first log format that supports trimming and retention. */
-export const formatOfRetention = 3;
 
 export type Step = { /** The arguments to `distributed-log`. */ readonly command: string } & (
   | { readonly kind: 'upgrade' | 'upgradeFirst'; readonly format: number }
@@ -37,7 +34,7 @@ export function stepsFor(view: ClusterView): readonly Step[] {
   if (is_changing || !hasMajority(view)) return [];
   const replacement = replacementIn(voters, nodes);
   const upgrade = { command: 'upgrade', format: format.known } as const;
-  const less = format.agreed < formatOfRetention ? null : keepLess(view, view.keep);
+  const less = format.agreed < formatOfTrims ? null : keepLess(view, view.keep);
   const limits = less === null ? [] : [less];
   if (replacement !== null)
     return [

@@ -6,8 +6,8 @@
 import { roomIn } from '../../actors/database/decide/groups/room.ts';
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import { storedStates } from '../../actors/database/schema/jobMetadata.ts';
-import { formatOfManyGroups, formatOfTimers } from '../../actors/database/schema/limits.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { formatOfManyGroups, formatOfTimers } from '../../actors/protocol/formats/logFormats.ts';
 
 type Table = StreamsView['table'];
 

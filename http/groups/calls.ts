@@ -3,10 +3,11 @@
 import { roomIn } from '../../actors/database/decide/groups/room.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../actors/database/schema/groupOperations.ts';
 import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/database/schema/groupRows.ts';
-import { formatOfJobs, shortened } from '../../actors/database/schema/limits.ts';
+import { shortened } from '../../actors/database/schema/limits.ts';
 import type { Refusal } from '../../actors/database/schema/operations.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
+import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
 import { grantFor } from '../api/covers.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';

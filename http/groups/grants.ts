@@ -1,10 +1,11 @@
 /** The first half of a claim: it waits for its turn, and asks the leader for leases (R52, R80). */
+
 import { claimBytes, expectedBytesOf } from '../../actors/database/decide/groups/delivery.ts';
 import type { ClaimRequest } from '../../actors/database/schema/groupRequests.ts';
 import type { Position } from '../../actors/database/schema/groupRows.ts';
-import { formatOfHeldClaims, formatOfSupervision } from '../../actors/database/schema/limits.ts';
 import type { Operation } from '../../actors/database/schema/operations.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
+import { formatOfHeldClaims, formatOfSupervision } from '../../actors/protocol/formats/logFormats.ts';
 import { all, type Task, wait } from '../../actors/protocol/task.ts';
 import { HttpError } from '../errors.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';

@@ -3,9 +3,10 @@
 import type { GroupRequest } from '../../actors/database/schema/groupRequests.ts';
 import type { GroupId } from '../../actors/database/schema/groupRows.ts';
 import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.ts';
-import { formatOfJobs, formatOfRestoredGroups, shortened } from '../../actors/database/schema/limits.ts';
+import { shortened } from '../../actors/database/schema/limits.ts';
 import type { RefusalReason } from '../../actors/database/schema/operations.ts';
 import type { StreamsView } from '../../actors/facade.ts';
+import { formatOfJobs, formatOfRestoredGroups } from '../../actors/protocol/formats/logFormats.ts';
 import * as api from '../api/restore.ts';
 import { refusalIn } from '../cluster/clusterRoutes.ts';
 import { HttpError, invalid, orThrow } from '../errors.ts';

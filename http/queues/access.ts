@@ -3,9 +3,9 @@
 import { companionIn } from '../../actors/database/decide/jobs/declaring.ts';
 import { needsSweep } from '../../actors/database/decide/jobs/sweep.ts';
 import { isActive, queueNamed } from '../../actors/database/reading/jobState.ts';
-import { formatOfJobs } from '../../actors/database/schema/limits.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
+import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, refusalOf } from '../errors.ts';
 import { waitForChore, waitForLetters } from '../groups/deaths.ts';

@@ -8,8 +8,8 @@
 import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
 import { legacyDeadGroupName, prefixOf, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
 import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.ts';
-import { formatOfJobs } from '../../actors/database/schema/limits.ts';
 import type { StreamsView } from '../../actors/facade.ts';
+import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
 import type { QueueInBackup } from '../api/groupSettings.ts';
 import { orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';

@@ -12,7 +12,7 @@ import {
   type StreamWriteOptions,
 } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';

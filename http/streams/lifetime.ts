@@ -3,11 +3,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isIdle } from '../../actors/database/decide/streams/lifetime.ts';
 import { finishOf } from '../../actors/database/schema/finish.ts';
-import { formatOfTimers, streamSizes } from '../../actors/database/schema/limits.ts';
+import { streamSizes } from '../../actors/database/schema/limits.ts';
 import type { Stream } from '../../actors/database/schema/packing.ts';
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import { type NameRange, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsView } from '../../actors/facade.ts';
+import { formatOfTimers } from '../../actors/protocol/formats/logFormats.ts';
 import * as api from '../api/streams.ts';
 import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';

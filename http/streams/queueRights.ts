@@ -21,9 +21,9 @@ import {
   queueOfDeathsGroup,
   streamsOf,
 } from '../../actors/database/schema/jobNames.ts';
-import { formatOfJobs } from '../../actors/database/schema/limits.ts';
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { Part, StreamsView } from '../../actors/facade.ts';
+import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
 import type { Grant } from '../api/rights.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';

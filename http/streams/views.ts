@@ -1,11 +1,10 @@
 /** Waits until this node may answer a stream call from its table (R46). */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatOfStreams } from '../../actors/database/schema/limits.ts';
 import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import { isError, type NodeFacade, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
+import { formatOfStreams, formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import type { ReadQuery } from '../api/common.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';

@@ -1,7 +1,8 @@
 /** Starts the node of a folder in the current thread. It is the only voter of its cluster, and has no port for peers. */
+
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
+import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { FolderLocked, thisProcess } from '../../storage/lock/lock.ts';
 import { messageOf } from '../messageOf.ts';

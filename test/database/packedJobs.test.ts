@@ -1,4 +1,5 @@
 /** Slots and shorthand change nothing (R96, R97). One table has both, and another gets the same history without either. */
+
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -19,7 +20,7 @@ import { decodeImage, encodeImage, imageLayout } from '../../actors/database/tab
 import { hashOfBytes, hashOfKey } from '../../actors/database/table/packed/keyHash.ts';
 import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import { StreamTable, type TableImage } from '../../actors/database/table/table.ts';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { noCleanup, step } from '../simulation/jobs/queueWorld.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { byDepth } from '../support/seeds.ts';

@@ -24,13 +24,14 @@
  * runs that are counted apart, and streams and workflows that have used `take` and `handled`. `9/embedded` is a folder of `openLog`, with a
  * small first segment and a lease that names its opening.
  */
+
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { connect } from '../../client/node.ts';
 import { openLog } from '../../server/index.ts';

@@ -10,13 +10,14 @@
  *
  * Beside it, `embedded` is the folder of a program with `openLog` that was killed while a job ran. It has a small first segment.
  */
+
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import * as assert from 'uvu/assert';
 import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 import { connect } from '../../client/node.ts';

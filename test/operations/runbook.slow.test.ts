@@ -1,8 +1,9 @@
 /** In the states of docs/operations.md, `status` and `/health` name the cause, and the step that they suggest works. */
+
 import { renameSync, rmSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { run } from '../command/running.ts';
 import { inProcess, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { commandIn, healthSays, hearsAll, problemsAt, statusSays, succeeds, urlsOf } from '../support/operator.ts';

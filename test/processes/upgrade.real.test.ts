@@ -2,12 +2,13 @@
  * A cluster moves between releases while clients write and read at every node. From 0.8.0 on, an application runs too, with the
  * library of that release beside today's. From 0.9.0 on, the release also leaves jobs in every state.
  */
+
 import { readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { connect } from '../../client/node.ts';
 import { run } from '../command/running.ts';
 import { isDone } from '../history/facts.ts';

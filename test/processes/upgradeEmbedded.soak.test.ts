@@ -1,6 +1,7 @@
 /** The folder of an earlier release's `openLog`, whose program was killed while a job ran, goes on with today's in several processes. */
+
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { all, failureOf } from '../client/outcomes.ts';
 import { finishesJobs, hasEndedLease, leftJobs, startProgram, todaysPackage } from '../formats/embeddedJobs.ts';
 import { embeddedSuite } from '../server/embedded/world.ts';

@@ -3,8 +3,9 @@
  * StatefulSet: no operator changes the voters, every node has the same PEERS, and any disk may be lost at any time, even a
  * majority of them. Such a cluster must heal by itself while a majority of the voters' disks is left, and otherwise stay down.
  */
+
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import type { FaultContext } from './faults.ts';
 

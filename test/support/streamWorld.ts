@@ -3,14 +3,7 @@
 import { decide } from '../../actors/database/decide/streams/decide.ts';
 import { expand, fold } from '../../actors/database/schema/folding.ts';
 import type { GroupRequest } from '../../actors/database/schema/groupRequests.ts';
-import {
-  formatOfShorthand,
-  formatOfStreams,
-  type StreamLimits,
-  type StreamSizes,
-  streamLimits,
-  streamSizes,
-} from '../../actors/database/schema/limits.ts';
+import { type StreamLimits, type StreamSizes, streamLimits, streamSizes } from '../../actors/database/schema/limits.ts';
 import { type Operation, operationCodec } from '../../actors/database/schema/operations.ts';
 import {
   type AppendRequest,
@@ -21,7 +14,7 @@ import {
 import type { Step } from '../../actors/database/schema/steps.ts';
 import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import { StreamTable } from '../../actors/database/table/table.ts';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { formatOfBulkOperations, formatOfStreams, newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 
 export const json = 'application/json';
 const step = (head: StreamRequest, texts: readonly string[]): Step<StreamRequest> => ({
@@ -99,7 +92,9 @@ export class StreamWorld {
   }
 
   #log(decided: readonly Step<Operation>[]): void {
-    const contents = operationCodec.encode(this.moment.format >= formatOfShorthand ? fold(decided, this.#at) : decided);
+    const contents = operationCodec.encode(
+      this.moment.format >= formatOfBulkOperations ? fold(decided, this.#at) : decided,
+    );
     const logged = valid(operationCodec.decode(contents));
     this.log.push({ at: this.#at, steps: expand(logged, this.#at) });
     this.table.apply(logged, this.#at);

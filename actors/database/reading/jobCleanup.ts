@@ -4,12 +4,13 @@
  * A record holds the limits that its queue had when the job finished. Rewriting millions of records would take a long time, so a queue
  * remembers when its limits were raised instead.
  */
+
 import type { Lamport } from '../../protocol/epoch.ts';
+import { formatOfQueueCleanup } from '../../protocol/formats/logFormats.ts';
 import { type FinishLimits, finishOf } from '../schema/finish.ts';
 import type { DecisionTime } from '../schema/groupRows.ts';
 import { maxRaises, type QueueSettings, type Raise } from '../schema/jobMetadata.ts';
 import { folderOf, queueNameOf } from '../schema/jobNames.ts';
-import { formatOfQueueCleanup } from '../schema/limits.ts';
 import type { StreamRow } from '../schema/rows.ts';
 import { queueNamed, type Table } from './jobState.ts';
 

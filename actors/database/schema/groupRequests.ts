@@ -1,5 +1,15 @@
 /** What a client asks of a consumer group. These travel to the leader like the requests to streams (streams/requests.ts). */
+
 import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import {
+  formatOfLimits,
+  formatOfRestoredGroups,
+  formatOfSharedLeases,
+  formatOfShortcuts,
+  formatOfStreams,
+  formatOfSupervision,
+  formatOfTimers,
+} from '../../protocol/formats/logFormats.ts';
 import { type HoldScope, holdScopes, type Limit, readHoldScope, readLimit, writeLimit } from './groupLimits.ts';
 import {
   type GroupId,
@@ -13,15 +23,6 @@ import {
   writePoint,
   writeReceipt,
 } from './groupRows.ts';
-import {
-  formatOfLimits,
-  formatOfRestoredGroups,
-  formatOfSharedLeases,
-  formatOfShortcuts,
-  formatOfStreams,
-  formatOfSupervision,
-  formatOfTimers,
-} from './limits.ts';
 import {
   given,
   readList,

@@ -1,35 +1,5 @@
 /** The bounds of named streams, and the rules for their names. */
-
-/** The first log format that can hold named streams. */
-export const formatOfStreams = 5;
-/** The first log format that can hold wall times, and so timers, job control, truncation and changes of settings. */
-export const formatOfTimers = 6;
-/** The first log format that can hold shared leases, a stream's place in the ready queue, and groups with a single try. */
-export const formatOfSharedLeases = 7;
-/** The first log format whose leaders know claims for several leases, and claims that wait (R80). */
-export const formatOfHeldClaims = 7;
-/** The first log format whose leaders can restore the positions of a group (R82). */
-export const formatOfRestoredGroups = 7;
-/** The first log format that can hold tenants, priorities, limits, schedules and finished streams (R83 to R86). */
-export const formatOfLimits = 7;
-/** The first log format that can hold supervised leases (R87, R88), and a first back-off of more than ten minutes. */
-export const formatOfSupervision = 8;
-/** The first log format in which the leader writes dead letters, and keeps the state of jobs (R89 to R94). */
-export const formatOfJobs = 8;
-/** The first log format whose leaders know the requests that add or complete many jobs (R95). */
-export const formatOfJobBatches = 9;
-/** The first log format that can hold the shorthand for plain jobs (R97). */
-export const formatOfShorthand = 9;
-/** The first log format whose leaders know the shortcuts of a write (R98, R99). */
-export const formatOfShortcuts = 9;
-/** The first log format whose nodes all take a cursor that says when its listing of jobs began. */
-export const formatOfListingEnds = 9;
-/** The first log format in which raised limits reach the jobs that have finished, and the runs of schedules are counted apart (R103). */
-export const formatOfQueueCleanup = 9;
-/** The first log format whose nodes all cope with more than 256 groups. */
-export const formatOfManyGroups = 9;
-/** The first log format that can say whether a job's worker has chosen its back-off. */
-export const formatOfChosenWaits = 9;
+import { formatOfTimers } from '../../protocol/formats/logFormats.ts';
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;

@@ -2,11 +2,17 @@
 
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import {
+  formatOfJobBatches,
+  formatOfJobs,
+  formatOfLimits,
+  formatOfStreams,
+  formatOfTimers,
+} from '../../protocol/formats/logFormats.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
 import { formatForGroup, type GroupRequest, groupRequestCodecs, isGroupRequest } from './groupRequests.ts';
 import { readPoint, writePoint } from './groupRows.ts';
 import { isBatchRequest, isJobRequest, type JobRequest, jobRequestCodecs } from './jobRequests.ts';
-import { formatOfJobBatches, formatOfJobs, formatOfLimits, formatOfStreams, formatOfTimers } from './limits.ts';
 import {
   given,
   type Producer,

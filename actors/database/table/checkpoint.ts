@@ -10,8 +10,9 @@
 
 import type { Lamport } from '../../protocol/epoch.ts';
 import { ByteWriter } from '../../protocol/formats/bytes.ts';
+import { formatOfTimers } from '../../protocol/formats/logFormats.ts';
 import type { WindowRow } from '../schema/groupLimits.ts';
-import { formatOfTimers, streamSizes } from '../schema/limits.ts';
+import { streamSizes } from '../schema/limits.ts';
 import type { CheckpointedStream, CheckpointOperation } from '../schema/operations.ts';
 import { encodedOf, type Stream } from '../schema/packing.ts';
 import { writeList, writeProducerRow } from '../schema/rows.ts';

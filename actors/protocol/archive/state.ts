@@ -7,9 +7,6 @@ import { readList, writeList } from '../../database/schema/rows.ts';
 import type { Index, Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 
-/** The log format that an archive needs. */
-export const formatOfArchives = 5;
-
 /** A start of the log, in each of the three ways in which readers count. */
 export interface Start {
   readonly index: Index;

@@ -13,8 +13,6 @@ export const maxKeyBytes = 128;
 export const bodyHashBytes = 16;
 /** Limited because a leader may have to split a whole run into single writes in one step. */
 export const maxKeysInRun = 1_000;
-/** The first log format that supports runs. */
-export const formatOfRuns = 4;
 
 export interface KeyRun {
   readonly session: string;

@@ -18,14 +18,14 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { formatOfStreams } from '../../database/schema/limits.ts';
 import { keepWrites, LoggedWrite, loggedWriteOf } from '../../database/schema/loggedWrites.ts';
 import { isWellPacked } from '../../database/schema/packing.ts';
 import { type CheckpointEntry, encodeCheckpointEntry, hasRuns, readCheckpointEntry } from '../dedup/keyedWrites.ts';
-import { formatOfRuns, type Keys } from '../dedup/keys.ts';
+import type { Keys } from '../dedup/keys.ts';
 import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
-import { Configuration, decodeConfiguration, encodeConfiguration, newestFormat } from '../membership/configuration.ts';
+import { Configuration, decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
 import { ByteReader } from './bytes.ts';
+import { formatOfRuns, formatOfStreams, newestFormat } from './logFormats.ts';
 import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
 
 const batchVersion = 1;

@@ -7,6 +7,7 @@
  * repeat, so intact halves of two different frames do not pass as a frame. `decodeFrame` never throws. It returns 'malformed'
  * for anything that it cannot read completely, and the connection is then closed.
  */
+
 import { crc32 } from 'node:zlib';
 import { isNodeId, type Lamport, type Position } from '../epoch.ts';
 import { type Order, orderIn } from '../membership/changes.ts';
@@ -34,6 +35,7 @@ import {
   refusals,
   unelectableReasons,
 } from './frames.ts';
+import { formatOfChanges } from './logFormats.ts';
 import { readVitals, writeVitals } from './vitals.ts';
 import { maxOneOf, maxPartBytes, maxQuestionBytes, maxViewBytes } from './watching.ts';
 import { checkWrite, type EncodedWrite } from './write.ts';
@@ -148,7 +150,7 @@ function withWrites(
 
 function readAbout(from: ByteReader): FrameOf<'hello'>['about'] {
   const [release, address, format] = [from.text(64), from.text(maxAddressBytes), from.u16()];
-  if (format < 2) from.fail();
+  if (format < formatOfChanges) from.fail();
   return { release, address, format };
 }
 

@@ -115,8 +115,6 @@ export interface DiskSpace {
   readonly free: number;
   readonly room?: Room;
 }
-/** Only nodes that know this log format understand the room in a ping, whichever format the cluster has agreed on. */
-export const formatOfRoom = 8;
 export interface Room {
   /** How much the log can grow: the rest of its segments, and the further segments that fit. */
   readonly bytes: number;

@@ -9,10 +9,12 @@
  * - `crc` covers everything after it up to the end of the JSON, so a partly written slot is invalid.
  * - A 'blank' slot is all zeros and was never written. An 'unsupported' slot is valid but comes from a newer release.
  */
+
 import { crc32 } from 'node:zlib';
 import { type Epoch, isNodeId, type NodeId } from '../epoch.ts';
 import { invariant } from '../logicalLog.ts';
-import { type Incarnation, maxMembers, maxVoters, newestFormat, type Roster } from '../membership/configuration.ts';
+import { type Incarnation, maxMembers, maxVoters, type Roster } from '../membership/configuration.ts';
+import { newestFormat } from './logFormats.ts';
 import type { Place, Unreadable } from './record.ts';
 
 export const slotBytes = 4096;

@@ -3,8 +3,6 @@ import { causes, type Lapse, type Symptom, symptomCauses } from '../election/fit
 import type { NodeId } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from './bytes.ts';
 
-/** Only nodes that know this log format understand vitals, whichever format the cluster has agreed on. */
-export const formatOfVitals = 9;
 export const maxLapses = 32;
 
 export interface Vitals {

@@ -14,14 +14,13 @@
  */
 
 import { type Index, isNodeId, type Lamport, type NodeId } from '../epoch.ts';
+import { formatOfChanges, formatOfRemovedDisks, formatOfTrims, newestFormat } from '../formats/logFormats.ts';
 import {
   Configuration,
-  formatOfRemovedDisks,
   type Incarnation,
   maxRemovedDisks,
   maxVoters,
   minIdGap,
-  newestFormat,
   type RemovedDisk,
   type Voter,
 } from './configuration.ts';
@@ -118,8 +117,6 @@ function judgeChange(
   return judgeVoters(change.voters, configuration, connected, isAutomatic);
 }
 
-/** The first log format in which a log can start at any index. */
-export const formatOfTrims = 3;
 const tooOld = refuse(
   `removing messages requires format ${formatOfTrims}, which the cluster has not agreed on yet: upgrade it first`,
 );
@@ -184,7 +181,7 @@ function judgeFormat(format: number, configuration: Configuration, connected: re
   // back with an old release, it is refused (R39).
   if (there.length * 2 <= voters.length) return refuse('a majority of the voters must be connected: start them first');
   // Format 2 starts with an empty entry, because older releases can store that. Going from 1 to a later format takes two entries.
-  if (configuration.format < 2) return { kind: 'append', configuration: () => null };
+  if (configuration.format < formatOfChanges) return { kind: 'append', configuration: () => null };
   return {
     kind: 'append',
     configuration: (index) => new Configuration({ ...configuration, format, revision: index }),
@@ -219,7 +216,7 @@ export function judgeInitialFormat(
   const knownTo = ({ id, disk }: Voter): number =>
     connected.find((one) => one.id === id && one.disk === disk)?.format ?? foundersFormat;
   // Format 2 is the first of two steps, and already closes the way back. So even a leader that has forgotten the goal goes on.
-  const limit = configuration.format === 2 && maxFormat < formatOfTrims ? newestFormat : maxFormat;
+  const limit = configuration.format === formatOfChanges && maxFormat < formatOfTrims ? newestFormat : maxFormat;
   const format = Math.min(limit, ...configuration.voters.map(knownTo));
   return format >= formatOfTrims ? judgeFormat(format, configuration, connected) : { kind: 'done' };
 }
@@ -254,7 +251,7 @@ function judgeVoters(
   const has = (those: readonly Voter[], { id, disk }: RemovedDisk): boolean =>
     those.some((one) => one.id === id && one.disk === disk);
   if (chosen.length === voters.length && chosen.every((voter) => has(voters, voter))) return { kind: 'done' };
-  if (format < 2)
+  if (format < formatOfChanges)
     return refuse('changing the voters requires format 2, which the cluster has not agreed on yet: upgrade it first');
   const there = (those: readonly Voter[]): number =>
     those.filter(({ id, disk }) => connected.some((one) => one.id === id && one.disk === disk && one.isNear)).length;

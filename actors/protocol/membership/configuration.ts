@@ -18,6 +18,7 @@
 import { type ArchiveState, type IdGap, readArchiveState, type Start, writeArchiveState } from '../archive/state.ts';
 import { type Index, isNodeId, type Lamport, type NodeId, reachedByMajority } from '../epoch.ts';
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import { formatOfRemovedDisks } from '../formats/logFormats.ts';
 
 /** Identifies a node on one particular disk. 16 hexadecimal digits, chosen at random when the disk was empty. */
 export type Incarnation = string;
@@ -28,15 +29,6 @@ export const maxVoters = 7;
 /** The PEERS of a joining node lists all voters plus the node itself. */
 export const maxMembers = maxVoters + 1;
 export const maxAddressBytes = 300;
-/**
- * The newest log format (R40). Format 2 adds configurations in the log, 3 trimmed logs and id gaps, 4 runs, 5 streams and archives,
- * 6 timers and job control, 7 shared leases, 8 supervised leases, and 9 batches of jobs.
- */
-export const newestFormat = 9;
-/** Releases that know this format record the founders' format when they form a cluster. */
-export const formatOfFounding = 8;
-/** From this format on, a configuration lists the disks that operators have removed (R59). */
-export const formatOfRemovedDisks = 8;
 /** Every configuration repeats that list, so it keeps only the newest ones. */
 export const maxRemovedDisks = 16;
 

@@ -6,9 +6,10 @@
  * - Message ids are contiguous, except where the log says otherwise: before its start, and where a rescue skipped some (R42).
  */
 
-import { formatOfArchives, type IdGap } from '../archive/state.ts';
+import type { IdGap } from '../archive/state.ts';
 import type { Index } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
+import { formatOfArchives } from '../formats/logFormats.ts';
 import { Configuration, emptyConfiguration, formedWith, type Roster } from './configuration.ts';
 
 /** A range of consecutive message ids in the log. */

@@ -8,10 +8,10 @@
  * - The log keeps its `Log-Id`, because what clients know about it remains true, except for the lost messages.
  */
 
-import { formatOfStreams } from '../../database/schema/limits.ts';
 import { type Lamport, nextEpoch, type Position } from '../epoch.ts';
 import { type Batch, encodeBatch } from '../formats/batch.ts';
 import type { Identity } from '../formats/identityRecord.ts';
+import { formatOfStreams } from '../formats/logFormats.ts';
 import type { RecoveredLog } from '../logicalLog.ts';
 import { Configuration, type ConfigurationFields } from './configuration.ts';
 

@@ -13,9 +13,9 @@
 import { type TrimTarget, withGaps } from '../../protocol/archive/state.ts';
 import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
 import type { AdminReply } from '../../protocol/formats/frames.ts';
+import { formatOfTrims } from '../../protocol/formats/logFormats.ts';
 import {
   type Candidate,
-  formatOfTrims,
   judgeAdminRequest,
   judgeInitialFormat,
   type Order,

@@ -6,8 +6,8 @@
 
 import { liveBytesOf, roomToResumeOf, steadyLogBytesOf } from '../../../actors/database/table/space.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
+import { formatOfTrims } from '../../../actors/protocol/formats/logFormats.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
-import { formatOfRetention } from '../clusterSteps.ts';
 import type { ClusterView, MemberView } from '../clusterView.ts';
 import { largestPrefixes, type MayRead } from './keptPrefixes.ts';
 import { advisedLimitOf, keepCommand, maxLimitOf, minLimitOf, rounded, voterDisksOf } from './sizeLimit.ts';
@@ -59,7 +59,7 @@ function roomAdviceOf(facts: SpaceFacts, full: readonly number[], kept: KeptAdvi
   const helps = (bytes: number): boolean => full.length === 0 || bytes < logBytes;
   const fits = keep.bytes > 0 && keep.bytes <= Math.max(maxLimitOf(cluster), minLimitOf(cluster));
   return {
-    needs_upgrade: format.agreed < formatOfRetention,
+    needs_upgrade: format.agreed < formatOfTrims,
     limit: limit !== null && !fits && helps(limit) ? limitStepOf(facts, limit) : null,
     limit_fits: fits && helps(keep.bytes) && !kept?.fills_disks && !facts.status.blockedTrim?.neededBytes,
     trim: trimCommandOf(facts),

@@ -1,4 +1,5 @@
 /** A batch is shorthand for single requests (R95). Two tables get the same history, one with batches and one without, and must stay equal. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { BatchReply } from '../../../actors/database/decide/jobs/batches.ts';
@@ -22,7 +23,7 @@ import {
 import type { Step } from '../../../actors/database/schema/steps.ts';
 import type { Group } from '../../../actors/database/table/groups/group.ts';
 import { StreamTable } from '../../../actors/database/table/table.ts';
-import { newestFormat } from '../../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { jobSteps, noCleanup, step } from '../../simulation/jobs/queueWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { byDepth } from '../../support/seeds.ts';

@@ -1,8 +1,9 @@
 /** A new cluster with slow disks can take longer to agree on its log format than a call may wait. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeFacade } from '../../../actors/facade.ts';
-import { newestFormat } from '../../../actors/protocol/membership/configuration.ts';
+import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import type { HttpError } from '../../../http/errors.ts';
 import { viewAt } from '../../../http/streams/views.ts';
 

@@ -1,5 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import {
   type Candidate,
   changeIn,
@@ -7,7 +8,7 @@ import {
   judgeInitialFormat,
   settled,
 } from '../../../actors/protocol/membership/changes.ts';
-import { Configuration, formedWith, newestFormat } from '../../../actors/protocol/membership/configuration.ts';
+import { Configuration, formedWith } from '../../../actors/protocol/membership/configuration.ts';
 
 const formed = formedWith(new Map([1, 2, 3].map((id) => [id, `disk ${id}`])));
 const connected = (...formats: readonly number[]): readonly Candidate[] =>

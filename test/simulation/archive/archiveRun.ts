@@ -1,7 +1,8 @@
 /** The archive's part of a random run: faults of the bucket, an operator, readers of old history, restores, and the checks after healing. */
+
 import { ArchiveError } from '../../../actors/archive/tasks.ts';
-import { formatOfArchives } from '../../../actors/protocol/archive/state.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { formatOfArchives } from '../../../actors/protocol/formats/logFormats.ts';
 import type { Change } from '../../../actors/protocol/membership/changes.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';

@@ -5,13 +5,12 @@
 
 import { controlActions } from '../../../actors/database/schema/groupRequests.ts';
 import { covers, deadLettersOf } from '../../../actors/database/schema/groupRows.ts';
-import { formatOfRestoredGroups, formatOfTimers } from '../../../actors/database/schema/limits.ts';
 import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
 import type { Step } from '../../../actors/database/schema/steps.ts';
 import type { Group } from '../../../actors/database/table/groups/group.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { newestFormat } from '../../../actors/protocol/membership/configuration.ts';
+import { formatOfRestoredGroups, formatOfTimers, newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { HttpError } from '../../../http/errors.ts';
 import { OpenLetters, requestsFor } from '../../../http/groups/letters.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';

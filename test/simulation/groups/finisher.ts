@@ -4,8 +4,8 @@
  */
 
 import type { FinishLimits } from '../../../actors/database/schema/finish.ts';
-import { formatOfLimits } from '../../../actors/database/schema/limits.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { formatOfLimits } from '../../../actors/protocol/formats/logFormats.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { append } from '../../support/streamWorld.ts';

@@ -13,8 +13,8 @@
  */
 
 import type { GroupRow, Receipt } from '../../../actors/database/schema/groupRows.ts';
-import { formatOfTimers } from '../../../actors/database/schema/limits.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
+import { formatOfTimers } from '../../../actors/protocol/formats/logFormats.ts';
 import { parseReceipt } from '../../../http/api/receipts.ts';
 import type { GroupHistory } from '../../history/groupCheckers.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';

@@ -7,8 +7,8 @@
  */
 
 import { cutOf } from '../../../actors/database/reading/reading.ts';
-import { formatOfStreams, formatOfTimers } from '../../../actors/database/schema/limits.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
+import { formatOfStreams, formatOfTimers } from '../../../actors/protocol/formats/logFormats.ts';
 import type {
   AppendStep,
   LifetimeStep,

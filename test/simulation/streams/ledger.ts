@@ -7,7 +7,6 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { formatOfTimers } from '../../../actors/database/schema/limits.ts';
 import { isFollowUp } from '../../../actors/database/schema/loggedWrites.ts';
 import type { StreamId } from '../../../actors/database/schema/rows.ts';
 import { type LoggedWrite, streamWritesOf } from '../../../actors/database/table/committed.ts';
@@ -15,6 +14,7 @@ import type { StreamTable } from '../../../actors/database/table/table.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { Index, Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { formatOfTimers } from '../../../actors/protocol/formats/logFormats.ts';
 import type { Expiry, StreamMessage } from '../../history/streamHistory.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { contentsOf } from '../../support/streamWorld.ts';

@@ -1,7 +1,7 @@
 /** How many groups a cluster holds, and so how many queues. A queue takes one group, and a second once the library's workers run it. */
 
+import { formatOfManyGroups } from '../../../protocol/formats/logFormats.ts';
 import { groupLimits } from '../../schema/groupRows.ts';
-import { formatOfManyGroups } from '../../schema/limits.ts';
 
 export interface Room {
   readonly groups: number;

@@ -6,11 +6,11 @@
  * on from the newest one. So it never runs faster than real time, whatever the wall clocks do.
  */
 
+import { formatOfSharedLeases } from '../../../protocol/formats/logFormats.ts';
 import { Heap } from '../../collections/heap.ts';
 import { canCountJobs, limitsOf, queueOfRecord, raisedLimits } from '../../reading/jobCleanup.ts';
 import { type FinishLimits, finishGraceMs } from '../../schema/finish.ts';
 import { isOpen } from '../../schema/jobMetadata.ts';
-import { formatOfSharedLeases } from '../../schema/limits.ts';
 import type { Stream } from '../../schema/packing.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
 import { type NameRange, type PlainJob, rangeBelow } from '../../table/streams/streamMap.ts';

@@ -1,5 +1,11 @@
 /** What a failure or a crash costs a message, and how long its stream then backs off (R55, R56, R70, R87). Pure. */
 
+import {
+  formatOfChosenWaits,
+  formatOfJobs,
+  formatOfSharedLeases,
+  formatOfSupervision,
+} from '../../../protocol/formats/logFormats.ts';
 import type { Failure } from '../../schema/groupRequests.ts';
 import {
   crashError,
@@ -11,13 +17,7 @@ import {
   type Lease,
   type Position,
 } from '../../schema/groupRows.ts';
-import {
-  formatOfChosenWaits,
-  formatOfJobs,
-  formatOfSharedLeases,
-  formatOfSupervision,
-  shortened,
-} from '../../schema/limits.ts';
+import { shortened } from '../../schema/limits.ts';
 
 /** After this many crashes a message is a *suspect*. Further ones count only if its worker has confirmed that it had begun. */
 const crashesOfSuspect = 2;

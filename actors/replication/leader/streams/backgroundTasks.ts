@@ -13,9 +13,9 @@ import type { BackgroundTaskPorts, Journal } from '../../../database/decide/stre
 import { hasGapBefore, messagesIn, rangeFor, type StreamMessage } from '../../../database/reading/reading.ts';
 import type { StreamChunk } from '../../../database/schema/chunks.ts';
 import type { GroupId } from '../../../database/schema/groupRows.ts';
-import { formatOfJobs } from '../../../database/schema/limits.ts';
 import type { StreamId } from '../../../database/schema/rows.ts';
 import type { Index, Lamport } from '../../../protocol/epoch.ts';
+import { formatOfJobs } from '../../../protocol/formats/logFormats.ts';
 import { run, type Task, wait } from '../../../protocol/task.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { Core } from '../../core.ts';

@@ -3,12 +3,13 @@
 import type { Journal } from '../../../database/decide/streams/journal.ts';
 import { type DecisionContext, momentAt } from '../../../database/decide/streams/lifetime.ts';
 import { fold } from '../../../database/schema/folding.ts';
-import { formatOfShorthand, type StreamLimits } from '../../../database/schema/limits.ts';
+import type { StreamLimits } from '../../../database/schema/limits.ts';
 import { followUpTag } from '../../../database/schema/loggedWrites.ts';
 import { type Operation, operationCodec } from '../../../database/schema/operations.ts';
 import { bytesOf, type Step } from '../../../database/schema/steps.ts';
 import type { StreamTable } from '../../../database/table/table.ts';
 import type { Lamport } from '../../../protocol/epoch.ts';
+import { formatOfBulkOperations } from '../../../protocol/formats/logFormats.ts';
 import {
   beginWrite,
   type EncodedWrite,
@@ -80,7 +81,7 @@ export function encodedWriteOf(
     bytes += usualHeadBytes + bytesOf(messages);
   }
   const out = beginWrite({ tag, stream: streamsMark, seen, physicalSeconds, key, run: undefined }, count, bytes);
-  const storedSteps = format >= formatOfShorthand ? fold(steps, at) : steps;
+  const storedSteps = format >= formatOfBulkOperations ? fold(steps, at) : steps;
   // A checkpoint may share lists with the draft, which goes on changing them.
   const decided = steps[0]?.head.kind === 'checkpoint' ? undefined : { steps, storedSteps, contentsAt: out.length };
   operationCodec.write(out, storedSteps);

@@ -26,14 +26,7 @@ import {
   type ShortcutRequest,
 } from '../../../database/schema/groupRequests.ts';
 import type { GroupId, Position } from '../../../database/schema/groupRows.ts';
-import {
-  formatOfJobs,
-  formatOfLimits,
-  formatOfStreams,
-  formatOfTimers,
-  limitsIn,
-  type StreamLimits,
-} from '../../../database/schema/limits.ts';
+import { limitsIn, type StreamLimits } from '../../../database/schema/limits.ts';
 import type { Operation } from '../../../database/schema/operations.ts';
 import type { StreamRequest } from '../../../database/schema/requests.ts';
 import type { StreamId, StreamRow } from '../../../database/schema/rows.ts';
@@ -43,6 +36,7 @@ import { afterDeadline } from '../../../database/table/groups/failures.ts';
 import type { Group } from '../../../database/table/groups/group.ts';
 import type { StreamTable } from '../../../database/table/table.ts';
 import type { Index, Lamport } from '../../../protocol/epoch.ts';
+import { formatOfJobs, formatOfLimits, formatOfStreams, formatOfTimers } from '../../../protocol/formats/logFormats.ts';
 import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
 import type { Core } from '../../core.ts';

@@ -2,11 +2,11 @@
  * The leader's side of the archive. It opens a timeline (R60), moves the archive's start (R68), and holds back trims until the
  * chunks have what they remove (R64). The uploads are the archive actor's job.
  */
+
 import {
   type ArchivedTo,
   type ArchiveState,
   covers,
-  formatOfArchives,
   newestTimeline,
   type TrimTarget,
   timelineName,
@@ -14,6 +14,7 @@ import {
   withTimeline,
 } from '../../../protocol/archive/state.ts';
 import { drawId } from '../../../protocol/formats/identityRecord.ts';
+import { formatOfArchives } from '../../../protocol/formats/logFormats.ts';
 import { startOf } from '../../../protocol/membership/configuration.ts';
 import type { ArchiveReport } from '../../../runtime/archiveEvents.ts';
 import { tell } from '../../../runtime/system.ts';
