@@ -11,10 +11,10 @@ import { maxTextBytes } from '../../actors/database/schema/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../actors/database/schema/operations.ts';
 import { atTailOf, streamPacking } from '../../actors/database/schema/packing.ts';
 import { noMessage, type StreamRequest } from '../../actors/database/schema/requests.ts';
-import { uncut, writeList, writeProducerRow } from '../../actors/database/schema/rows.ts';
+import { uncut, writeProducerRow } from '../../actors/database/schema/rows.ts';
 import type { Step } from '../../actors/database/schema/steps.ts';
 import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
+import { ByteWriter, writeList } from '../../actors/protocol/formats/bytes.ts';
 import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { anyBytes, record, wholeText } from './property.ts';
 

@@ -12,13 +12,12 @@ import { crc32 } from 'node:zlib';
 import type { ChunkName } from '../../protocol/archive/names.ts';
 import type { Epoch, Index, Lamport } from '../../protocol/epoch.ts';
 import { type Batch, batchLengthAt, decodeBatch, maxBatchBytes } from '../../protocol/formats/batch.ts';
-import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { ByteReader, ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 import {
   type Configuration,
   decodeConfiguration,
   encodeConfiguration,
 } from '../../protocol/membership/configuration.ts';
-import { readList, writeList } from '../schema/rows.ts';
 import { type IndexBounds, SegmentIndex } from './segmentIndex.ts';
 
 /** The state of the log between two batches. The first five fields describe the earlier one. */

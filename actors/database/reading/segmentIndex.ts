@@ -13,11 +13,11 @@
 import { crc32 } from 'node:zlib';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { type Batch, maxBatchBytes } from '../../protocol/formats/batch.ts';
-import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { ByteReader, ByteWriter, readList } from '../../protocol/formats/bytes.ts';
 import { NumberMap } from '../collections/numberMap.ts';
 import { isBulkOperation } from '../schema/bulkOperations.ts';
 import { releaseWrites } from '../schema/loggedWrites.ts';
-import { readList, readNumber, type StreamId } from '../schema/rows.ts';
+import { readNumber, type StreamId } from '../schema/rows.ts';
 import { streamWritesOf } from '../table/committed.ts';
 
 /** Two checksums that tie an index to the file that it describes. */

@@ -1,7 +1,6 @@
 /** A chunk is what one write added to one stream. A part of a copy holds several, under their old offsets (R51). */
 import type { Lamport } from '../../protocol/epoch.ts';
-import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
-import { readList, writeList } from './rows.ts';
+import { ByteReader, ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 
 /** Message i has the offset `at + 1 + i`. */
 export interface StreamChunk {

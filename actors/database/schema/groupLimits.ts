@@ -5,17 +5,8 @@
  * *reserved*. So no window has more starts than the limit, however long a lease travels or waits in a worker.
  */
 import type { Lamport } from '../../protocol/epoch.ts';
-import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
-import {
-  readList,
-  readNumber,
-  readOptional,
-  readText,
-  writeList,
-  writeNumber,
-  writeOptional,
-  writeText,
-} from './rows.ts';
+import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
+import { readNumber, readOptional, readText, writeNumber, writeOptional, writeText } from './rows.ts';
 
 /** A field that is 0 sets no limit. `max` and `perMs` go together. */
 export interface Limit {

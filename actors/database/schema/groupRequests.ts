@@ -1,6 +1,6 @@
 /** What a client asks of a consumer group. These travel to the leader like the requests to streams (streams/requests.ts). */
 
-import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 import {
   formatOfLimits,
   formatOfRestoredGroups,
@@ -25,12 +25,10 @@ import {
 } from './groupRows.ts';
 import {
   given,
-  readList,
   readNumber,
   readOptional,
   readText,
   type StreamId,
-  writeList,
   writeNumber,
   writeOptional,
   writeText,

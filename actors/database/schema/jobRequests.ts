@@ -1,20 +1,18 @@
 /** What a client asks of a queue, besides appends and the requests to its group. The leader decides these in decide.ts. */
 
 import type { Lamport } from '../../protocol/epoch.ts';
-import type { ByteReader } from '../../protocol/formats/bytes.ts';
+import { type ByteReader, readList, writeList } from '../../protocol/formats/bytes.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
 import { type GroupId, type Point, type Receipt, readPoint, writePoint } from './groupRows.ts';
 import { type JobState, jobStates } from './jobNames.ts';
 import type { StreamSizes } from './limits.ts';
 import {
   type Routing,
-  readList,
   readNumber,
   readOptional,
   readRouting,
   readText,
   type StreamId,
-  writeList,
   writeNumber,
   writeOptional,
   writeRouting,

@@ -10,9 +10,9 @@
  * Invariants: `taken` has only letters after `passed`, and the one right after it is not finished. `waiting` has exactly the taken
  * letters that are not finished, and `replaying` counts them.
  */
-import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 import { type GroupId, type Point, type Position, readPoint, writePoint } from './groupRows.ts';
-import { readList, type StreamId, type StreamRow, unsettledBytesOf, writeList } from './rows.ts';
+import { type StreamId, type StreamRow, unsettledBytesOf } from './rows.ts';
 
 /** A letter that is no longer open. A finished one waits in `noStream`. */
 export interface TakenLetter extends Point {

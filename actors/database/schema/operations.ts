@@ -8,7 +8,7 @@
  */
 
 import type { Lamport } from '../../protocol/epoch.ts';
-import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 import { type BulkOperation, bulkOperationCodecs } from './bulkOperations.ts';
 import { type Erasures, readErasures, writeErasures } from './erasures.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
@@ -33,7 +33,6 @@ import {
   type ProducerRow,
   type Routing,
   readCopy,
-  readList,
   readNumber,
   readOptional,
   readProducer,
@@ -46,7 +45,6 @@ import {
   type StreamId,
   type StreamRow,
   writeCopy,
-  writeList,
   writeNumber,
   writeOptional,
   writeProducer,

@@ -6,7 +6,7 @@
  * An order that two groups have handled takes about twenty bytes more than its name.
  */
 
-import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { ByteReader, ByteWriter, readList } from '../../protocol/formats/bytes.ts';
 import type { Packing } from '../collections/packedMap.ts';
 import { readFinish, writeFinish } from './finish.ts';
 import { type Position, readPoint, readPosition, startOf, writePoint, writePosition } from './groupRows.ts';
@@ -15,7 +15,6 @@ import {
   isUsual,
   type ProducerRow,
   readCopy,
-  readList,
   readProducerRow,
   readSettings,
   type StreamId,

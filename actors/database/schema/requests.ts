@@ -1,7 +1,7 @@
 /** What a client asks of a stream, with its conditions. The leader turns each request into one operation (decide.ts). */
 
 import type { Lamport } from '../../protocol/epoch.ts';
-import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 import {
   formatOfJobBatches,
   formatOfJobs,
@@ -17,7 +17,6 @@ import {
   given,
   type Producer,
   type Routing,
-  readList,
   readNumber,
   readOptional,
   readProducer,
@@ -25,7 +24,6 @@ import {
   readText,
   type StreamId,
   type StreamRow,
-  writeList,
   writeNumber,
   writeOptional,
   writeProducer,

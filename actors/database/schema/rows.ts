@@ -6,7 +6,7 @@
  */
 
 import type { Lamport } from '../../protocol/epoch.ts';
-import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 import type { Finish } from './finish.ts';
 import type { JobMetadata } from './jobMetadata.ts';
 import { maxTextBytes } from './limits.ts';
@@ -144,16 +144,6 @@ export function writeOptional<T>(out: ByteWriter, value: T | null, write: (out: 
 }
 export const readOptional = <T>(from: ByteReader, read: (from: ByteReader) => T): T | null =>
   from.bool() ? read(from) : null;
-
-export function writeList<T>(out: ByteWriter, list: readonly T[], write: (out: ByteWriter, value: T) => void): void {
-  out.varint(list.length);
-  for (const value of list) write(out, value);
-}
-export function readList<T>(from: ByteReader, read: (from: ByteReader) => T): T[] {
-  const list: T[] = [];
-  for (let left = from.varint(); left > 0 && from.ok; left--) list.push(read(from));
-  return list;
-}
 
 /** Each value has one encoding, so a field that may be left out at the end must not be empty there. */
 export function given<T>(from: ByteReader, value: T): T {

@@ -9,13 +9,13 @@
  */
 
 import type { Lamport } from '../../protocol/epoch.ts';
-import { ByteWriter } from '../../protocol/formats/bytes.ts';
+import { ByteWriter, writeList } from '../../protocol/formats/bytes.ts';
 import { formatOfTimers } from '../../protocol/formats/logFormats.ts';
 import type { WindowRow } from '../schema/groupLimits.ts';
 import { streamSizes } from '../schema/limits.ts';
 import type { CheckpointedStream, CheckpointOperation } from '../schema/operations.ts';
 import { encodedOf, type Stream } from '../schema/packing.ts';
-import { writeList, writeProducerRow } from '../schema/rows.ts';
+import { writeProducerRow } from '../schema/rows.ts';
 import { type Timer, timerKeyOf } from '../schema/timers.ts';
 import { type NameRange, rangeBelow } from './streams/streamMap.ts';
 import type { StreamTable } from './table.ts';

@@ -6,7 +6,7 @@
  * format, so it may change in any release. Raise `imageLayout` whenever it does, or the encoding of a row or a slot does.
  */
 
-import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { ByteReader, ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 import type { PageImage } from '../collections/packedMap.ts';
 import { readErasures, writeErasures } from '../schema/erasures.ts';
 import { readFinishLimits, writeFinishLimits } from '../schema/finish.ts';
@@ -14,12 +14,10 @@ import { readWindow, writeWindow } from '../schema/groupLimits.ts';
 import { readGroup, readPosition, writeGroup, writePosition } from '../schema/groupRows.ts';
 import { readLettersRow, writeLettersRow } from '../schema/letters.ts';
 import {
-  readList,
   readNumber,
   readOptional,
   readProducerRow,
   readText,
-  writeList,
   writeNumber,
   writeOptional,
   writeProducerRow,

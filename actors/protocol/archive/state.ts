@@ -3,9 +3,8 @@
  * leader trims what the archive lacks, even one that cannot reach the bucket.
  */
 
-import { readList, writeList } from '../../database/schema/rows.ts';
 import type { Index, Lamport } from '../epoch.ts';
-import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import { type ByteReader, type ByteWriter, readList, writeList } from '../formats/bytes.ts';
 
 /** A start of the log, in each of the three ways in which readers count. */
 export interface Start {

@@ -9,7 +9,6 @@
  *   table's floor rises past the omitted keys, so every node forgets them.
  */
 
-import { streamSizes } from '../../database/schema/limits.ts';
 import type { Index } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
 import {
@@ -76,15 +75,15 @@ export class KeyCheckpoint {
   readonly #entryBytes: number;
 
   /**
+   * @param entryBytes The target size of one `keys` entry. A batch is never split across entries.
    * @param old The keys of entries up to here may be forgotten.
    * @param maxBytes Only the newest keys that fit into this size are kept.
-   * @param entryBytes The target size of one `keys` entry. A batch is never split across entries.
    */
   constructor(
     keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>,
+    entryBytes: number,
     old: LogPlace = nowhere,
     maxBytes = Number.POSITIVE_INFINITY,
-    entryBytes = streamSizes.keyEntryBytes,
   ) {
     this.#entryBytes = entryBytes;
     this.#keys = keys;

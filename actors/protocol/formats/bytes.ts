@@ -261,6 +261,17 @@ export class ByteReader {
   }
 }
 
+/** A list is encoded as its length, followed by its values. */
+export function writeList<T>(out: ByteWriter, list: readonly T[], write: (out: ByteWriter, value: T) => void): void {
+  out.varint(list.length);
+  for (const value of list) write(out, value);
+}
+export function readList<T>(from: ByteReader, read: (from: ByteReader) => T): T[] {
+  const list: T[] = [];
+  for (let left = from.varint(); left > 0 && from.ok; left--) list.push(read(from));
+  return list;
+}
+
 /** A fast path for short strings such as keys: scanning them is cheaper than allocating a view for `isUtf8`. */
 function isShortAscii(bytes: Buffer, from: number, to: number): boolean {
   if (to - from > 128) return false;

@@ -111,7 +111,7 @@ function readPing(from: ByteReader): Omit<Ping, 'kind'> {
     space: from.left > 0 ? readSpace(from) : null,
   };
 }
-const readList = <T>(from: ByteReader, max: number, read: () => T): T[] => {
+const readBoundedList = <T>(from: ByteReader, max: number, read: () => T): T[] => {
   const count = from.varint();
   if (count > max) from.fail();
   const list: T[] = [];
@@ -190,7 +190,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
       incarnation: from.text(64),
       boot: from.varint(),
       connection: from.varint(),
-      membership: readList(from, maxMembers, () => from.u16()),
+      membership: readBoundedList(from, maxMembers, () => from.u16()),
       priority: readSignedSmall(from),
       maxFrameBytes: from.u32(),
       memoryLost: from.bool(),
@@ -206,7 +206,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     },
     read: (from) => ({
       clusterId: from.text(64),
-      roster: new Map(readList(from, maxVoters, () => [from.u16(), from.text(64)] as const)),
+      roster: new Map(readBoundedList(from, maxVoters, () => [from.u16(), from.text(64)] as const)),
       ...(from.left > 0 && { foundersFormat: from.u16() }),
     }),
   },
@@ -395,7 +395,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     read: (from) => ({
       epoch: from.integer(),
       crc: from.u32(),
-      writes: readList(from, maxForwarded, () => ({ firstTry: from.integer(), write: unread(from.u32()) })),
+      writes: readBoundedList(from, maxForwarded, () => ({ firstTry: from.integer(), write: unread(from.u32()) })),
     }),
     tail: (f) => f.writes.map(({ write }) => write.bytes),
     readTail: withWrites,
@@ -414,7 +414,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
       }
     },
     read: (from) => ({
-      results: readList(from, maxForwarded, () => ({
+      results: readBoundedList(from, maxForwarded, () => ({
         n: from.varint(),
         firstId: from.varint(),
         firstLamport: from.varint(),
@@ -432,7 +432,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
       out.bool(f.certain && !isFull).u8(refusals.indexOf(isFull ? 'overloaded' : f.reason));
     },
     read: (from) => {
-      const ns = readList(from, maxForwarded, () => from.varint());
+      const ns = readBoundedList(from, maxForwarded, () => from.varint());
       const certain = from.bool();
       const reason = from.oneOf(refusals);
       return reason === 'overloaded' && !certain ? { ns, certain: true, reason: 'keysFull' } : { ns, certain, reason };
@@ -494,7 +494,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
       out.f64(f.revision).varint(f.voters.length);
       for (const { id, address } of f.voters) out.u16(id).text(address);
     },
-    read: (from) => ({ revision: from.integer(), voters: readList(from, 2 * maxVoters, () => readPlace(from)) }),
+    read: (from) => ({ revision: from.integer(), voters: readBoundedList(from, 2 * maxVoters, () => readPlace(from)) }),
   },
   withdraw: {
     code: 28,

@@ -1,6 +1,7 @@
 /** Segment summaries: startup recovers the same state with them as without them, but reads much less. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { streamSizes } from '../../../actors/database/schema/limits.ts';
 import type { Disk, LogLines } from '../../../actors/ports.ts';
 import { KeyCheckpoint, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
 import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
@@ -235,7 +236,7 @@ Summaries('key checkpoints give the same key table with summaries as without', (
       for (const { batch } of items) keys.commit(batch);
     };
     const first = 150;
-    const telling = new KeyCheckpoint(keys);
+    const telling = new KeyCheckpoint(keys, streamSizes.keyEntryBytes);
     for (const batch of author.batches) if (batch.baseIndex < first) telling.add(batch);
     telling.finish();
     for (let told = telling.next(); told; told = telling.next()) write([author.keys(told)]);

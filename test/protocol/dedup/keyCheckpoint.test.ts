@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { streamSizes } from '../../../actors/database/schema/limits.ts';
 import { KeyAge } from '../../../actors/protocol/dedup/keyAge.ts';
 import { KeyCheckpoint, keyBytesWhenFull, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
 import {
@@ -66,7 +67,8 @@ class TrimmedLog {
   }
   /** Checkpoints the keys before `start`, and then trims those batches. */
   trim(start: Index, old = nowhere): void {
-    const checkpoint = new KeyCheckpoint(this.keys, old, this.isDiskFull ? keyBytesWhenFull : undefined);
+    const maxBytes = this.isDiskFull ? keyBytesWhenFull : undefined;
+    const checkpoint = new KeyCheckpoint(this.keys, streamSizes.keyEntryBytes, old, maxBytes);
     const first = this.batches.find(({ baseIndex }) => baseIndex >= start) as Batch;
     const readTo = checkpoint.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
     for (const batch of this.batches) if (batch.baseIndex > readTo && batch.baseIndex < start) checkpoint.add(batch);

@@ -2,9 +2,9 @@
 
 import type { CheckpointOperation } from '../../../actors/database/schema/operations.ts';
 import { packedIn, streamPacking } from '../../../actors/database/schema/packing.ts';
-import { writeList, writeProducerRow } from '../../../actors/database/schema/rows.ts';
+import { writeProducerRow } from '../../../actors/database/schema/rows.ts';
 import * as real from '../../../actors/database/table/checkpoint.ts';
-import { ByteWriter } from '../../../actors/protocol/formats/bytes.ts';
+import { ByteWriter, writeList } from '../../../actors/protocol/formats/bytes.ts';
 
 export * from '../../../actors/database/table/checkpoint.ts';
 

@@ -137,7 +137,7 @@ export class Trimmer {
 
   #beginKeys({ start, keyBytes }: Plan): KeyProgress {
     const { log, keys, keyAge, clock, streamSizes, configuration } = this.#core;
-    const checkpoint = new KeyCheckpoint(keys, keyAge.oldTo(clock.now()), keyBytes, streamSizes.keyEntryBytes);
+    const checkpoint = new KeyCheckpoint(keys, streamSizes.keyEntryBytes, keyAge.oldTo(clock.now()), keyBytes);
     const unread = checkpoint.begin({ index: start.index - 1, lamport: start.lamport - 1 });
     return {
       start,
