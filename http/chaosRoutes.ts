@@ -61,5 +61,5 @@ export const killNode = route(api.killNode, async ({ edge, ctx, body }) => {
   if (hasBody(ctx.req)) throw invalid('the body is empty, but must name a "node"');
   await auditKill(edge, ctx);
   edge.kill?.();
-  return new JsonText('{"killed":true}'); // A real node is dead by now, so this answer is no part of the API.
+  return new JsonText('{"killed":true}'); // A real node is dead by now, so this response is not part of the API.
 });

@@ -73,7 +73,7 @@ export interface Exchange {
   ailment(): Ailment | undefined;
 }
 
-/** What every answer says about the node comes from these. */
+/** What every response says about the node comes from these. */
 interface Origin {
   readonly node: Pick<NodeFacade, 'logId'>;
   readonly sickness: Sickness;

@@ -5,8 +5,9 @@
  *   await http.listen();  …  await http.leave();  …  await http.stop();
  *
  * - Everything a client can consume is bounded: headers, body, time without progress, and connections.
- * - `leave` drains the clients while the node still works, without cutting off a request in flight (connections.ts). It first
- *   stops listening, so a client that reconnects is refused and knows that its request was not executed.
+ * - `leave` drains the clients while the node still works, without cutting off a request in flight
+ *   (connections/connections.ts). It first stops listening, so a client that reconnects is refused and knows that its request
+ *   was not executed.
  * - `stop` finishes within `stopGraceMs`. It closes idle connections and live tails at once, other connections after their
  *   current response, and append streams once the writes that they accepted are answered.
  */
@@ -250,7 +251,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   };
   server.on('request', onRequest);
   serveUpgrades(server, onRequest);
-  // A client that sends `Expect: 100-continue` is told to continue when the route reads the body, or is refused before that.
+  // A client that sends `Expect: 100-continue` receives `100 Continue` when the route reads the body, or is refused before that.
   server.on('checkContinue', onRequest);
   // Node would send its own 417. Our guard responds in our error format instead.
   server.on('checkExpectation', onRequest);

@@ -4,7 +4,7 @@
  * - `closed` is reported once, and last. Handlers are never called synchronously from this class's public methods.
  * - Only binary frames are allowed. A text frame, a malformed frame or one above `maxFrameBytes` closes the connection.
  * - The first frame in a turn of the event loop is sent at once, because the peer's disk write is waiting for it. Later frames
- *   in that turn are corked and sent together, in one system call if the kernel has room. `isFollowed` corks the first one too.
+ *   in that turn are corked and sent together, in one system call if the kernel has buffer space. `isFollowed` corks the first one too.
  * - `close` sends the queued frames and then a close frame. After `closeTimeoutMs` the socket is destroyed, whatever the peer
  *   does. Frames that arrive in the meantime are dropped.
  */

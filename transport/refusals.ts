@@ -23,15 +23,15 @@ const maxReports = 32;
 
 export class Refusals {
   readonly #now: () => number;
-  readonly #tell: (refused: RefusedHandshake) => void;
+  readonly #report: (refused: RefusedHandshake) => void;
   /** When each refusal was reported, oldest first. */
-  readonly #told = new Map<string, number>();
+  readonly #reportedAt = new Map<string, number>();
   /** When each peer last had the wrong secret. Bounded by the number of peers. */
   readonly #wrongSecret = new Map<NodeId, number>();
 
-  constructor(now: () => number, tell: (refused: RefusedHandshake) => void) {
+  constructor(now: () => number, report: (refused: RefusedHandshake) => void) {
     this.#now = now;
-    this.#tell = tell;
+    this.#report = report;
   }
 
   /** Records a refused incoming connection. */
@@ -39,14 +39,14 @@ export class Refusals {
     const { address, claimed, refusal } = refused;
     if (claimed !== null) this.#note(claimed, refusal);
     const now = this.#now();
-    for (const [key, at] of this.#told) {
+    for (const [key, at] of this.#reportedAt) {
       if (now - at < reportIntervalMs) break;
-      this.#told.delete(key);
+      this.#reportedAt.delete(key);
     }
     const key = `${address} ${claimed}`;
-    if (this.#told.has(key) || this.#told.size >= maxReports) return;
-    this.#told.set(key, now);
-    this.#tell(refused);
+    if (this.#reportedAt.has(key) || this.#reportedAt.size >= maxReports) return;
+    this.#reportedAt.set(key, now);
+    this.#report(refused);
   }
 
   /** Records a failed outgoing dial. It is not reported from here, because the dialler logs it anyway. */

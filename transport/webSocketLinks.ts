@@ -143,15 +143,15 @@ export class WebSocketLinks implements Links {
     this.#accept = accept;
   }
 
-  /** Where a dial goes: the address in PEERS wins over the one that the cluster `told`. Empty if neither has one. */
-  addressOf(peer: NodeId, told: string): string {
+  /** Where a dial goes: the address in PEERS wins over the one that the cluster has `announced`. Empty if neither has one. */
+  addressOf(peer: NodeId, announced: string): string {
     const known = this.#options.peers.get(peer);
-    return known ? `${hostIn(known.host)}:${known.port}` : told;
+    return known ? `${hostIn(known.host)}:${known.port}` : announced;
   }
 
-  dial(peer: NodeId, handlers: DialHandlers, told = ''): void {
+  dial(peer: NodeId, handlers: DialHandlers, announced = ''): void {
     if (this.#stopped) return;
-    const address = this.addressOf(peer, told);
+    const address = this.addressOf(peer, announced);
     if (address === '') {
       const reason = `the address of node ${peer} is unknown: add it to PEERS, unless another member provides it`;
       process.nextTick(() => handlers.closed({ byThisSide: true, reason }));

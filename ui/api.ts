@@ -28,7 +28,7 @@ export const post = (path: string, body: object): Promise<Response> =>
 
 type Query = Readonly<Record<string, string | number | boolean>>;
 
-/** Reads an answer that is a JSON array, or has one JSON object per line. A paused node never answers, so there is a deadline. */
+/** Reads a response that is a JSON array, or has one JSON object per line. A paused node never answers, so there is a deadline. */
 export async function listAt<T>(path: string, query: Query, signal: AbortSignal, timeoutMs: number): Promise<T[]> {
   const url = `${path}?timeout=4000&${new URLSearchParams(query as Record<string, string>)}`;
   const text = await (await call(url, { signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) })).text();

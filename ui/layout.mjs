@@ -14,7 +14,7 @@ import Elk from 'elkjs';
 import { transform } from 'esbuild';
 
 const here = dirname(fileURLToPath(import.meta.url));
-/** The room for a chart in a window of 1280 by 720 pixels. */
+/** The space for a chart in a window of 1280 by 720 pixels. */
 const room = { small: { width: 760, height: 400 }, whole: { width: 1180, height: 640 } };
 
 /** Node 20 cannot import TypeScript, and the build bundles this module. It imports only types. */

@@ -2,11 +2,11 @@
 import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
-/** The newest answer and its time. If the latest call failed, there is an `error`, and the answer is old. */
+/** The newest response and its time. If the latest call failed, there is an `error`, and the response is old. */
 export type Polled<T> = { readonly value?: T; readonly atMs?: number; readonly error?: Error & { code?: string } };
 
 export interface Polling<T> {
-  /** The pause after an answer. Default: Infinity, so it asks only once. */
+  /** The pause after a response. Default: Infinity, so it asks only once. */
   readonly pauseMs?: (value: T) => number;
   /** The pause after a failure. Default: 2,000 ms. */
   readonly retryMs?: number;
@@ -16,7 +16,7 @@ export interface Polling<T> {
   readonly onNews?: (hurry: (withinMs: number) => void) => () => void;
 }
 
-/** Calls never overlap, and a hidden page makes only the first one. `ask` gets the previous answer. */
+/** Calls never overlap, and a hidden page makes only the first one. `ask` gets the previous response. */
 export function usePolled<T>(
   ask: (signal: AbortSignal, before: T | undefined) => Promise<T>,
   { pauseMs = () => Infinity, retryMs = 2000, inputs = [], onNews }: Polling<T> = {},

@@ -149,7 +149,7 @@ interface ResumePoint extends Pick<Destination, 'read'> {
   readonly count: number;
   /** The first message that has not been acknowledged. */
   readonly next: number;
-  /** The number of messages in the write that got no answer. */
+  /** The number of messages in the write that got no response. */
   readonly inFlight: number;
   again(next: number): string;
 }

@@ -103,7 +103,7 @@ function wordsOfOff({ first_id, keep }: ClusterView, archive: NonNullable<Cluste
 
 const checkAgainMs = 100;
 
-/** Makes the change, and waits until the cluster shows it. A follower's view may lag behind the leader's answer. */
+/** Makes the change, and waits until the cluster shows it. A follower's view may lag behind the leader's response. */
 async function change({ url, view }: Seen, archive: ArchiveChange, context: CommandContext): Promise<void> {
   const result = await changeCluster({ url, revision: view.revision, change: { archive } }, context);
   if (result.kind === 'refused') throw unchanged(result.words);

@@ -15,7 +15,10 @@ import type { ListedGroup } from '../../http/api/groupStatus.ts';
 import type { RawMessage, StreamCalls } from '../shared/streamCalls.ts';
 import type { StreamPiece } from './streamsFile.ts';
 
-/** The call that gives an open letter its old state. Discards go first, because they can make room for replays (`LETTER_LIMIT`). */
+/**
+ * The call that gives an open letter its old state. Discards go first, because they can free up capacity for replays
+ * (`LETTER_LIMIT`).
+ */
 const actions = ['discard', 'replay'] as const;
 type Action = (typeof actions)[number];
 

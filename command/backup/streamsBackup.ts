@@ -75,7 +75,7 @@ export async function checkStreamsFile(job: BackupJob): Promise<void> {
   const path = streamsPathOf(job.path);
   if (!existsSync(path)) return;
   const header = await headerOf(path, job);
-  await firstIn(log, { linearizable: !isStale, signal }); // The answer names the log.
+  await firstIn(log, { linearizable: !isStale, signal }); // The response names the log.
   if (header?.log_id === logIdOf(job)) return;
   throw irreplaceable(path, header ? 'it is from another log' : 'it is not a backup of streams');
 }
@@ -176,7 +176,7 @@ async function findStreams(job: BackupJob): Promise<Source | undefined> {
       { isStale, touches: false, logId: logIdOf(job) },
     );
     const groups = (await calls.listGroups()).map(({ group }) => group);
-    // The answer has moved the session to its commit.
+    // The response has advanced the session to its commit.
     return {
       calls,
       rescue: view?.rescue?.next_id,

@@ -54,7 +54,7 @@ export async function downloadListing(
   throw new LogError('UNREACHABLE', `the list of streams was cut off ${maxDownloads} times in a row`);
 }
 
-/** A proxy can end a broken answer as if it were complete. Only new streams may follow the last line of a whole one. */
+/** A proxy can end a truncated response as if it were complete. Only new streams may follow the last line of a whole one. */
 async function countIfWhole(file: ScratchFile, offset: string, calls: StreamCalls, reading: Reading) {
   let [count, after] = [0, ''];
   try {

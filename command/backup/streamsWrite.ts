@@ -39,7 +39,7 @@ export async function writeStreams(plan: StreamsPlan, job: RestoreJob): Promise<
       [batch, room] = [pieces, 1 - share];
       group.push(() => createAll(pieces, plan));
     }
-    // The newest batch may still have room, so it waits for the next group.
+    // The newest batch may not be full yet, so it waits for the next group.
     if (!piece.isLast || group.length > parallelStreams) {
       const open = share <= 1 ? group.splice(-1) : [];
       await writeGroup();

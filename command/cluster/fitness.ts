@@ -4,7 +4,7 @@ import { sicknesses, sicknessWords } from '../../diagnosis/cluster/sickness.ts';
 import type { NodeAnswer } from '../shared/nodes.ts';
 import { spanOf } from '../shared/span.ts';
 
-/** Any node's answer will do, because the node in question may be down, or missing from `--urls`. It is empty for a fit node. */
+/** Any node's response will do, because the node in question may be down, or missing from `--urls`. It is empty for a fit node. */
 export function fitnessIn(nodes: readonly NodeAnswer[], id: number): string {
   const reports = nodes.flatMap(({ health }) => health ?? []);
   const problems = reports.flatMap(({ troubles = [] }) => troubles).filter((problem) => problem.nodes?.[0] === id);

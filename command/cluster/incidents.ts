@@ -55,7 +55,7 @@ function queryOf(given: Arguments): string {
   return `${query}`;
 }
 
-/** A node without a leader may be cut off from the others, so it is asked last. The first answer will do. */
+/** A node without a leader may be cut off from the others, so it is asked last. The first response will do. */
 async function ask(target: CommandContext['target'], query: string): Promise<IncidentsView> {
   const { auth, fetch, timeoutMs } = target;
   const nodes = await askNodes(target);
@@ -109,7 +109,7 @@ function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: bo
   ].join('');
 }
 
-/** Explains which part of a node's history is missing from the answer. */
+/** Explains which part of a node's history is missing from the response. */
 function missing({ id, heard, since }: NodePast, from: number): readonly string[] {
   if (heard === 'unreachable') return [`Node ${id} is unreachable; its history will be available when it is back.`];
   if (heard === 'too_old') return [`Node ${id} has no history: it runs release 0.1.0.`];

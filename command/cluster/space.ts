@@ -1,4 +1,4 @@
-/** Shows a node's advice about disk space, and waits until full disks have room again. */
+/** Shows a node's advice about disk space, and waits until no disk is full. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { hasMajority } from '../../diagnosis/cluster/clusterSteps.ts';
@@ -16,7 +16,7 @@ import { askNodes, knowsLeader } from '../shared/nodes.ts';
 import type { Target } from '../shared/target.ts';
 
 const askAgainMs = 250;
-/** A disk can be full again for a moment while a trim copies kept streams, so one good answer is not enough. */
+/** A disk can be full again for a moment while a trim copies kept streams, so one good response is not enough. */
 const confirmations = 4;
 /** By default this is 30 seconds, in which retention looks at the log three times. */
 const timeoutsWithoutProgress = 3;
@@ -46,7 +46,7 @@ async function disksAt(seen: Seen, target: Target): Promise<Disks> {
   return { view: seen.view, space, full, logBytes: Math.max(0, ...sizes) };
 }
 
-/** A node refuses writes until it has heard that its peers have room, so the opinion of each one counts. */
+/** A node refuses writes until its peers have reported free space, so the opinion of each one counts. */
 async function fullNodesOf(target: Target): Promise<readonly number[] | undefined> {
   const answers = (await askNodes(target)).filter(knowsLeader);
   const ids = answers.flatMap(({ health }) => health?.troubles?.find(({ code }) => code === 'DISK_FULL')?.nodes ?? []);
@@ -60,7 +60,7 @@ export async function followRetention(seen: Seen, limits: ClusterView['keep'], c
   if (!before.full?.length) return warnOfKeptData(before, context);
   if (limits.bytes + limits.seconds === 0) return warn(`${whyFull(before)}\n`);
   warn(`The disk of ${named(before.full)} is full. Waiting for retention to make room.\n`);
-  const after = await waitForRoom(before, context).catch((error: unknown) => {
+  const after = await waitForSpace(before, context).catch((error: unknown) => {
     const state = 'The limit stays set, but the disks may still be full.';
     if (context.signal.aborted) throw new ExitError('interrupted', state);
     throw error instanceof ExitError ? new ExitError('failed', `${state}\n${error.message}`) : error;
@@ -84,7 +84,7 @@ const acceptsWrites = ({ view, full }: Disks): boolean =>
   });
 
 /** Resolves once no disk is full, or retention makes no progress. */
-async function waitForRoom(first: Disks, context: CommandContext): Promise<Disks> {
+async function waitForSpace(first: Disks, context: CommandContext): Promise<Disks> {
   const { target, signal, progress } = context;
   // Beyond the log's present end, retention would only be copying its own copies.
   const startOf = ({ space }: Disks): number => Math.min(space?.start_index ?? 0, first.space?.commit_index ?? 0);

@@ -95,7 +95,7 @@ async function refusal(why: string, before: Before, context: CommandContext): Pr
   );
 }
 
-/** A node may stop during a request. If more answers than this are lost, something in between is dropping them. */
+/** A node may stop during a request. If more responses than this are lost, something in between is dropping them. */
 const lostAnswersMax = 3;
 
 /** The cluster first reads the messages to be trimmed, which can outlast a node's request timeout. In that case we retry. */

@@ -139,7 +139,7 @@ async function remove(name: string, context: CommandContext): Promise<void> {
     );
   } catch (error) {
     if (!hasCode(error, 'GROUP_NOT_FOUND')) throw error;
-    deleted = error.outcome === 'unknown'; // An earlier attempt got no answer.
+    deleted = error.outcome === 'unknown'; // An earlier attempt got no response.
   }
   const words = deleted ? `The group ${name} is deleted.` : `There is no group ${name}.`;
   await context.report({ group: name, deleted }, words);

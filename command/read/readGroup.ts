@@ -3,7 +3,7 @@
  *
  * - A message is acknowledged only after standard output has taken all of it.
  * - The lease is renewed for as long as the reader is slow.
- * - After Ctrl-C or a failed write, the rest of the lease is given back. That does not count as a failure.
+ * - After Ctrl-C or a failed write, the rest of the lease is released. That does not count as a failure.
  */
 
 import { hostname } from 'node:os';

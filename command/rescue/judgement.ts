@@ -22,7 +22,7 @@ export interface Survivor {
 }
 export type Judgement = { readonly mayRescue: boolean; readonly words: string };
 
-/** `answers` has the answer of every other voter, keyed by its disk. */
+/** `answers` holds the response of every other voter, keyed by its disk. */
 export function judge(left: Survivor, answers: ReadonlyMap<string, Answer>): Judgement {
   const { identity, configuration, position, lastId, sureId, nextId } = left;
   const { nodeId, incarnation, damaged } = identity;

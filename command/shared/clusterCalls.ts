@@ -112,7 +112,7 @@ export type ChangeResult =
 
 /** Ends a command whose change may or may not have been made. */
 export class OutcomeUnknown extends ExitError {
-  /** The node answered that the leader has not finished yet. Otherwise the answer was lost. */
+  /** The node responded that the leader has not finished yet. Otherwise the response was lost. */
   readonly isUnderWay: boolean;
 
   constructor(url: string, { kind, words }: Failure) {

@@ -1,5 +1,5 @@
 /**
- * Lets long numbers pass through the library with all their digits. In the nodes' answers, each becomes a marked string, and in the
+ * Lets long numbers pass through the library with all their digits. In the nodes' responses, each becomes a marked string, and in the
  * command's output that becomes the number again.
  */
 import { randomUUID } from 'node:crypto';

@@ -50,7 +50,7 @@ export class LineSplitter {
   readonly #file: string;
   #spelling: Encoding | undefined;
   /** A buffer that starts with the bytes after the last line end. */
-  #room: Buffer = Buffer.alloc(0);
+  #buffer: Buffer = Buffer.alloc(0);
   #length = 0;
   #count = 0;
   /** The last line ended with CR. If LF comes next, even in the next piece, it belongs to that line end. */
@@ -81,7 +81,7 @@ export class LineSplitter {
       if (isCr) crAt = endIn(bytes, cr, start);
       else lfAt = endIn(bytes, lf, start);
     }
-    if (start > 0) this.#room.copyWithin(0, start, this.#length);
+    if (start > 0) this.#buffer.copyWithin(0, start, this.#length);
     this.#length -= start;
     if (this.#length > lineBytesMax) throw this.#fault(this.#count + 1, 'it is longer than any message');
     return lines;
@@ -92,7 +92,7 @@ export class LineSplitter {
   }
   /** The bytes after the last line end. Valid only until the next `take`. */
   get rest(): Buffer {
-    return this.#room.subarray(0, this.#length);
+    return this.#buffer.subarray(0, this.#length);
   }
   /** Returns the remaining bytes, if any, as the last line. */
   end(): Line[] {
@@ -102,12 +102,12 @@ export class LineSplitter {
   /** The buffer grows by doubling, so a long line is copied a few times rather than once per chunk. */
   #add(piece: Buffer): void {
     const length = this.#length + piece.length;
-    if (length > this.#room.length) {
-      const room = Buffer.allocUnsafe(2 * length);
-      this.rest.copy(room);
-      this.#room = room;
+    if (length > this.#buffer.length) {
+      const buffer = Buffer.allocUnsafe(2 * length);
+      this.rest.copy(buffer);
+      this.#buffer = buffer;
     }
-    piece.copy(this.#room, this.#length);
+    piece.copy(this.#buffer, this.#length);
     this.#length = length;
   }
 

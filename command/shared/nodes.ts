@@ -1,4 +1,4 @@
-/** Asks each node for its `/health`, and turns the answers into advice for the operator. */
+/** Asks each node for its `/health`, and turns the responses into advice for the operator. */
 
 import {
   absentVoters,
@@ -31,7 +31,7 @@ export interface NodeAnswer {
 
 const healthTimeoutMs = 3_000;
 
-/** Asks all nodes in parallel. The answers are in the order of `urls`. */
+/** Asks all nodes in parallel. The responses are in the order of `urls`. */
 export const askNodes = ({ urls, fetch }: Pick<Target, 'urls' | 'fetch'>): Promise<readonly NodeAnswer[]> =>
   Promise.all(urls.map((url) => answerOf(url, fetch)));
 
@@ -148,7 +148,7 @@ function adviceForVoters(nodes: readonly NodeAnswer[], view: ClusterView): reado
     nodes: view.nodes.map((node) => (running.includes(node.id) ? { ...node, is_up: true } : node)),
   };
   const network = `There is no connection to ${named(cutOff)}, although ${cutOff.length > 1 ? 'they are' : 'it is'} not down. Check the network between the peer ports, and the addresses in PEERS. The logs of the nodes say why a connection failed.`;
-  // While a node leads, it has a majority, even if the node that gave this view does not hear all of it.
+  // While a node leads, it has a majority, even if the node that gave this view is not in contact with all of it.
   const isSound = absentVoters(rest).length > 0 && (hasMajority(rest) || !hasLeader(nodes));
   return [...(cutOff.length > 0 ? [network] : []), ...(isSound ? [adviceForAbsent(rest, called)] : [])];
 }

@@ -41,12 +41,12 @@ export class Output {
     this.#stream.on('error', this.#fail);
   }
 
-  /** Resolves when there is room for more. */
+  /** Resolves when the output can accept more. */
   say(text: string): Promise<void> {
     return this.#add(visibleLines(text, this.#isJson));
   }
 
-  /** Prints a message of the log and a line break. Resolves when there is room for more. */
+  /** Prints a message of the log and a line break. Resolves when the output can accept more. */
   sayMessage(message: string): Promise<void> {
     return this.#add(this.#lineOf(message));
   }

@@ -1,7 +1,7 @@
 /**
  * Streams and groups through the client's raw mode: listings tied to a commit, settings, and messages as the bytes that were written.
  *
- * All calls are one session, so they go to one log: the first answer names it, and nodes of any other log refuse.
+ * All calls are one session, so they go to one log: the first response names it, and nodes of any other log refuse.
  */
 import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import type { Routing } from '../../actors/database/schema/rows.ts';
@@ -165,7 +165,7 @@ export class StreamCalls {
         hasCode(error, 'PARAMETER_INVALID', 'UNKNOWN_PARAMETER') ? open(query) : Promise.reject(error),
       );
     const { response, stop } = await this.#explained(opening);
-    const offset = offsetText(memory.lamport); // The answer has moved the session to its commit.
+    const offset = offsetText(memory.lamport); // The response has advanced the session to its commit.
     const unsubscribe = onAbort(signal, () => stop.abort());
     let stalled: NodeJS.Timeout | undefined;
     try {
@@ -315,7 +315,7 @@ export class StreamCalls {
     return this.restore({});
   }
 
-  /** Makes a read. `resultOf` returns undefined for an answer that does not have the expected shape. */
+  /** Makes a read. `resultOf` returns undefined for a response that does not have the expected shape. */
   get<T>(path: string, query: Readonly<Record<string, string>>, resultOf: (text: string) => T | undefined): Promise<T> {
     return this.#explained(
       ask(this.source, {
@@ -332,7 +332,7 @@ export class StreamCalls {
     );
   }
 
-  /** Makes a write that is safe to repeat. `resultOf` returns undefined for an answer that does not have the expected shape. */
+  /** Makes a write that is safe to repeat. `resultOf` returns undefined for a response that does not have the expected shape. */
   write<T>({ isKeyed, ...call }: WriteCall, resultOf: (response: Reply, text: string) => T | undefined): Promise<T> {
     const { timeoutMs } = this.source;
     return this.#explained(
@@ -378,7 +378,7 @@ export const withUpgradeHint = <T>(work: Promise<T>, what = 'named streams'): Pr
     );
   });
 
-/** Tells the user how to find out what became of a change that was interrupted, or got no answer. */
+/** Tells the user how to find out what became of a change that was interrupted, or got no response. */
 export async function orUnsure<T>(change: Promise<T>, check: string, { signal }: Caller, what?: string): Promise<T> {
   try {
     return await withUpgradeHint(change, what);

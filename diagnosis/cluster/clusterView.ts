@@ -8,7 +8,7 @@ export interface MemberView
   /** The size of the node's log, and the free space on its disk. Null if unknown. */
   readonly log_bytes?: number | null;
   readonly free_bytes?: number | null;
-  /** How much the log can grow, and the room below which the node refuses new data. Nodes before 0.11.0 do not report it. */
+  /** How much the log can grow, and the free space below which the node refuses new data. Nodes before 0.11.0 do not report it. */
   readonly room?: { readonly bytes: number; readonly reserve_bytes: number; readonly segment_bytes: number };
 }
 export interface RescueView {
@@ -22,7 +22,7 @@ export interface ArchiveView {
   readonly first_id: number;
   readonly seconds: number;
 }
-/** The answer to `GET /cluster/archive`. */
+/** The response to `GET /cluster/archive`. */
 export interface ArchiveProgressView {
   readonly lag_seconds: number | null;
   readonly error: string | null;

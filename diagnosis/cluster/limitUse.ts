@@ -24,7 +24,7 @@ const fewerQueues =
 
 const upgradeHint = (format: number): string =>
   format < formatOfManyGroups ? ' For more room, run distributed-log upgrade.' : '';
-/** What to do when the room for queues runs out. */
+/** What to do when the cluster has no capacity for more queues. */
 export const remedyForQueues = (format: number): string => fewerQueues + upgradeHint(format);
 
 /** Queues count as the cause if their jobs, or they themselves, are at least this share. One job can take three streams. */

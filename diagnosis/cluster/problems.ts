@@ -263,7 +263,7 @@ const kinds = (space: Situation): readonly Kind[] => [
   fewConnections,
 ];
 
-/** /health needs no token. `mayRead` says whether the caller may read the log, and `mayName` which streams it may hear of. */
+/** /health needs no token. `mayRead` says whether the caller may read the log, and `mayName` which streams it may know about. */
 export function problemsOf(
   status: NodeStatus,
   needs: HealthNeeds,

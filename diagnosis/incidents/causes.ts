@@ -6,7 +6,7 @@
  *   1. too few voters were running    2. too many disks hung           3. the leader was not running
  *   4. its reason for stepping down   5. its peers were not running    6. a history is missing         7. its links failed
  *
- * Peers cannot distinguish a dead process from a dead network, so without a node's own history we only say that it was not heard.
+ * Peers cannot distinguish a dead process from a dead network, so without a node's own history we only say that it was silent.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { covers, eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';

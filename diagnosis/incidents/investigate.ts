@@ -35,14 +35,14 @@ export async function incidentsIn(
 }
 
 async function historiesOf({ node, incidentHistory }: Needs, { from, to }: Span): Promise<readonly NodePast[]> {
-  const told = await node.recall(historyRequest(from, to, incidentHistory.now()));
+  const replies = await node.recall(historyRequest(from, to, incidentHistory.now()));
   const own: NodePast = {
     id: node.status().nodeId,
     heard: 'itself',
     clock: { ahead_ms: 0, within_ms: 0 },
     ...incidentHistory.past(from, to),
   };
-  return [own, ...(await Promise.all(told.map(pastIn)))].sort((a, b) => a.id - b.id);
+  return [own, ...(await Promise.all(replies.map(pastIn)))].sort((a, b) => a.id - b.id);
 }
 
 /**

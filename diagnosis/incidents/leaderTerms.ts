@@ -1,7 +1,7 @@
 /**
  * Reconstructs the leader terms: which node led, and from when to when. Pure, so it runs on nodes and in browsers.
  *
- * A term starts when the leader records that it leads, and lasts while a majority (including the leader) hears it. So one
+ * A term starts when the leader records that it leads, and lasts while a majority (including the leader) hears from it. So one
  * follower that loses its leader does not end the term, and a paused leader no longer leads even if it still thinks so when it
  * resumes. If the nodes that would know are unreachable, the period is left out.
  */
@@ -73,7 +73,7 @@ function termStartsIn(nodes: readonly NodePast[]): readonly TermStart[] {
   return [...rises.values(), ...followed.values()].sort((a, b) => a.epoch - b.epoch);
 }
 
-/** The periods in which this node heard the leader of the epoch, which gave up or was replaced at `endsAt`. */
+/** The periods in which this node heard from the leader of the epoch, which gave up or was replaced at `endsAt`. */
 function hearingOf({ events, absences }: NodePast, epoch: Epoch, endsAt: number, until: number): readonly Span[] {
   const spans: Span[] = [];
   let since: number | null = null;
@@ -109,7 +109,7 @@ export function* leaderTermsIn(nodes: readonly NodePast[], until: number): Steps
 }
 
 /**
- * Splits the time until the next term into periods in which a majority heard the leader, and periods in which none could have.
+ * Splits the time until the next term into periods in which a majority heard from the leader, and periods in which none could have.
  */
 function piecesOf(nodes: readonly NodePast[], { epoch, leader, at }: TermStart, next: number): readonly LeaderTerm[] {
   if (next <= at) return [];
@@ -138,8 +138,8 @@ function piecesOf(nodes: readonly NodePast[], { epoch, leader, at }: TermStart, 
     const isNew = middle - at < noticedMs && followers.every(({ spans }) => spans.every(({ to }) => to > middle));
     if (middle < endsAt && (hearing >= needed || isNew)) return [{ from: begins, to: ends, leader, epoch }];
     // Without a majority of the histories, we cannot rule out that the others elected another leader.
-    const told = followers.length - unknown + (isHeard(own) ? 1 : 0);
-    const isNone = (middle >= endsAt || hearing + unknown < needed) && 2 * told > voters.length;
+    const histories = followers.length - unknown + (isHeard(own) ? 1 : 0);
+    const isNone = (middle >= endsAt || hearing + unknown < needed) && 2 * histories > voters.length;
     return isNone ? [{ from: begins, to: ends, leader: null, epoch: null }] : [];
   });
   return exact(joined(pieces), own);

@@ -97,7 +97,7 @@ function sickOf({ about, cause, ms, others_ms, failures, ago_ms }: LogFields): U
   return { ...sick, ms: Number(ms), others_ms: Number(others_ms) };
 }
 
-/** A line of the audit log (auth/auditLog.ts). The caller is left out, because more people may read incidents than that log. */
+/** A line of the audit log (http/auth/auditLog.ts). The caller is left out, because more people may read incidents than that log. */
 function callOf({ what, outcome: said, revision, changed }: LogFields): UntimedEvent | null {
   const outcome = `${said}`.startsWith('OUTCOME_UNKNOWN') ? 'unknown' : said;
   if (changed === false || (outcome !== 'done' && outcome !== 'begun' && outcome !== 'unknown')) return null;

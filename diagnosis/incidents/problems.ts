@@ -115,7 +115,7 @@ function fullDisks({ id, events }: NodePast, until: number): readonly Incident[]
 }
 
 function slowLinks(heard: readonly NodePast[], until: number): readonly Incident[] {
-  const told = heard.flatMap(({ id, events }) =>
+  const reports = heard.flatMap(({ id, events }) =>
     events
       .filter((event) => event.kind === 'link_slow' && event.peer !== undefined)
       .map(({ at, until: to = at, peer = 0, ms = 0 }) => ({
@@ -127,7 +127,7 @@ function slowLinks(heard: readonly NodePast[], until: number): readonly Incident
       })),
   );
   const found: Extract<Incident, { kind: 'link_slow' }>[] = [];
-  for (const { id, from, to, pair, ms } of told.sort((a, b) => a.from - b.from)) {
+  for (const { id, from, to, pair, ms } of reports.sort((a, b) => a.from - b.from)) {
     const [node = id, peer = id] = pair;
     const place = found.findLastIndex(
       (one) => one.node === node && one.peer === peer && from - one.to <= mergeWindowMs,

@@ -10,7 +10,7 @@ import type { IncidentHistory, KeptPast } from './incidentHistory.ts';
 import type { Span } from './leaderTerms.ts';
 import type { NodePast } from './view.ts';
 
-/** The limit that `actors/` puts on a response (watching.ts). */
+/** The limit that `actors/` puts on a response (actors/protocol/formats/watching.ts). */
 const maxPackedBytes = 128 * 1024;
 const maxBytes = 4 * 1024 * 1024;
 const nothing = Buffer.alloc(0);
@@ -64,14 +64,14 @@ const unheard = (id: NodeId, heard: 'unreachable' | 'too_old'): NodePast => ({
 });
 
 /** Decodes a peer's response and converts its times to this node's clock. */
-export async function pastIn(told: PastOfPeer): Promise<NodePast> {
-  const { peer, kind } = told;
+export async function pastIn(reply: PastOfPeer): Promise<NodePast> {
+  const { peer, kind } = reply;
   if (kind !== 'answered') return unheard(peer, kind);
   const past = await new Promise<KeptPast | null>((resolve) =>
-    inflateRaw(told.bytes, { maxOutputLength: maxBytes }, (error, text) => resolve(error ? null : keptIn(`${text}`))),
+    inflateRaw(reply.bytes, { maxOutputLength: maxBytes }, (error, text) => resolve(error ? null : keptIn(`${text}`))),
   );
   if (!past) return unheard(peer, 'too_old');
-  const { aheadMs, withinMs } = told;
+  const { aheadMs, withinMs } = reply;
   // An offset within the margin of error is noise. Applying it would give the same event a different time in every response.
   const offsetMs = Math.abs(aheadMs) > withinMs + 1 ? aheadMs : 0;
   const here = (at: number): number => Math.round(at - offsetMs);

@@ -126,12 +126,12 @@ export const eventKinds = [
   'campaigns', // epoch
   'leads', // epoch, leader: itself
   'follows', // epoch, leader
-  'lost_leader', // epoch, leader, why, ms: time since it last heard the leader
+  'lost_leader', // epoch, leader, why, ms: time since it last heard from the leader
   'steps_down', // epoch, why
   'hands_over', // epoch, peer: the target of the leadership transfer
   'handover_failed', // peer
   'link_up', // peer
-  'link_down', // peer, ms: time since it last heard the peer
+  'link_down', // peer, ms: time since it last heard from the peer
   'link_slow', // peer, until, ms: the longest round trip
   'disk_slow', // until, ms: the longest write
   'disk_full',
@@ -212,7 +212,7 @@ export interface Harm {
   readonly overlapping_wait_ms?: number;
 }
 
-/** A leader term, which lasts while a majority hears the leader. If `leader` is null, it is a period without a leader. */
+/** A leader term, which lasts while a majority hears from the leader. If `leader` is null, it is a period without a leader. */
 export interface LeaderTerm {
   readonly from: number;
   readonly to: number;
@@ -253,7 +253,7 @@ export type IncidentDetails =
       /** The number of calls that took more than 100 ms. Absent if the node's release does not count them. */
       readonly waited?: number;
     }
-  /** `node_away`: it did not run, or no peer heard it. */
+  /** `node_away`: it did not run, or no peer heard from it. */
   | { readonly kind: 'node_away' | 'node_paused' | 'disk_full'; readonly node: NodeId }
   /** The node was unfit to lead (R100). The cause says why. */
   | { readonly kind: 'node_sick'; readonly node: NodeId }
@@ -291,7 +291,7 @@ export type Cause =
   /** The node had no connection to `peers`, although it and they were running. */
   | { readonly kind: 'cut_off'; readonly node: NodeId; readonly peers: readonly NodeId[] }
   /**
-   * The nodes in `by` stopped hearing it. Without its history, it is not known whether its process, its machine or the network
+   * The nodes in `by` stopped hearing from it. Without its history, it is not known whether its process, its machine or the network
    * failed. If that applies to several nodes, `nodes` lists them all.
    */
   | {
@@ -329,7 +329,10 @@ export type Cause =
       readonly failures?: number;
       readonly to?: NodeId;
     }
-  /** The clocks were up to `apart_ms` apart, and nothing told which was right. Delays that were set meanwhile may end that much late. */
+  /**
+   * The clocks were up to `apart_ms` apart, and nothing showed which was right. Delays that were set meanwhile may end
+   * that much late.
+   */
   | { readonly kind: 'clocks_apart'; readonly apart_ms: number }
   /** The leader transferred leadership to the preferred node. */
   | { readonly kind: 'handed_over'; readonly node: NodeId; readonly to: NodeId }

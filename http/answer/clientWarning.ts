@@ -1,6 +1,6 @@
 /**
  * Tells the programs that run workers when deleted data is filling the disk, because nobody may be looking at `status` or the dashboard.
- * The text goes with the answers to claims, in the header `Log-Warning`.
+ * The text is sent with the responses to claims, in the header `Log-Warning`.
  *
  * It has no timer. A claim gets what was last found, and starts the next look if that is due.
  */
@@ -28,7 +28,7 @@ export class ClientWarning {
   get text(): string | undefined {
     if (performance.now() >= this.#lookedAt + lookEveryMs) this.#look();
     if (this.#text === undefined) return undefined;
-    // A worker that starts right after the limit was set must not be told to set it.
+    // A worker that starts right after the limit was set must not be advised to set it.
     const { keep } = this.#node.cluster();
     if (keep.bytes + keep.seconds > 0) this.#text = undefined;
     return this.#text;

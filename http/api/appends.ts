@@ -137,7 +137,7 @@ export const streamAppend = shape.named(
 export const appendList = (description: string, minItems = 0) =>
   field.list(description, streamAppend, { minItems, maxItems: maxStreamsInWrite });
 
-/** The members of the answer to a write with appends. */
+/** The members of the response to a write with appends. */
 export const appendOutcome = {
   offsets: shape.list('The new tail of each stream, in the order of the request.', shownOffset('')),
   not_kept: shape.optional(

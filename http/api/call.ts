@@ -163,6 +163,6 @@ export type SentBodyOf<C extends Call> = NonNullable<C['body']> extends Body<unk
 type JsonIn<A> = A extends JsonAnswer<infer T> ? T : never;
 type LineIn<A> = A extends LinesAnswer<infer Line> ? Line : never;
 
-/** What a client gets: the JSON of the answer, or one line of a listing. */
+/** What a client gets: the JSON of the response, or one line of a listing. */
 export type AnswerOf<C extends Call> = JsonIn<C['answers'][number]>;
 export type LineOf<C extends Call> = LineIn<C['answers'][number]>;

@@ -28,7 +28,7 @@ export const showsNodes = {
   errors: [],
 } as const;
 
-/** These never ask the leader, so they refuse a client that relies on a linearizable answer. */
+/** These never ask the leader, so they refuse a client that relies on a linearizable read. */
 export const showsOwnView = {
   ...showsNodes,
   refusedParameters: ['consistency=linearizable'],

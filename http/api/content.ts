@@ -1,4 +1,4 @@
-/** The bodies of requests and answers: their media types and shapes, and who reads or writes them. Pure. */
+/** The bodies of requests and responses: their media types and shapes, and who reads or writes them. Pure. */
 import { HttpError } from '../errors.ts';
 import type { Field } from '../schema/fields.ts';
 import { resolved, type Schema } from '../schema/jsonSchema.ts';
@@ -94,11 +94,11 @@ export const unreadBody = (
 
 export const jsonContents = ({ schema }: Shape): Contents => ({ [mediaTypes.json]: { schema } });
 
-// -------------------------------------------------------------------------------------------------------- answers
+// ------------------------------------------------------------------------------------------------------ responses
 
 /** A response that is not an error. */
 export interface Answer {
-  /** The handler returns a `json` answer as its value, and an `empty` one as undefined. It sends the other forms itself. */
+  /** The handler returns a `json` response as its value, and an `empty` one as undefined. It sends the other forms itself. */
   readonly form: 'json' | 'empty' | 'lines' | 'other';
   readonly status: number;
   readonly description: string;

@@ -1,4 +1,4 @@
-/** The shapes in which answers show a stream's messages, and their places in the log. Pure. */
+/** The shapes in which responses show a stream's messages, and their places in the log. Pure. */
 import { defaultPriority, worstPriority } from '../../actors/database/schema/rows.ts';
 import type { Shape, TypeOf } from '../schema/shapes.ts';
 import * as shape from '../schema/shapes.ts';
@@ -11,7 +11,7 @@ const anyOffset = shape.named<Shape<string>>('Offset', {
   },
 });
 
-/** An offset in an answer. */
+/** An offset in a response. */
 export const shownOffset = (description: string): Shape<string> => shape.about(description, anyOffset);
 
 export const envelopePlace = { stream: shape.text('The name of the stream.'), offset: anyOffset };

@@ -1,7 +1,7 @@
 /**
  * The examples of a call. Pure.
  *
- * Every example can be sent to a node unchanged, in the order of the calls, and a test does so. Its answer has the same fields as
+ * Every example can be sent to a node unchanged, in the order of the calls, and a test does so. Its response has the same fields as
  * the real one. Only a receipt must be replaced by the one that the claim really returned.
  */
 import { type ErrorCode, errors } from '../errors.ts';

@@ -1,4 +1,4 @@
-/** The shapes in which answers show the progress of consumer groups. Pure. */
+/** The shapes in which responses show the progress of consumer groups. Pure. */
 import { limitCauses } from '../../actors/database/table/groups/waits.ts';
 import type { Shape, TypeOf } from '../schema/shapes.ts';
 import * as shape from '../schema/shapes.ts';

@@ -1,4 +1,4 @@
-/** The answer to `GET /incidents`. The types that it is checked against explain each kind of incident and cause. Pure. */
+/** The response to `GET /incidents`. The types that it is checked against explain each kind of incident and cause. Pure. */
 import { sicknesses } from '../../diagnosis/cluster/sickness.ts';
 import type * as past from '../../diagnosis/incidents/view.ts';
 import { eventKinds, whys } from '../../diagnosis/incidents/view.ts';

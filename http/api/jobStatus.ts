@@ -1,4 +1,4 @@
-/** A job as the answers show it, and the fields that it shares with the requests. Pure. */
+/** A job as responses show it, and the fields that it shares with the requests. Pure. */
 
 import { jobStates } from '../../actors/database/schema/jobNames.ts';
 import { maxTextBytes } from '../../actors/database/schema/limits.ts';

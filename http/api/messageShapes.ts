@@ -38,7 +38,7 @@ export const newMessages = shape.named('NewMessages', {
   schema: { ...batch.schema, maxItems: maxMessagesInWrite },
 });
 
-// -------------------------------------------------------------------------------------------------------- answers
+// ------------------------------------------------------------------------------------------------------ responses
 
 const id = shape.integer(
   'The position in the log: 1, 2, 3 … Ids are consecutive, except for the gap that a rescue leaves.',

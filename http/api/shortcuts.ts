@@ -1,4 +1,4 @@
-/** The members of an append that save its writer a claim (R98, R99), and the leases in the answer. Pure. */
+/** The members of an append that save its writer a claim (R98, R99), and the leases in the response. Pure. */
 import { membersOf } from '../../actors/protocol/formats/json.ts';
 import { Fault } from '../schema/faults.ts';
 import * as field from '../schema/fields.ts';

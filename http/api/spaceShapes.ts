@@ -1,4 +1,4 @@
-/** The answer to `GET /cluster/space`. Pure. */
+/** The response to `GET /cluster/space`. Pure. */
 import type * as space from '../../diagnosis/cluster/space/spaceView.ts';
 import { about, flag, integer, list, named, nullable, oneOf, optional, text } from '../schema/shapes.ts';
 import { view } from '../schema/views.ts';

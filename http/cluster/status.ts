@@ -14,7 +14,7 @@ export const getHealth = route(api.getHealth, ({ edge, ctx }) => {
   const status = edge.node.status();
   const { nodeId, leaderId, identityTrouble, role } = status;
   const { access } = edge;
-  // Whoever may read messages also sees the object store's errors, in the answer to a failed read.
+  // Anyone who may read messages also sees the object store's errors, in the response to a failed read.
   const mayRead = !access.isNeeded || access.tokenFor !== 'all' || access.callerOf(ctx.req) !== undefined;
   const problems = problemsOf(status, edge, mayRead, readableBy(access, ctx));
   const lag = roundedLag(status.archive);

@@ -34,11 +34,11 @@ class Connection implements ConnectionActivity {
   isOver = false;
   /** The handshake request, if this is a WebSocket. The route that opened it also closes it. */
   handshake: ClientRequest | undefined;
-  /** The answer to the latest write, until it has been sent. */
+  /** The response to the latest write, until it has been sent. */
   pendingWrite: ServerResponse | undefined;
-  /** A request that offered an upgrade and is served without it, until its answer begins. */
+  /** A request that offered an upgrade and is served without it, until its response begins. */
   declinedUpgrade: IncomingMessage | undefined;
-  /** How many bytes had been read when the previous answer began. */
+  /** How many bytes had been read when the previous response began. */
   #answeredBytes = 0;
 
   constructor(socket: Socket) {
@@ -53,10 +53,10 @@ class Connection implements ConnectionActivity {
   }
 
   /**
-   * Notes that the answer to `req` begins, and returns whether the connection must end after it.
+   * Notes that the response to `req` begins, and returns whether the connection must end after it.
    *
    * Node's parser discards what arrives together with an upgrade request, even if the upgrade is declined. So unless that
-   * request accounts for every byte since the previous answer, others may have been lost, and `Connection: close` tells the
+   * request accounts for every byte since the previous response, others may have been lost, and `Connection: close` tells the
    * client to send them again. Clients that offer h2c with every request but do not pipeline keep their connection.
    */
   beginAnswer(req: IncomingMessage, place: number): boolean {
@@ -134,7 +134,7 @@ export class Connections {
 
   /**
    * Gives a socket to Node's server by `takeOver`. That server ends a connection as soon as the client has closed its sending
-   * side, so a write would be done but not answered. We therefore wrap its listener, and end such a connection after the answer.
+   * side, so a write would be done but not answered. We therefore wrap its listener, and end such a connection after the response.
    */
   handOver(socket: Socket, takeOver: (socket: Socket) => void): void {
     const connection = this.#all.get(socket);
@@ -154,7 +154,7 @@ export class Connections {
     }
   }
 
-  /** Notes a request that was read. Returns false if it follows the connection's last answer or an unanswered upgrade offer. */
+  /** Notes a request that was read. Returns false if it follows the connection's last response or an unanswered upgrade offer. */
   hear(req: IncomingMessage, res: ServerResponse): boolean {
     const connection = this.#all.get(req.socket);
     if (!connection) return true;

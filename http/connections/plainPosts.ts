@@ -6,7 +6,8 @@
  *
  * - We accept only requests that every parser reads the same way: a POST to a simple path, headers from a short list, each
  *   given once in printable ASCII, and a body of the declared length in the same chunk. Nothing is validated or refused here.
- * - We serve one request at a time, and only while the node has room, so the same limits apply as in Node's server (../load/admissionControl.ts).
+ * - We serve one request at a time, and only while the node has capacity, so the same limits apply as in Node's server
+ *   (../load/admissionControl.ts).
  * - Idle connections time out as they do there.
  */
 import { IncomingMessage, STATUS_CODES } from 'node:http';
@@ -55,7 +56,7 @@ export interface PlainPostsOptions {
   readonly checkMs: number;
   /** A longer head is left to Node's server, which refuses it. */
   readonly maxHeaderBytes: number;
-  /** Admits a request. Returns false if the node has no room for it. */
+  /** Admits a request. Returns false if the node has no capacity for it. */
   take(): boolean;
   routeOf(url: string): DirectRoute | undefined;
   serve(route: DirectRoute, request: IncomingMessage, answer: Answer, body: Buffer): void;

@@ -36,7 +36,7 @@ export class ClientRequest extends IncomingMessage {
   opens: 'read' | 'write' | null | undefined;
   /** The rights that have admitted the request. Of a list, any one is enough. They are checked again when the tokens change. */
   needs: (Grant | readonly Grant[])[] | undefined;
-  /** Undoes the answer, if the client cancels the call without having read it. */
+  /** Undoes the call, if the client cancels it without having read its response. */
   takeBack: (() => void) | undefined;
   /** The bytes that followed the head of an accepted upgrade request. */
   rest: Buffer | undefined;

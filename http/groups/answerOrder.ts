@@ -1,5 +1,5 @@
 /**
- * Keeps the answers to one worker in the order of their grants (R83). A worker can have several claims at once, and a later one may
+ * Keeps the responses to one worker in the order of their grants (R83). A worker can have several claims at once, and a later one may
  * read its messages faster. Its jobs would then start before more urgent ones.
  */
 import type { Clock } from '../../actors/ports.ts';

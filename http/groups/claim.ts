@@ -20,7 +20,7 @@ export type ClaimAnswer = string | HttpError | null;
 /** What came of one lease: its fields for the worker, or an error. Without either, the claim may try another stream. */
 type Attempt = string | HttpError | { readonly postponedBy: HttpError } | null;
 
-/** A claim gives back the leases that make its answer several times as large as was expected. */
+/** A claim releases the leases that make its response several times as large as was expected. */
 const maxAnswerBytes = 8 * claimBytes;
 
 const postponed = new HttpError('ARCHIVE_UNAVAILABLE', "the group's next messages could not be read a moment ago");
@@ -36,7 +36,7 @@ export class Claim {
   /** The leases that have been granted, and neither delivered nor ended yet. */
   readonly #held = new Set<GrantedLease>();
   #bytes = 0;
-  /** The leases in the answer. */
+  /** The leases in the response. */
   delivered: readonly Position[] = [];
 
   constructor(ports: ClaimPorts, options: ClaimOptions) {
@@ -89,7 +89,7 @@ export class Claim {
 
   /**
    * Renews the leases while the reads take their time, because a lease that runs out counts as a failure (R55). A read may hang for
-   * good, so the leases are given back once the worker has left.
+   * good, so the leases are released once the worker has left.
    */
   *#useAll(group: GroupRow, granted: readonly Position[]): Task<Attempt[]> {
     const ports = this.#ports;
@@ -189,7 +189,7 @@ export class Claim {
     return errorFor(head, group.name);
   }
 
-  /** Ends a lease whose messages have been read, but do not fit into the answer or are no job. */
+  /** Ends a lease whose messages have been read, but do not fit into the response or are not a job. */
   *#decline(lease: GrantedLease): Task<Attempt> {
     const ports = this.#ports;
     if (!this.#options.asJob) yield* ports.write(giveBackOf(lease.position));

@@ -34,8 +34,8 @@ export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {
 export interface ClaimOptions extends Pick<ClaimRequest, 'worker' | 'max' | 'isShared' | 'isSupervised'> {
   /** How long to wait for a message. Each read and write on the claim's way has its own timeout on top of that. */
   readonly timeoutMs: number;
-  /** The most leases to return. If it is given, the answer lists those after the first in `more`. */
+  /** The most leases to return. If it is given, the response lists those after the first in `more`. */
   readonly leases?: number | undefined;
-  /** Answers with one job of a queue, instead of a lease with its messages. */
+  /** Responds with one job of a queue, instead of a lease with its messages. */
   readonly asJob?: boolean;
 }

@@ -43,8 +43,8 @@ const clock: Clock = {
 const sizeOfResults = (results: readonly RangeResult[]): number =>
   results.reduce((sum, result) => sum + sizeOfParts(result), 0);
 
-/** If a write fails, its lease runs out instead. The function is kept for a while, so it must not hold on to the answer. */
-const givingBack = (edge: Needs, leases: readonly Position[]) => (): void => {
+/** If a write fails, its lease runs out instead. The function is kept for a while, so it must not hold on to the result. */
+const releasing = (edge: Needs, leases: readonly Position[]) => (): void => {
   for (const position of leases) void write(edge, giveBackOf(position), step);
 };
 
@@ -135,10 +135,10 @@ export async function runClaim(
   }).finally(() => {
     leave();
     unregister?.();
-    failed = () => {}; // The response keeps the claim alive until it is sent, and `reject` would keep the answer on the heap.
+    failed = () => {}; // The response keeps the claim alive until it is sent, and `reject` would keep the result on the heap.
   });
   if (isSupervised && typeof answer === 'string' && ctx.req instanceof ClientRequest)
-    ctx.req.takeBack = givingBack(edge, claim.delivered);
+    ctx.req.takeBack = releasing(edge, claim.delivered);
   setHeaders(ctx, { 'Lamport-Time': token, 'Log-Warning': edge.clientWarning.text });
   sayFormat(edge, ctx);
   return answer === null ? undefined : new JsonText(orThrow(answer));

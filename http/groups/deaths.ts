@@ -6,7 +6,7 @@ import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { NodeFacade, StreamsFacade } from '../../actors/facade.ts';
 import { HttpError } from '../errors.ts';
 
-/** On a full disk, the leader's chores can take any time. */
+/** On a full disk, the leader's background tasks can take arbitrarily long. */
 const maxWaitMs = 1_000;
 
 /** Waits until a commit makes the condition true, but not for longer than a second. */
@@ -33,7 +33,7 @@ function stillDying(streams: StreamsFacade, group: GroupId, candidates: readonly
   return candidates.filter((stream) => dying?.has(stream));
 }
 
-/** Waits up to a second for the dead letters of these streams. It suits only a call whose answer is also right without them. */
+/** Waits up to a second for the dead letters of these streams. It suits only a call whose response is also right without them. */
 export function waitForLetters(
   streams: StreamsFacade,
   group: GroupId,
@@ -51,7 +51,7 @@ export function waitForLetters(
  * Waits for the letters of all deaths so far, because a call that goes through the letters would otherwise miss those jobs.
  * Resolves with an error if the leader has written none of them for `timeoutMs`.
  *
- * Full disks end the wait without an error, because an operator may have to list and discard the other letters to make room.
+ * Full disks end the wait without an error, because an operator may have to list and discard the other letters to free up space.
  */
 export async function waitForAllLetters(
   node: Pick<NodeFacade, 'streams' | 'writeRefusal'>,

@@ -11,7 +11,7 @@ import { HttpError } from '../errors.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
 import { giveBackOf } from './leases.ts';
 
-/** How long a claim waits to hear whether it was granted before the leader got its withdrawal. */
+/** How long a claim waits to learn whether it was granted before the leader got its withdrawal. */
 const withdrawalMs = 1000;
 const limitedPauseMs = 200;
 
@@ -72,7 +72,7 @@ export class Grants {
     return (granted.length === 0 && logged.find((one) => one instanceof HttpError)) || granted;
   }
 
-  /** If the leader cannot be reached, the claim ends without the outcome. Leases that turn up later are given back. */
+  /** If the leader cannot be reached, the claim ends without the outcome. Leases that turn up later are released. */
   *#waitAtLeader(head: ClaimRequest): Task<Position[]> {
     const ports = this.#ports;
     const until = this.#until;
@@ -102,7 +102,7 @@ export class Grants {
     return leasesIn(logged);
   }
 
-  /** How many of the next `count` ready streams fit into an answer, and at least one. Those that this node does not track may fit. */
+  /** How many of the next `count` ready streams fit into a response, and at least one. Those that this node does not track may fit. */
   #fitting({ ready, lags }: Group, count: number): number {
     const view = this.#ports.view();
     let fitting = 0;

@@ -28,7 +28,7 @@ import { errorAfter, errorFor, groupFor, groupIn } from './calls.ts';
 import { unwrittenLettersError, waitForAllLetters, waitForLetters } from './deaths.ts';
 import { type Choice, OpenLetters, orphansOf, requestsFor } from './letters.ts';
 
-/** Replaying and discarding have the same input and answer. */
+/** Replaying and discarding have the same input and response. */
 type Taking = typeof api.replayDeadLetters;
 
 const streamsWithArchiveWait = ({ node }: WriteNeeds): StreamsFacade =>

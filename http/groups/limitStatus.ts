@@ -4,8 +4,8 @@ import type { Obstacle } from '../../actors/database/schema/groupLimits.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { LimitCause, LimitWait } from '../../actors/database/table/groups/waits.ts';
 
-/** If this many lanes in a row must wait, we take it that all must. */
-const maxExaminedLanes = 10_000;
+/** If this many tenant queues in a row must wait, we assume that all must. */
+const maxExaminedTenantQueues = 10_000;
 
 /** The limit that keeps all ready streams waiting, if there is one, and the earliest time at which that may end by itself. */
 export function waitOf(group: Group, clock: number): LimitWait | undefined {
@@ -18,7 +18,7 @@ export function waitOf(group: Group, clock: number): LimitWait | undefined {
     const obstacle = group.obstacleOf(group.tenants.get(tenant) ?? null, clock);
     if (!obstacle) return undefined;
     if (!first || obstacle.until < first.until) first = obstacle;
-    if (++examined === maxExaminedLanes) break;
+    if (++examined === maxExaminedTenantQueues) break;
   }
   return first && { cause: `tenant_${first.kind}`, until: first.until };
 }

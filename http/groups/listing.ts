@@ -130,7 +130,7 @@ function tenantsOf(view: StreamsView, group: Group): GroupTenant[] | undefined {
     lag: tenant.lag,
     leased: tenant.leased,
     rate_used: rateUseOf(group, tenant.name, tenant.reserved, clock),
-    waits_for: tenant.lanes.some((lane) => lane?.size) ? group.obstacleOf(tenant, clock)?.kind : undefined,
+    waits_for: tenant.lanes.some((queue) => queue?.size) ? group.obstacleOf(tenant, clock)?.kind : undefined,
   }));
 }
 

@@ -1,4 +1,4 @@
-/** Says why the cluster has no room for a queue, in the words of queues. */
+/** Explains why the cluster has no capacity for another queue, in terms of queues. */
 
 import { wouldCrowd } from '../../actors/database/decide/groups/decide.ts';
 import { roomIn } from '../../actors/database/decide/groups/room.ts';

@@ -78,7 +78,7 @@ function usableGroupIn(edge: WriteNeeds, ctx: Exchange, view: StreamsView, name:
 
 function placementOf({ table }: StreamsView, group: GroupId, position: api.RestoredPosition): GroupRequest {
   const row = table.named(position.stream);
-  // A stream of another group gets the same answer as a missing one, because the caller may have no right to know of it.
+  // A stream of another group gets the same response as a missing one, because the caller may have no right to know of it.
   if (!row || !table.groups.covering(position.stream).some((each) => each.row.id === group))
     throw groupFailureOf('streamNotInGroup', position.group);
   return {

@@ -3,7 +3,7 @@
  *
  * A `Viewer` is one open page. A `Group` holds all viewers with the same subscription, so that each tick is serialized once per
  * group and they share the buffer. A viewer with more than `maxUnreadBytes` unread gets no ticks until it catches up, and is then
- * told how many it missed.
+ * notified of how many it missed.
  */
 import type { NodeView, Wanted } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -123,9 +123,9 @@ export class Group {
       const chaos = faults && viewer.owedFaults ? `,"chaos":${JSON.stringify(faults)}` : '';
       const isOwedEvents = (viewer.hasMoved || missed > 0) && viewer.eventCount !== eventCount;
       if (isOwedEvents) allEvents ??= JSON.stringify(events());
-      const told = isOwedEvents ? `,"stories":${allEvents}` : '';
+      const stories = isOwedEvents ? `,"stories":${allEvents}` : '';
       const key = `${missed}${chaos}${isOwedEvents}`;
-      const frame = frames.get(key) ?? Buffer.from(`${head},"missed":${missed}${chaos}${told},"views":${views}}`);
+      const frame = frames.get(key) ?? Buffer.from(`${head},"missed":${missed}${chaos}${stories},"views":${views}}`);
       frames.set(key, frame);
       viewer.missed = 0;
       viewer.owedFaults = false;

@@ -12,7 +12,7 @@
  * one would do little else. Shedding a connection costs one refusal, however many requests are queued on it.
  *
  * - Each request holds a few kilobytes until it is answered. The total is bounded across all clients.
- * - Paused connections resume as soon as there is room. Clients that wait for each response go first, like sparse flows in RFC
+ * - Paused connections resume as soon as there is capacity. Clients that wait for each response go first, like sparse flows in RFC
  *   8290; otherwise the order is first in, first out. One turn of the event loop resumes enough connections to bring about
  *   `turnRequests` requests. Timers and peer traffic run between turns, so a busy leader is not mistaken for a dead one.
  * - `checksPerHold` times per `holdMs`, the longest-paused connections resume regardless of load. This way reads are not stuck behind
@@ -225,7 +225,7 @@ export class AdmissionControl {
     this.#waitOn();
   }
 
-  /** Schedules a turn if there is room for more requests. */
+  /** Schedules a turn if there is capacity for more requests. */
   #callTurn(): void {
     if (this.#turn || this.#stopped.size === 0 || this.#isFull) return;
     this.#turn = setImmediate(() => {

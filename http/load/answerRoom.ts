@@ -1,13 +1,13 @@
 /**
- * Bounds the memory of large answers, from the reads that they are built from until their clients have taken them.
+ * Bounds the memory of large responses, from the reads that they are built from until their clients have taken them.
  *
- *   small so far --has read much--> waiting --there is room--> building --handler ends--> unsent --flushed or closed--> gone
+ *   small so far --has read much--> waiting --memory is free--> building --handler ends--> unsent --flushed or closed--> gone
  *
- * - A call needs a *turn* to build a large answer. Calls wait for it in the order in which they came, and none is refused. A call that
- *   has its turn never waits for room again, so calls cannot block each other for good.
- * - Reads may fill only a part of the room, so they cannot hold up claims.
+ * - A call needs a *turn* to build a large response. Calls wait for it in the order in which they came, and none is refused. A
+ *   call that has its turn never waits for memory again, so calls cannot block each other for good.
+ * - Reads may use only a part of the budget, so they cannot hold up claims.
  * - A client that takes nothing for `stallMs` is disconnected. While calls wait, the client of a read gets only `holdMs`, and must take
- *   its whole answer within `stallMs`. It loses nothing, because it can ask again.
+ *   its whole response within `stallMs`. It loses nothing, because it can ask again.
  */
 import type { Socket } from 'node:net';
 import { IdleLimits } from './idleLimits.ts';
@@ -15,7 +15,7 @@ import type { HttpLimits } from './limits.ts';
 
 type Limits = Pick<HttpLimits, 'maxAnswerBytes' | 'holdMs' | 'stallMs'>;
 
-/** A finished answer that its client has not taken yet. */
+/** A finished response that its client has not read yet. */
 export interface Unsent {
   readonly bytes: number;
   readonly socket: Socket;
@@ -26,7 +26,7 @@ const shareOfReads = 0.75;
 const checkMs = 100;
 
 export class AnswerRoom {
-  /** The size of the unsent answers, and what the turns have reserved. */
+  /** The size of the unsent responses, and what the turns have reserved. */
   heldBytes = 0;
   readonly #limits: Limits;
   readonly #waitingReads = new Set<() => void>();
@@ -49,7 +49,7 @@ export class AnswerRoom {
   isOpenTo(isRead: boolean): boolean {
     return (isRead ? this.#waitingReads : this.#waitingWrites).size === 0 && this.#hasRoomFor(isRead);
   }
-  /** Calls `begin` once there is room. It must reserve its bytes before it returns. */
+  /** Calls `begin` once there is capacity. It must reserve its bytes before it returns. */
   wait(isRead: boolean, begin: () => void): void {
     (isRead ? this.#waitingReads : this.#waitingWrites).add(begin);
     this.#admitSoon();
@@ -104,10 +104,10 @@ export class AnswerRoom {
       const isInTheWay = isRead && this.#isWanted;
       this.#unsent.set(unsent, ageMs + checkMs);
       if (isInTheWay && ageMs >= stallMs) socket.destroy();
-      // A pipelined response that has not begun is not told when its connection closes.
+      // A pipelined response that has not begun is not notified when its connection closes.
       if (socket.destroyed) this.removeUnsent(unsent);
       else {
-        // The answer has waited for this check already.
+        // The response has waited for this check already.
         const limitMs = Math.max(checkMs, (isInTheWay ? holdMs : stallMs) - checkMs);
         idleLimits.set(socket, Math.min(limitMs, idleLimits.get(socket) ?? limitMs));
       }

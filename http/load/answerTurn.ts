@@ -1,4 +1,4 @@
-/** One call's use of the room for large answers (answerRoom.ts). A call whose answer stays small never touches that room. */
+/** One call's use of the memory budget for large responses (answerRoom.ts). A call with a small response never touches it. */
 
 import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
 import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
@@ -8,15 +8,15 @@ import type { Exchange, LiveAnswer } from '../exchange.ts';
 import type { AnswerRoom, Unsent } from './answerRoom.ts';
 import { sizeOfParts } from './archiveWait.ts';
 
-/** An answer up to this size takes no more memory than its call does anyway. */
+/** A response up to this size takes no more memory than its call does anyway. */
 const smallAnswerBytes = 16 * 1024;
 /** A call that has read more than this drops it while it waits, and reads it again in its turn. */
 const maxKeptBytes = 128 * 1024;
-/** A turn reserves at least room for a page, because its call may go on reading. */
+/** A turn reserves memory for at least one page, because its call may go on reading. */
 const pageBytes = 1024 * 1024;
-/** No answer is built from much more than this. A call that reads more is searching, and keeps little of it. */
+/** No response is built from much more than this. A call that reads more is searching, and keeps little of it. */
 const maxSourceBytes = 8 * pageBytes;
-/** While an answer is built, it exists as bytes and as several strings, which may take two bytes for each character. */
+/** While a response is built, it exists as bytes and as several strings, which may take two bytes for each character. */
 const copies = 8;
 
 /** A string would stay on the heap until the client has taken it. */
@@ -29,7 +29,7 @@ export class AnswerTurn {
   readonly #room: AnswerRoom;
   readonly #ctx: Exchange;
   readonly #isRead: boolean;
-  /** The size of what the answer is built from, so far. */
+  /** The size of what the response is built from, so far. */
   #sourceBytes = 0;
   #reservedBytes = 0;
   #waiting: Promise<void> | undefined;
@@ -42,7 +42,7 @@ export class AnswerTurn {
     this.#isRead = isRead;
   }
 
-  /** Call this before building an answer of about this size. It returns a promise only if the call must wait. */
+  /** Call this before building a response of about this size. It returns a promise only if the call must wait. */
   expect(bytes: number): Promise<void> | undefined {
     if (bytes <= smallAnswerBytes || this.#isOver) return undefined;
     if (this.#waiting) return this.#waiting;
@@ -50,7 +50,7 @@ export class AnswerTurn {
     this.#waiting = new Promise((resolve, reject) =>
       this.#room.wait(this.#isRead, () => {
         this.#waiting = undefined;
-        // A claim goes on without its client, in order to give its leases back.
+        // A claim goes on without its client, in order to release its leases.
         if (this.#isRead && this.#hasClientLeft) return reject(clientLeft());
         if (!this.#isOver) this.#reserve(bytes);
         resolve();
@@ -71,7 +71,7 @@ export class AnswerTurn {
   readParts<T extends Parts>(read: () => Promise<T>): Promise<T> {
     return this.read(read, sizeOfParts);
   }
-  /** The same streams, except that their reads count towards this answer. */
+  /** The same streams, except that their reads count towards this response. */
   counting(streams: StreamsFacade): StreamsFacade {
     return {
       ...streams,

@@ -42,7 +42,7 @@ function shareOf(call: Call, isForNews: boolean): number {
   return isForNews ? shares.readOfNews : shares.read;
 }
 
-/** What one call holds. Each `add…` throws an `HttpError` if there is no room. */
+/** What one call holds. Each `add…` throws an `HttpError` if the memory budget is used up. */
 export class Holding {
   readonly isForNews: boolean;
   readonly isWrite: boolean;
@@ -65,7 +65,7 @@ export class Holding {
     this.#add(bytesPerCall + bytesPerCharacter * characters);
   }
 
-  /** Counting a body's values would slow down the hot calls. So while there is plenty of room, these are taken to have the most. */
+  /** Counting a body's values would slow down the hot calls. So while plenty of memory is free, we assume the maximum for these. */
   addBody(body: Buffer): void {
     const { heldBytes, maxBytes } = this.#memory;
     const mayGuess = !this.isForNews && heldBytes < maxBytes / 4;
@@ -78,7 +78,7 @@ export class Holding {
     if (refusal) throw refusal;
   }
 
-  /** Returns the refusal if there is no room. */
+  /** Returns the refusal if the memory budget is used up. */
   tryToAdd(bytes: number): HttpError | undefined {
     const memory = this.#memory;
     if (memory.heldBytes + bytes > this.#maxBytes)

@@ -6,7 +6,7 @@ export interface HttpLimits {
   readonly maxConnections: number;
   /** Connections beyond `maxConnections` that still get an error response. Any more are closed without one. */
   readonly maxSurplus: number;
-  /** Requests in progress. Above this, admission control stops reading from connections for a while (connections/admissionControl.ts). */
+  /** Requests in progress. Above this, admission control stops reading from connections for a while (admissionControl.ts). */
   readonly maxWaiting: number;
   /** How long admission control may hold a connection before rejecting it, and a client that does not read may hold up others. */
   readonly holdMs: number;
@@ -16,15 +16,18 @@ export interface HttpLimits {
   readonly maxPipelined: number;
   /** Total size of all request bodies that are still being received. */
   readonly maxBodyBytes: number;
-  /** Total memory of the calls that have begun and not ended, most of which wait (routing/callMemory.ts). */
+  /** Total memory of the calls that have begun and not ended, most of which wait (callMemory.ts). */
   readonly maxHeldBytes: number;
-  /** Total memory of the large answers that are being built, or that clients have not taken yet (answer/answerRoom.ts). */
+  /** Total memory of the large responses that are being built, or that clients have not read yet (answerRoom.ts). */
   readonly maxAnswerBytes: number;
   /** Live tails (SSE). Each holds a connection and at most one block of messages. */
   readonly maxTails: number;
   /** Live readers of named streams. With the tails, they must leave some of `maxConnections` for writers. */
   readonly maxLiveReaders: number;
-  /** Calls that wait for jobs to finish. They must leave room for claims and writes, in `maxConnections` and in `maxSocketCalls`. */
+  /**
+   * Calls that wait for jobs to finish. They must leave capacity for claims and writes, in `maxConnections` and in
+   * `maxSocketCalls`.
+   */
   readonly maxJobWaits: number;
   /** Total size of the pieces that live readers are reading or sending (streams/liveReaders.ts). */
   readonly maxLiveBytes: number;
@@ -33,13 +36,13 @@ export interface HttpLimits {
   /** Unanswered frames, and their size, at which the node stops reading from a stream. */
   readonly maxStreamFrames: number;
   readonly maxStreamBytes: number;
-  /** Size of the answers that a stream's client has not read yet, at which the node stops reading from the stream. */
+  /** Size of the responses that a stream's client has not read yet, at which the node stops reading from the stream. */
   readonly maxStreamAnswerBytes: number;
   /** Sockets that carry calls to streams and groups. Each holds at most one frame of calls that have not started. */
   readonly maxSockets: number;
   /** Unanswered calls on one socket. Any more are refused. */
   readonly maxSocketCalls: number;
-  /** Size of the answers that a socket's client has not read yet, at which the node starts no more of its calls. */
+  /** Size of the responses that a socket's client has not read yet, at which the node starts no more of its calls. */
   readonly maxSocketUnsentBytes: number;
   /** Open dashboards (WebSockets). */
   readonly maxViewers: number;

@@ -319,7 +319,7 @@ export class AppendStream {
     this.#turnSoon();
   }
 
-  // ----------------------------------------------------------------------------------------------- answers out
+  // --------------------------------------------------------------------------------------------- responses out
 
   /** Sends one acknowledgement line for each group of writes that are consecutive in the log. */
   #answer(): void {

@@ -81,7 +81,7 @@ export function* encodePieces(
           yield out.finish();
           out = undefined;
         }
-        out ??= new Output(Math.max(needed, Math.min(pieceBytes, roomFor(batches))));
+        out ??= new Output(Math.max(needed, Math.min(pieceBytes, capacityFor(batches))));
         out.ascii(form.before(firstId + i, isFirst));
         out.ascii('{"id":');
         out.number(firstId + i);
@@ -107,10 +107,10 @@ export function* encodePieces(
 }
 
 /** Estimates the output size, so that a few short messages fit in one piece without a large buffer for every live tail event. */
-function roomFor(batches: readonly Batch[]): number {
-  let room = 0;
-  for (const batch of batches) room += batch.bytes.length * 2 + batch.messageCount * 200;
-  return room;
+function capacityFor(batches: readonly Batch[]): number {
+  let bytes = 0;
+  for (const batch of batches) bytes += batch.bytes.length * 2 + batch.messageCount * 200;
+  return bytes;
 }
 
 const quote = 0x22;

@@ -24,7 +24,7 @@ const blockBytes = 256 * 1024;
 const nothing = Buffer.alloc(0);
 
 /**
- * Answers with a list of committed messages. `tokenOf` makes the Lamport-Time header. Last-Id names the list's last message,
+ * Responds with a list of committed messages. `tokenOf` makes the Lamport-Time header. Last-Id names the list's last message,
  * or is 0 if the list is empty: some proxies and HTTP clients report a broken connection as a normal end. `waitMs` limits how long
  * the headers wait for the archive.
  */

@@ -5,7 +5,7 @@
  * - A client that has read another log gets a `replaced` event and continues at the start of this log. A client that is ahead of
  *   this node may simply have reached a lagging node. Only the leader can tell, so the tail waits for its answer.
  * - A tail ends at a gap in the ids. An `EventSource` that reconnects there gets a `gone` event and continues after the gap.
- * - If the archive fails, the tail breaks off, and an `EventSource` is told when to reconnect. It resumes at the same message.
+ * - If the archive fails, the tail ends and tells an `EventSource` when to reconnect. That resumes at the same message.
  */
 import type { Context } from 'koa';
 import type { NodeFacade, ReadPoint, RequestError } from '../../actors/facade.ts';

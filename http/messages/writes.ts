@@ -41,7 +41,10 @@ export const appendMessages = route(api.appendMessages, async ({ edge, ctx, hold
   return body ? append(edge, ctx, write, orThrow(parseBatch(type, body)), encodeAppendedBatch) : answered;
 });
 
-/** It answers by itself, because thousands of writes can commit at once, and their answers must take turns with other work. */
+/**
+ * It sends the response itself, because thousands of writes can commit at once, and their responses must take turns
+ * with other work.
+ */
 async function append(
   edge: Needs,
   ctx: Exchange,

@@ -1,6 +1,6 @@
 /**
- * Measures event loop lag: how late a timer fires that is due every 20 ms. While no client writes, a node without peers *rests*, and its
- * timer is due only once a second.
+ * Measures event loop lag: how late a timer fires that is due every 20 ms. While no client writes, a node without peers goes
+ * idle, and its timer is due only once a second.
  *
  * We keep our own histogram because `monitorEventLoopDelay` must be reset between readings, so two scrapers of the same node
  * would steal each other's samples.

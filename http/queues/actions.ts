@@ -60,7 +60,7 @@ export async function writeStep(
 export const retryJobs = route(api.retryJobs, (input) => actOnJobs('retry', input));
 export const cancelJobs = route(api.cancelJobs, (input) => actOnJobs('cancel', input));
 
-/** The answer is the leader's reply as the log holds it, so that a repeat of its idempotency key gets the same. */
+/** The response is the leader's reply as the log holds it, so that a repeat of its idempotency key gets the same. */
 async function actOnJobs(
   action: Step['action'],
   { edge, ctx, params: { name }, body, write: call }: Input<typeof api.retryJobs | typeof api.cancelJobs>,
@@ -87,7 +87,7 @@ async function actOnJobs(
   }
 }
 
-/** Answers with the state in which the job has ended. So it is safe to repeat, and its write needs no key. */
+/** Responds with the state in which the job has ended. So it is safe to repeat, and its write needs no key. */
 export const cancelJob = route(api.cancelJob, async ({ edge, ctx, params: { name }, body: { id }, write: call }) => {
   const { timeoutMs, lamportTime, body } = call;
   for (;;) {

@@ -77,7 +77,10 @@ export async function declareQueue(
   return changeQueue(edge, name, { kind: 'putQueue', name, keep: null, isRestoring: null }, options);
 }
 
-/** The same for a worker. It may use the room that producers cannot have, by creating the queue's group first, as the library does. */
+/**
+ * The same for a worker. It may use the capacity that is withheld from producers, by creating the queue's group first,
+ * as the library does.
+ */
 export async function declareForWorker(edge: Edge, ctx: Exchange, name: string, options: WriteOptions): Promise<Queue> {
   try {
     return await declareQueue(edge, ctx, name, options);

@@ -27,7 +27,7 @@ import { deadRowOf } from '../groups/letters.ts';
 import { StreamReader } from '../streams/reader.ts';
 import type { Cursor, Filter } from './filter.ts';
 
-/** A step looks at this many rows for each job that it has room for, so that it does not hold up the node (R76). */
+/** A step looks at this many rows for each job that it can take, so that it does not hold up the node (R76). */
 const rowsPerJob = 5;
 const bytesInStep = 512 * 1024;
 const noContents = Buffer.alloc(0);
@@ -170,7 +170,7 @@ async function chooseLetters(
   return { letters, next: last < Math.min(upTo, row.tail) ? { upTo, after: last } : null };
 }
 
-/** The leader needs the letter itself only if it may have to create the job's record or its line. */
+/** The leader needs the letter itself only if it may have to create the job's record, sequence or schedule. */
 export const toReplay = ({ offset, count, value }: StreamMessage, { line }: DeadJob, record?: JobRow): ChosenLetter =>
   record && line === null
     ? { offset, count, record: record.id, contents: noContents }

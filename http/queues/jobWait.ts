@@ -45,7 +45,7 @@ export class JobWait {
     for (const id of new Set(ids)) this.#examine(queue, id, recordNamed(queue, recordToFind(this.#name, id)), null);
   }
 
-  /** Whether waiting could add nothing to the answer. */
+  /** Whether waiting could add nothing to the response. */
   get isComplete(): boolean {
     return this.#open.size === 0 || this.#bytes >= pieceBytes;
   }

@@ -48,7 +48,7 @@ export async function waitForJobs(
   // As for a claim, the timeout is about the wait. A short one must leave time to ask the leader.
   await queueToRead(edge, ctx, name, { consistency, timeout: defaultTimeoutMs }, ids);
   let waiting: Promise<JobWait['finished'] | HttpError> | undefined;
-  // One answer of the leader can let many calls go on, and each looks up all its ids.
+  // One reply from the leader can let many calls go on, and each looks up all its ids.
   await edge.turns.run(() => {
     waiting = watchJobs(edge, ctx, name, ids, deadline - performance.now());
   });

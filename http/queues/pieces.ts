@@ -1,4 +1,4 @@
-/** Reads many jobs for one answer, with a bound on the reads in progress and on the size of the answer. */
+/** Reads many jobs for one response, with a bound on the reads in progress and on the size of the response. */
 import type { AnswerTurn } from '../load/answerTurn.ts';
 import { pieceBytes } from '../streams/reader.ts';
 

@@ -34,7 +34,7 @@ export async function queueToRead(
 export const streamsFor = ({ node }: Pick<Edge, 'node'>, timeoutMs: number): StreamsFacade =>
   withArchiveWait(node.streams, archiveWaitFor(timeoutMs));
 
-/** Returns the answer. The read may have waited and seen later commits, so this makes the client's Lamport token cover those too. */
+/** Returns the response. The read may have waited and seen later commits, so this makes the client's Lamport token cover those too. */
 export function finishRead<Answer>({ node }: Pick<Edge, 'node'>, ctx: LiveExchange, answer: Answer): Answer {
   const view = node.streams.view();
   if (isError(view)) throw refusalOf(view);

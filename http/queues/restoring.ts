@@ -1,8 +1,9 @@
 /**
  * Suspends queues while a restore writes their streams, and releases them afterwards (R93).
  *
- * Today's command asks for both with `queues` in `POST /v1/restore`. The command of 0.10.0 knows no queues, but it creates each group with
- * the settings in the backup, and ends with a `resume`. So a backup's listing marks each queue as `restoring`, and those two calls do the rest.
+ * The current command asks for both with `queues` in `POST /v1/restore`. The command of 0.10.0 knows no queues, but it creates
+ * each group with the settings in the backup, and ends with a `resume`. So a backup's listing marks each queue as `restoring`,
+ * and those two calls do the rest.
  */
 
 import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
@@ -52,7 +53,7 @@ export async function suspensionFor(
   return { kind: 'putQueue', name, keep: keep ?? null, isRestoring: true };
 }
 
-/** The releases that a `resume` implies. A queue whose companion group is paused is released when that is resumed. */
+/** The releases that a `resume` implies. A queue whose legacy dead group is paused is released when that is resumed. */
 export function releasesFor(edge: WriteNeeds, ctx: Exchange, { table: { groups } }: StreamsView): PutQueueRequest[] {
   return groups.all
     .filter(({ row }) => row.queue?.phase === 'suspended' && !groups.named(legacyDeadGroupName(row.name))?.row.isPaused)

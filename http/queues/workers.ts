@@ -50,7 +50,10 @@ async function queueWithLease(edge: Edge, name: string, receipt: Receipt, option
   return positionOf(known, receipt) ? known : findQueue(edge, name, options, true);
 }
 
-/** The lease of a cancelled job goes on if it is on a line, so that the next job does not start while the handler still runs (R88). */
+/**
+ * The lease of a cancelled job continues if the job is in a sequence or a schedule, so that the next job does not start
+ * while the handler still runs (R88).
+ */
 function isCancelled(queue: Queue, receipt: Receipt): boolean {
   const position = positionOf(queue, receipt);
   return !!position && isActive(queue.group) && !jobAt(queue.view.table, position);

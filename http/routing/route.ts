@@ -1,4 +1,4 @@
-/** Joins a declared call with its handler. A handler gets checked, typed input, and returns its answer or throws an `HttpError`. */
+/** Joins a declared call with its handler. A handler gets checked, typed input, and returns its response or throws an `HttpError`. */
 
 import type { Context } from 'koa';
 import type { BodyOf, Call, ParamsOf, QueryOf } from '../api/call.ts';
@@ -14,7 +14,7 @@ export interface Input<C extends Call, Ctx extends Exchange = LiveExchange> {
   readonly ctx: Ctx;
   /** It has counted all that the handler gets. A handler that reads more from the client must add that. */
   readonly holding: Holding;
-  /** A handler whose answer can be large must read through this, or tell it what to expect. */
+  /** A handler whose response can be large must read through this, or tell it what to expect. */
   readonly turn: AnswerTurn;
   readonly params: ParamsOf<C>;
   readonly query: QueryOf<C>;
@@ -22,7 +22,7 @@ export interface Input<C extends Call, Ctx extends Exchange = LiveExchange> {
   readonly write: C['effect'] extends 'append' | 'change' ? Write : undefined;
 }
 
-/** An answer that is JSON already, because it holds values as they were stored. */
+/** A response that is JSON already, because it holds values as they were stored. */
 export class JsonText {
   readonly text: string;
 
@@ -31,7 +31,7 @@ export class JsonText {
   }
 }
 
-/** A JSON answer with another status than the first one that its call declares. */
+/** A JSON response with another status than the first one that its call declares. */
 export class WithStatus<T> {
   readonly status: number;
   readonly value: T;
@@ -42,7 +42,7 @@ export class WithStatus<T> {
   }
 }
 
-/** The result of a handler that has answered by itself, or whose client has left. */
+/** The result of a handler that has sent the response itself, or whose client has left. */
 export const answered = { isAnswered: true } as const;
 
 type ResultIn<A> =
@@ -72,7 +72,7 @@ export class Route {
 
 export const route = <C extends Call>(call: C, handle: NoInfer<Handler<C>>): Route => new Route(call, handle);
 
-/** The route of a hot POST, which bypasses Koa. Its answer cannot wait for news, or be sent in pieces. */
+/** The route of a hot POST, which bypasses Koa. Its response cannot wait for news, or be sent in pieces. */
 export const directRoute = <C extends Call>(call: C, handle: NoInfer<Handler<C, Exchange>>): Route =>
   new Route(call, handle, true);
 

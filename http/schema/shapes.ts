@@ -2,7 +2,7 @@
  * A shape describes a JSON value once, and gives both its JSON Schema and its TypeScript type. Pure.
  *
  * These shapes describe what a node sends, so they parse nothing. What it receives is described by fields (fields.ts), which are
- * shapes with limits and a parser. Later versions may add members to an answer, but never remove any.
+ * shapes with limits and a parser. Later versions may add members to a response, but never remove any.
  */
 import { orNull, referenceTo, type Scalar, type Schema } from './jsonSchema.ts';
 

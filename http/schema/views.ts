@@ -1,5 +1,5 @@
 /**
- * Describes a view: an answer whose type is defined where it is computed, in code that must not import the API. Pure.
+ * Describes a view: a response whose type is defined where it is computed, in code that must not import the API. Pure.
  *
  * The compiler checks that the shape and the type have the same members, with the same types, and that the same ones are optional.
  * A union is described as one object, in which a member is optional unless all variants have it.

@@ -106,6 +106,6 @@ function objectIn(text: string): Record<string, unknown> {
   }
 }
 
-/** An answer without an id is about the whole connection. */
+/** A response without an id is about the whole connection. */
 export const answerRecord = (id: number | null, status: number, headers: object, body: string): string =>
   `{"id":${id},"status":${status},"headers":${JSON.stringify(headers)}}\n${body}`;

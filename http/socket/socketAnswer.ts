@@ -22,7 +22,7 @@ const sentHeaders: ReadonlyMap<string, string> = new Map(
 );
 
 export interface AnswerSink {
-  /** Takes the record, and closes the answer once that has been sent. */
+  /** Takes the record, and closes the response once that has been sent. */
   answered(answer: SocketAnswer, record: string): void;
   terminate(): void;
 }
@@ -68,7 +68,7 @@ export class SocketAnswer extends EventEmitter implements LiveAnswer {
     this.#sink.answered(this, record);
   }
 
-  /** The answer has been sent, or the client no longer waits for it. */
+  /** The response has been sent, or the client no longer waits for it. */
   close(): void {
     if (this.closed) return;
     this.closed = true;

@@ -67,7 +67,7 @@ export const streamHeaders = (
   'Content-Type': contentType,
   'Stream-Id': row?.id,
 });
-/** The headers of an answer that ends where its reader is now. */
+/** The headers of a response that ends where its reader is now. */
 export const pieceHeaders = (
   { res }: LiveExchange,
   reader: { readonly offset: Lamport; readonly isAtEnd: boolean; readonly isUpToDate: boolean },

@@ -70,7 +70,10 @@ export async function write(
   return resultOf(outcome, options);
 }
 
-/** Throws if a queue's rights forbid the write, or if it fails without a logged result. Otherwise it gives the answer the write's Lamport time. */
+/**
+ * Throws if a queue's rights forbid the write, or if it fails without a logged result. Otherwise it gives the response
+ * the write's Lamport time.
+ */
 export async function commit(
   edge: WriteNeeds,
   ctx: Exchange,

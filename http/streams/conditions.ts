@@ -55,7 +55,7 @@ const pollMs = 50;
 
 /**
  * Judges an unknown producer that does not begin at 0. Either this request has overtaken its first one, which then arrives soon, or
- * it was forgotten. The protocol's answer to a gap makes clients retry, so a forgotten producer would never stop. Producers are
+ * it was forgotten. The protocol's response to a gap makes clients retry, so a forgotten producer would never stop. Producers are
  * only forgotten at a limit, so there is no need to wait while the table is far from both.
  */
 export async function isForgotten(

@@ -22,7 +22,7 @@ export type LiveNeeds = Pick<Edge, 'node' | 'limits' | 'liveCalls' | 'touches' |
 /** The protocol ends an event stream after about a minute, so that caches can join the clients that reconnect. */
 const eventsMs = 60_000;
 
-/** The protocol's cursor counts 20-second intervals from this date. It must always advance, so that no cache replays an answer. */
+/** The protocol's cursor counts 20-second intervals from this date. It must always advance, so that no cache replays a response. */
 const cursorEpochMs = Date.UTC(2024, 9, 9);
 const cursorAfter = (given: string | undefined): string =>
   String(Math.max(Math.floor((Date.now() - cursorEpochMs) / 20_000), (parseInteger(given ?? '') ?? 0) + 1));

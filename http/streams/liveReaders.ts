@@ -3,11 +3,11 @@
  *
  * An idle reader needs only a few kilobytes, but one that is sending holds a whole piece until its client has taken it.
  *
- * - A reader reserves room for a piece before it reads. Without room, readers wait in the order in which they came.
+ * - A reader reserves memory for a piece before it reads. If none is free, readers wait in the order in which they came.
  * - Waiting readers start in a later turn of the event loop, so a message for thousands of them does not hold up peer traffic.
  * - Slow clients cannot block the others for long. While readers wait, those that have held a piece for `holdMs` are disconnected
- *   until half of the room is free. They lose nothing, because they continue from their offset.
- * - Reads from the archive may reserve only a quarter of the room, so a bucket that hangs does not hold up the other readers.
+ *   until half of the budget is free. They lose nothing, because they continue from their offset.
+ * - Reads from the archive may reserve only a quarter of the budget, so a bucket that hangs does not hold up the other readers.
  */
 import { LimitedReads } from '../load/limitedReads.ts';
 import { pieceBytes } from './reader.ts';
@@ -41,7 +41,7 @@ export class LiveReaders {
     this.#archiveReads = new LimitedReads(limits.maxLiveBytes / 4 / pieceBytes, setImmediate);
   }
 
-  /** Runs `read` once there is room for a piece. Pass what it has read to `hold` within the same turn. */
+  /** Runs `read` once there is memory for a piece. Pass what it has read to `hold` within the same turn. */
   async read<T>(read: () => Promise<T>): Promise<T> {
     if (this.#waiting.size === 0 && this.#hasRoom) this.#reading++;
     else

@@ -36,7 +36,7 @@ export function partsIn<T>(
   });
 }
 
-/** Writes the parts that have not failed yet and that no queue's rights forbid. The answer's Lamport time covers them all. */
+/** Writes the parts that have not failed yet and that no queue's rights forbid. The response's Lamport time covers them all. */
 export function writeParts(
   edge: WriteNeeds,
   ctx: Exchange,

@@ -2,7 +2,7 @@
  * The rights that a declared queue adds to those of groups and streams. Without them, a right to the queue's dead letters or to one
  * sequence would be enough to end, replay or hold up its jobs.
  *
- * A group or a stream with such a name is an ordinary one until the queue is declared, and this node may not have heard of that yet.
+ * A group or a stream with such a name is an ordinary one until the queue is declared, and this node may not know about that yet.
  * So a caller who lacks such a right only meets an *objection*, which a linearizable read then upholds or dismisses. Callers who have
  * the right pay for no read.
  */
@@ -64,10 +64,10 @@ function denialToBorrow(edge: Needs, ctx: Exchange, { name, streams }: Named): H
 
 /** Whether the queue's two groups will be as the library's workers create them, which declares the queue (R93). */
 function isPair(table: StreamsView['table'], queue: string, group: Wanted): boolean {
-  const companion = companionIn(table, queue)?.row;
-  if (group.name === queue) return hasCompanionSettings(companion ?? {});
-  const tries = group.settings?.tries ?? companion?.tries;
-  const maxBackoffMs = group.settings?.maxBackoffMs ?? companion?.maxBackoffMs;
+  const deadGroup = companionIn(table, queue)?.row;
+  if (group.name === queue) return hasCompanionSettings(deadGroup ?? {});
+  const tries = group.settings?.tries ?? deadGroup?.tries;
+  const maxBackoffMs = group.settings?.maxBackoffMs ?? deadGroup?.maxBackoffMs;
   return table.groups.named(queue)?.row.streams === streamsOf(queue) && hasCompanionSettings({ tries, maxBackoffMs });
 }
 
@@ -87,7 +87,7 @@ export function objectionToGroup(edge: Needs, ctx: Exchange, group: Wanted): Obj
     queueNamed(table, queue) || (format >= formatOfJobs && isPair(table, queue, group)) ? denial : undefined;
 }
 
-/** A queue's dead letters and its lines hold many jobs, so changing them needs the right to all jobs. */
+/** A queue's dead letters, sequences and schedules hold many jobs, so changing them needs the right to all jobs. */
 export function objectionToStream(edge: Needs, ctx: Exchange, stream: string): Objection | undefined {
   if (!edge.access.isNeeded) return undefined;
   const queue = queueOfLetters(stream) ?? (isOrderedFolder(folderOf(stream)) ? queueNameOf(stream) : undefined);

@@ -19,7 +19,7 @@ import { HttpError, refusalOf } from '../errors.ts';
 import { beginsInArchive } from '../load/archiveWait.ts';
 import { failureOf } from './answers.ts';
 
-/** The size of a live answer, and of each piece of a long one. */
+/** The size of a live response, and of each piece of a long one. */
 export const pieceBytes = 1024 * 1024;
 
 export interface Reader {
@@ -160,7 +160,7 @@ export class StreamReader implements Reader {
     if (!hasGapBefore(chunks[0], this.offset)) return chunks;
     const view = this.#streams.view();
     if (isError(view)) return refusalOf(view);
-    // Once a stream is deleted, a trim removes its messages even if it was kept. The reader must hear of the deletion.
+    // Once a stream is deleted, a trim removes its messages even if it was kept. The reader must be notified of the deletion.
     const current = this.#rowIn(view);
     if (current instanceof HttpError) return current;
     if (current.cut.offset > this.offset) return offsetGone(this.row.name, this.offset, 'truncated');

@@ -40,7 +40,7 @@ export const readStream = route(api.readStream, async ({ edge, ctx, turn, params
   const view = await viewToRead(edge.node, ctx, query, offset);
   if (offset > view.commit) throw invalid(`the log has not reached the offset ${offsetText(offset)}`);
   const streams = withArchiveWait(edge.node.streams, archiveWaitFor(query.timeout));
-  // Live readers have a room of their own (liveReaders.ts).
+  // Live readers have their own memory budget (liveReaders.ts).
   await answerRead(edge, ctx, turn, wanted.live ? streams : turn.counting(streams), view, name, wanted);
   return answered;
 });
@@ -141,7 +141,7 @@ async function read(
   else answer(ctx, 200, headers, bodyOf(form, messages));
 }
 
-/** Sends all that the stream had when the read began, because a client that is not live stops after one answer. */
+/** Sends all that the stream had when the read began, because a client that is not live stops after one response. */
 async function sendAll(
   edge: LiveNeeds,
   ctx: LiveExchange,

@@ -1,5 +1,5 @@
 /**
- * The HTTP client for buckets and token services. It keeps connections alive, bounds the time and size of each answer, and never
+ * The HTTP client for buckets and token services. It keeps connections alive, bounds the time and size of each response, and never
  * follows a redirect, which would send credentials to another host.
  */
 import { type ClientRequest, Agent as HttpAgent, request as http, type IncomingHttpHeaders } from 'node:http';
@@ -35,7 +35,7 @@ const minBytesPerMs = 32;
 /** S3 closes a connection that has been idle for about 20 seconds. */
 const idleMs = 15_000;
 const smallBytes = 64 * 1024;
-/** A larger body waits for 100 Continue. A server that refuses it halfway resets the connection, and its answer is lost. */
+/** A larger body waits for 100 Continue. A server that refuses it halfway resets the connection, and its response is lost. */
 const expectFromBytes = 2 ** 20;
 const continueWaitMs = 1000;
 const piece = { bytes: 4 * 2 ** 20, parts: 1024 };

@@ -1,6 +1,6 @@
 /**
  * Opens a data folder for one process (R106). The lock keeps others out, but it can be deleted, and another mount does not see it.
- * So the log's safety rests on the fence (tenure.ts), and the lock only decides how much a start has to do:
+ * So the log's safety depends on the fence (tenure.ts), and the lock only decides how much a start has to do:
  *
  *   the lock is held ------------------------------------------------------> refused
  *   it is free, and that proves that the last holder has ended ------------> stamp the anchor

@@ -16,7 +16,7 @@ const diskFileSystems = new Set([
   0x2fc12fc1, // ZFS
 ]);
 
-/** This process's view of a lock's socket or file, or undefined if that is missing or the view cannot be told. */
+/** This process's view of a lock's socket or file, or undefined if that is missing or the view cannot be determined. */
 export function viewOf(path: string): string | undefined {
   try {
     // The time tells the file from an earlier one with the same number.

@@ -14,7 +14,7 @@ const writableSegments = 3;
 
 /** The anchor must have been stamped, so that the last holder acknowledges nothing more. */
 export async function replaceWritableFiles(tenure: Tenure, anchorName: string): Promise<void> {
-  // Deleting the spares makes room for the copies.
+  // Deleting the spares frees up space for the copies.
   await tenure.sweep(false);
   // The anchor comes first, because an earlier release notices only that.
   await tenure.replaceWithCopy(anchorName);

@@ -12,7 +12,7 @@ export const StreamLink = ({ name, id }: { readonly name: string; readonly id?: 
   <a href={linkTo(name, id)}>{oneLine(name)}</a>
 );
 
-/** Says that an answer is awaited, or why the latest call failed and how old the data is. */
+/** Says that a response is pending, or why the latest call failed and how old the data is. */
 export function Progress({ atMs, error }: Polled<unknown>) {
   const w = words.value;
   if (!error) return atMs ? null : <p class="loading">{w.loading}</p>;

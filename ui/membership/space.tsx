@@ -7,7 +7,7 @@ import { wordsOf } from '../preferences.ts';
 import { usePolled } from '../usePolled.ts';
 import { spaceWords } from './spaceWords.ts';
 
-/** The node may have to read its disk for an answer, so we ask often only while space is short. */
+/** The node may have to read its disk for a response, so we ask often only while space is short. */
 const pauseMs = ({ room, kept }: SpaceView): number => (room || kept ? 3000 : 30_000);
 
 export function SpaceAdvice() {

@@ -1,4 +1,7 @@
-/** Reads all streams below a prefix. The node scans the log for that, so an answer may have no messages, and only say where to go on. */
+/**
+ * Reads all streams below a prefix. The node scans the log for that, so a response may have no messages, and only say
+ * where to go on.
+ */
 import { envelopeOf } from '../../client/stored.ts';
 import type { Envelope } from '../../http/api/envelopes.ts';
 import { offsetOf, pathOf } from './address.ts';

@@ -10,7 +10,7 @@ import { words } from './texts.ts';
 const width = 480;
 const height = 330;
 const radius = 34;
-/** The lowest node needs this much more room for a label of its fitness. */
+/** The lowest node needs this much more space for a label of its fitness. */
 const labelsHeight = 36;
 
 interface Place {

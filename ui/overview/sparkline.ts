@@ -1,4 +1,4 @@
-/** A sparkline that has room for at least a minute. Pure. */
+/** A sparkline that spans at least a minute. Pure. */
 export const keptSeconds = 60;
 
 /** Polylines for a box of this size, with the newest value at the right edge. A missing value starts a new polyline. */

@@ -14,7 +14,10 @@ import { usePolled } from '../usePolled.ts';
 
 /** The Queues page has the rest. */
 const maxQueues = 10;
-/** The node's work for an answer grows with its groups, and so does the pause: 1,200 queues with workers are read every five seconds. */
+/**
+ * The node's work for a response grows with its groups, and so does the pause: 1,200 queues with workers are read every
+ * five seconds.
+ */
 const pauseMsPerGroup = 2;
 
 interface Work {

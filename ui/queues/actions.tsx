@@ -26,7 +26,7 @@ const verbsFor: Readonly<Record<JobState, readonly Verb[]>> = {
   dead: ['retry', 'discard'],
   cancelled: [],
 };
-const roomPauseMs = 1_000;
+const capacityPauseMs = 1_000;
 
 interface Order {
   readonly queue: string;
@@ -73,7 +73,7 @@ async function act(): Promise<void> {
   try {
     let cursor: string | null = '';
     for (let count = 0; cursor !== null && !stop.signal.aborted; ) {
-      const step: JobCount | undefined = await stepOf(queue, routes[verb], filter, cursor).catch(waitForRoom);
+      const step: JobCount | undefined = await stepOf(queue, routes[verb], filter, cursor).catch(waitForCapacity);
       if (!step) continue;
       count += step.count;
       cursor = step.cursor;
@@ -87,11 +87,11 @@ async function act(): Promise<void> {
   actionCount.value++;
 }
 
-/** Only so many retried jobs can wait. Workers make room for more by running them. */
-async function waitForRoom(error: { readonly code?: string }): Promise<undefined> {
+/** Only so many retried jobs can wait. Workers free up capacity for more by running them. */
+async function waitForCapacity(error: { readonly code?: string }): Promise<undefined> {
   if (error.code !== 'LETTER_LIMIT') throw error;
   update({ phase: 'waitingForRoom' });
-  await new Promise((resolve) => setTimeout(resolve, roomPauseMs));
+  await new Promise((resolve) => setTimeout(resolve, capacityPauseMs));
 }
 
 /** The buttons for one job if the filter has an id, and otherwise for all that match. */

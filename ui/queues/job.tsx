@@ -75,7 +75,7 @@ function State({ queue, id, view }: ViewProps) {
   const { letter, progress, failures = 0, error } = job;
   const state = job.state as keyof typeof tones;
   const ofStream = { group: queue, isQueue: !isJoined, targets: [{ stream }] };
-  // Pausing a line would also hold back its other jobs.
+  // Pausing a sequence or a schedule would also hold back its other jobs.
   const mayPause = reason && group?.position && !group.position.paused && !job.sequence && !job.schedule;
   const isDiscarded = !isJoined && state === 'dead' && !letter;
   const ofLetter = isJoined && letter && { group: queue, about: oneLine(cut(id, 255)), targets: [{ letter }] };

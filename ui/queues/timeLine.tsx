@@ -1,4 +1,4 @@
-/** The tries of a job on a time line, and below it each one's worker, duration and stack. */
+/** The tries of a job on a timeline, and below it each one's worker, duration and stack. */
 import { manyLines } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { cut, type ShownJob } from './jobs.ts';
@@ -9,7 +9,7 @@ const tones = { succeeded: 'good', failed: 'bad', crashed: 'warn', running: '' }
 const keptTries = 5;
 /** This is more than the nodes store of a worker's error. */
 const maxTraceLength = 8_000;
-/** A try of a millisecond must be visible between back-offs of minutes. The unit is a percent of the line. */
+/** A try of a millisecond must be visible between back-offs of minutes. The unit is a percent of the timeline. */
 const minBarWidth = 1;
 
 export function TimeLine({ job }: { readonly job: ShownJob }) {

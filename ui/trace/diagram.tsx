@@ -23,7 +23,7 @@ import { sayBeside } from './texts.ts';
 import { traceWords } from './words.ts';
 
 const size = signal({ width: 0, height: 0 });
-/** Allows one row per event, plus room for gaps. */
+/** Allows one row per event, plus space for gaps. */
 const rowHeight = 19;
 
 const scene = computed<Scene | null>(() => {

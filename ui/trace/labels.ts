@@ -1,7 +1,7 @@
 /**
  * Places the labels of local events. Pure: the caller supplies the text measurement.
  *
- * A label never overlaps another label or an event, and never leaves the diagram. If there is no room it is omitted, since the
+ * A label never overlaps another label or an event, and never leaves the diagram. If there is no space it is omitted, since the
  * table has the same text. We prefer the position that the fewest arrows cross, and then the longest text.
  */
 import { type Arrow, headHeight, type Scene } from './scene.ts';
@@ -13,7 +13,7 @@ export interface Wanted {
   /** Alternative texts, longest first. */
   readonly texts: readonly string[];
   readonly colour: 'ink' | 'fault';
-  /** Half the width of the band under the point. The label goes outside it if there is room, for better contrast. */
+  /** Half the width of the band under the point. Where there is space, the label goes outside it, for better contrast. */
   readonly beside?: number;
 }
 export interface Box {

@@ -51,7 +51,7 @@ export interface Words {
   readonly node: (node: number) => string;
   readonly violation: string;
   readonly leads: (epoch: number | null) => string;
-  /** A shorter form, for when there is little room. */
+  /** A shorter form, for when there is little space. */
   readonly leadsShort: (epoch: number | null) => string;
   /** Alternative labels for a local event, longest first. */
   readonly eventLabels: (event: Traced) => readonly string[];

@@ -7,7 +7,7 @@ import type { Fate, Relation } from './causal.ts';
 import type { Traced } from './record.ts';
 import type { TraceWords } from './words.ts';
 
-/** Labels for events in the diagram, where there is little room and no column for context. The longest comes first. */
+/** Labels for events in the diagram, where there is little space and no column for context. The longest comes first. */
 const beside: Readonly<Record<Language, Readonly<Partial<Record<NodeEventName, readonly string[]>>>>> = {
   en: { 'lost the leader': ['lost the leader', 'no leader'], cut: ['lost contact'], connected: ['link up'] },
   es: {

@@ -5,7 +5,7 @@ import type { ChartView } from '../../actors/observation.ts';
 import { arranged } from '../actors/arranging.ts';
 import { type Drawing, drawn } from '../actors/drawing.ts';
 
-/** The room for a chart beside its tasks, in a window that is 1280 pixels wide. */
+/** The space for a chart beside its tasks, in a window that is 1280 pixels wide. */
 const room = { width: 780, height: 900 };
 const timeoutMs = 60_000;
 

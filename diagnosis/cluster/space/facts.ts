@@ -1,4 +1,4 @@
-/** Gathers from a node the facts that the advice about disk space rests on. */
+/** Gathers from a node the facts that the advice about disk space is based on. */
 import { isError, type NodeFacade } from '../../../actors/facade.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
 import { viewOf } from '../clusterView.ts';

@@ -5,7 +5,7 @@ const bytesInGb = 1e9;
 const secondsInDay = 86_400;
 /** The share of its space that a log can use, given that segments are deleted whole and the next one is preallocated. */
 const usableShare = 0.9;
-/** The share that we recommend, which leaves room for other files. A log that is larger without hitting a limit is at risk. */
+/** The share that we recommend, which leaves space for other files. A log that is larger without hitting a limit is at risk. */
 export const advisedShare = 0.8;
 /** The leader's rule for the lowest limit. It is repeated here, because the dashboard cannot load the protocol's codecs. */
 const lowest = { bytes: 256 * 1024 ** 2, smallDiskBytes: 1024 ** 3, segments: 2 };

@@ -21,12 +21,12 @@ export interface LimitStep {
   readonly has_unkept_streams: boolean;
 }
 
-/** How to make room on disks that are full or nearly full. */
+/** How to free up space on disks that are full or nearly full. */
 export interface RoomAdvice {
   readonly needs_upgrade: boolean;
   /** Null if no lower limit would help. */
   readonly limit: LimitStep | null;
-  /** The size limit is low enough, so retention makes room by itself. */
+  /** The size limit is low enough, so retention frees up space by itself. */
   readonly limit_fits: boolean;
   /** The command that removes the older half of a log of plain messages. */
   readonly trim: string | null;
