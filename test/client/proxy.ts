@@ -1,4 +1,4 @@
-/** Proxies that rewrite a node's answers, or delay a request. */
+/** Proxies that rewrite a node's responses, or delay a request. */
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { withServer } from '../support/loopbackServer.ts';
@@ -14,7 +14,7 @@ async function forward(req: IncomingMessage, target: string): Promise<Response> 
   return fetch(`${target}${req.url}`, { headers, ...post });
 }
 
-/** A proxy whose answers always end cleanly, as nginx's do when a node dies on an HTTP/1.0 connection. */
+/** A proxy whose responses always end cleanly, as nginx's do when a node dies on an HTTP/1.0 connection. */
 export const withProxy = (target: string, rewrite: Rewrite, use: (url: string) => Promise<void>): Promise<void> =>
   withServer(async (req, res) => {
     try {

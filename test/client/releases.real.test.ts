@@ -1,4 +1,4 @@
-/** The client at real nodes of earlier releases, and an earlier client at today's nodes. */
+/** The client at real nodes of earlier releases, and an earlier client at current nodes. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -19,7 +19,7 @@ interface Options {
   readonly env?: NodeJS.ProcessEnv;
   /** Standard input is a terminal. */
   readonly isTTY?: boolean;
-  /** Runs in place of today's command. */
+  /** Runs in place of the current command. */
   readonly main?: typeof runCommand;
 }
 

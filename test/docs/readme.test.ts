@@ -253,7 +253,7 @@ function isInRange(rule: string, files: readonly string[]): boolean {
   );
 }
 
-// --------------------------------------------------------------------------------------------------------- answers
+// ------------------------------------------------------------------------------------------------------- responses
 
 /** Returns the paths of all fields, including nested ones: `count,first_id,messages[].id`. */
 function shapeOf(value: unknown, prefix = ''): string[] {

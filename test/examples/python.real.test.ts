@@ -56,7 +56,7 @@ async function followGuide(cluster: RealCluster): Promise<void> {
   await worker;
 }
 
-/** The producer's first node loses every answer, and its second one says that it is sick. */
+/** The producer's first node loses every response, and its second one says that it is sick. */
 function addManyJobs(cluster: RealCluster): Promise<void> {
   const { url } = cluster.node(1);
   const asked: string[] = [];

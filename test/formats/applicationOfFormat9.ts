@@ -1,4 +1,7 @@
-/** What each part of `test/formats/9` adds to the earlier applications: slots, batches, raised limits, runs counted apart, and shortcuts. */
+/**
+ * What each part of `test/formats/9` adds to the earlier applications: packed jobs, batches, raised limits, runs
+ * counted apart, and shortcuts.
+ */
 import * as assert from 'uvu/assert';
 import { fromPromise, setup } from 'xstate';
 import { type connect, RetryLater } from '../../client/node.ts';
@@ -11,7 +14,7 @@ import { drain, ok, valuesOf } from '../support/wholeReads.ts';
 import { dueAfterMs, type SavedParcels } from './recording.ts';
 
 type Log = ReturnType<typeof connect>;
-/** Makes a write with an idempotency key, which the recording repeats. Resolves with the answer's body. */
+/** Makes a write with an idempotency key, which the recording repeats. Resolves with the response's body. */
 type KeyedPost = (path: string, body: object) => Promise<unknown>;
 
 /** The default would put the name of the machine into the saved data. */
@@ -35,7 +38,10 @@ const statesIn = async (log: Log, queue: string): Promise<string[]> =>
 
 const finishedParcels = ['cancelled cancelled', 'done-1 done', 'done-2 done'];
 
-/** Leaves plain jobs in each state that a slot can hold. The finished ones were to be kept only briefly, until the limits were raised. */
+/**
+ * Leaves plain jobs in each state that a packed job can have. The finished ones were to be kept only briefly, until the
+ * limits were raised.
+ */
 async function saveParcels(node: RealNode, log: Log, name: string, post: KeyedPost): Promise<string> {
   const queue = `${name}-parcels`;
   const path = `/v1/queues/${queue}`;

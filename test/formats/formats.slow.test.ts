@@ -20,9 +20,9 @@
  * `8` was written by version 0.11.0. It adds declared queues with their settings, jobs in every state, attempts, unique keys, and a
  * workflow with sealed records.
  *
- * `9` was written by version 0.12.0. It adds slots in the log, in a checkpoint and in the image, batches with their replies, raised limits,
- * runs that are counted apart, and streams and workflows that have used `take` and `handled`. `9/embedded` is a folder of `openLog`, with a
- * small first segment and a lease that names its opening.
+ * `9` was written by version 0.12.0. It adds packed jobs in the log, in a checkpoint and in the image, batches with their
+ * replies, raised limits, runs that are counted apart, and streams and workflows that have used `take` and `handled`.
+ * `9/embedded` is a folder of `openLog`, with a small first segment and a lease that names its embedded instance.
  */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
  * `node dist/test/formats/save.js` saves a data folder of the newest log format for the tests, with its archive, a backup and the
- * answers of the node that wrote it. It replaces the saved folder, unless a kept release has that format.
+ * responses of the node that wrote it. It replaces the saved folder, unless a kept release has that format.
  *
  *   the first segments: trimmed and deleted, so only the archive has them
  *   the next ones: closed, with a summary and a stream index; they hold the checkpoint that the trim wrote, and the copies of the
@@ -277,7 +277,7 @@ class Writer {
     await this.send('PUT', `/v1/groups/${name}-now`, { streams: `${name}/*`, from: 'now' });
     await this.fail(`${name}-waiting`, { retry_after_ms: dueAfterMs });
     for (let i = 0; i < 2; i++) await this.fail(`${name}-failed`);
-    // This claim moves the first message to the dead letters. Acknowledging the lease's own receipt gives the second one back.
+    // This claim moves the first message to the dead letters. Acknowledging the lease's own receipt releases the second one.
     await this.send('POST', `/v1/groups/${name}-failed/ack`, { receipt: (await this.claim(`${name}-failed`)).receipt });
     return (await this.claim(`${name}-leased`, 3)).messages[2]?.receipt as string;
   }
@@ -443,7 +443,7 @@ await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
   for (const kind of ['chunks', 'deltas']) assert.match(filesIn(archive).join(), kind);
   assert.is(filesIn(dataDir).filter(isImageName).length, 1);
   assertUses(dataDir, [...automaticUses, 'dropSlots', 'raise', 'run']);
-  // Only the slots of an image store a queue's prefix as a text of its own.
+  // Only the packed jobs of an image store a queue's prefix as a text of its own.
   const image = readFileSync(join(dataDir, filesIn(dataDir).find(isImageName) as string));
   assert.ok(image.includes(new ByteWriter().text('jobs/indexed-parcels/').finish()), 'the image has no slots');
   const embedded = join(cluster.folder, 'embedded');

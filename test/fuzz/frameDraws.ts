@@ -38,7 +38,7 @@ const position: fc.Arbitrary<Position> = record({ epoch: whole, index: whole });
 
 export const writeDraw: fc.Arbitrary<Write> = record({
   tag: record({ origin: nodeId, boot: whole, n: whole }),
-  // The contents of a write with the mark must be requests. database/streams/table.slow.test.ts corrupts those.
+  // The contents of a write with `streamsMark` must be requests. database/streams/table.slow.test.ts corrupts those.
   stream: fc
     .oneof({ weight: 4, arbitrary: fc.constant(defaultStream) }, { weight: 1, arbitrary: name })
     .filter((name) => name !== streamsMark),

@@ -221,7 +221,7 @@ Sending('never counts unacknowledged entries, and respects its window', () => {
         const within = (share: number): number => Math.floor((share / 100) * (progress.next - 1));
         switch (each.kind) {
           case 'send': {
-            if (progress.room === 0) break; // The leader sends only while the window has room.
+            if (progress.room === 0) break; // The leader sends only while the window is not full.
             assert.ok(!isProbing || inFlight.length === 0, 'one frame while it probes');
             const end = progress.next + each.entries - 1;
             progress.sent(end, each.bytes, now);

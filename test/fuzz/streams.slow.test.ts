@@ -24,7 +24,7 @@ import { appendStep, chunks, operationSteps, requestSteps, stream, streamsBatch 
 
 const Streams = suite('fuzz: stream operations');
 
-/** Shorthand of any kind for up to five jobs. Folding its expansion puts in the tags. */
+/** A bulk operation of any kind for up to five jobs. Folding its expansion puts in the tags. */
 const shorthand = fc
   .record({
     kind: fc.constantFrom('addSlots', 'leaseSlots', 'endSlots', 'dropSlots'),

@@ -34,7 +34,7 @@ Checkers('find nothing wrong with a valid history', () => {
   assert.equal(violationsIn({}), []);
 });
 
-// ---------------------------------------------------------------------------------------------- logs and answers
+// -------------------------------------------------------------------------------------------- logs and responses
 
 const g = append(6, [40, 41], 'g', { outcome: done(6, 60) });
 finds('H1 a missing acknowledged message', { more: [g] }, 'H1');

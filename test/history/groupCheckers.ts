@@ -33,7 +33,7 @@ export interface Consumption {
   readonly ending?: 'deleted' | 'expired';
 }
 
-/** All answers to one `ack`, `fail` or `renew` with an Idempotency-Key. `at` is the Lamport time of an answer. */
+/** All responses to one `ack`, `fail` or `renew` with an Idempotency-Key. `at` is the Lamport time of a response. */
 export interface KeyedCall {
   readonly key: string;
   readonly answers: readonly { readonly at: number; readonly isRefused: boolean }[];
@@ -92,7 +92,7 @@ function wrongCover(consumption: Consumption): string[] {
   return covered === acknowledged ? [] : [`${acknowledged} messages are acknowledged, but ${covered} are covered`];
 }
 
-/** A worker that is told `LEASE_LOST` believes that its results were dropped (R54). */
+/** A worker that receives `LEASE_LOST` believes that its results were dropped (R54). */
 function refusedRepeats({ key, answers }: KeyedCall): string[] {
   const done = answers.find(({ isRefused }) => !isRefused);
   const isContradicted = done && answers.some(({ at, isRefused }) => (isRefused ? at > done.at : at !== done.at));

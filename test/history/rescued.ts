@@ -47,7 +47,7 @@ export function withoutGap({ events, logs }: CheckerInput, { firstId, nextId }: 
     if (!first) return { ...rest, outcome: { kind: 'unknown', code: 'LOST' } };
     return {
       ...rest,
-      // The token came with the first answer. If the rescue lost that one, the token says nothing about a retry's answer.
+      // The token came with the first response. If the rescue lost that one, the token says nothing about a retry's response.
       ...(tokenAfter !== undefined && !isLost(outcome.firstId) && { tokenAfter }),
       outcome: first,
       ...(others.length > 0 && { repeats: others }),

@@ -9,7 +9,7 @@ import type { Append, List, Told } from './history.ts';
 
 type Source = Append | List | Told;
 
-/** The highest ids that a client has read, written or been told of, by the token that covers them. */
+/** The highest ids that a client has read, written or been notified of, by the token that covers them. */
 interface Memory {
   readonly shown: Newest<Source>;
   readonly written: Newest<Source>;
@@ -114,7 +114,7 @@ export function writesBeforeReads(facts: Facts): string[] {
   return wrong;
 }
 
-/** The newest Lamport time that an answer must cover. */
+/** The newest Lamport time that a response must cover. */
 function newestLamportIn(call: Append | List): number {
   if (call.kind === 'tail') return 0;
   if (call.kind === 'read') return call.shown.at(-1)?.lamport ?? 0;

@@ -1,8 +1,8 @@
 /**
  * The history checkers for named streams. They continue the numbers of checkers.ts.
  *
- * Every answer names a Lamport time, so there is no need to search for a linearization. We check that this order respects real
- * time, replay it in a sequential model (streamModel.ts), and compare each answer with the model's.
+ * Every response names a Lamport time, so there is no need to search for a linearization. We check that this order respects real
+ * time, replay it in a sequential model (streamModel.ts), and compare each response with the model's.
  */
 import { violationsOf } from './checkers.ts';
 import type { Violation } from './history.ts';
@@ -55,7 +55,7 @@ interface Decision {
 const acknowledgedAt = ({ attempts }: StreamWrite): number[] =>
   attempts.flatMap(({ outcome }) => (outcome.kind === 'done' ? [outcome.at] : []));
 
-/** Returns the times at which each write took effect, according to its answers, the log and all reads. */
+/** Returns the times at which each write took effect, according to its responses, the log and all reads. */
 function effectsOf({ writes, reads }: StreamHistory): Map<StreamWrite, number[]> {
   const effects = new Map(writes.map((write) => [write, [...acknowledgedAt(write), ...(write.loggedAt ?? [])]]));
   const places = new Map<string, { readonly write: StreamWrite; readonly place: number }>();
@@ -84,7 +84,7 @@ function decisionsOf(write: StreamWrite, effects: readonly number[]): Decision[]
   return [...applied, ...refused];
 }
 
-/** Each effect needs an attempt that may have succeeded. A write with a key has one effect, which answers all later attempts. */
+/** Each effect needs an attempt that may have succeeded. A write with a key has one effect, whose result all later attempts get. */
 function unexplainedEffects(write: StreamWrite, effects: readonly number[]): string[] {
   const { attempts, key } = write;
   const possible = attempts.filter(({ outcome }) => outcome.kind === 'done' || outcome.kind === 'unknown').length;
@@ -103,7 +103,7 @@ function unexplainedEffects(write: StreamWrite, effects: readonly number[]): str
 
 // --------------------------------------------------------------------------------------------------------- real time
 
-/** A write comes after, and a linearizable read includes, every time that any client had been told before it began. */
+/** A write comes after, and a linearizable read includes, every time that any client had received before it began. */
 function realTimeDisorder({ writes, reads }: StreamHistory, decisions: readonly Decision[]): string[] {
   const told = [
     ...writes.flatMap(({ attempts }) =>

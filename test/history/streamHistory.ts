@@ -4,7 +4,7 @@
  * `beganAt` and `endedAt` are milliseconds on a clock that all recorders share. Everything else that is called a time or an
  * offset is a Lamport time. Each text belongs to one write, so a text identifies its write.
  *
- * The checkers must know when every write took effect. They learn that from its answer, from a read that shows one of its texts,
+ * The checkers must know when every write took effect. They learn that from its response, from a read that shows one of its texts,
  * or from `loggedAt`. A recorder that cannot see the log must therefore give a text to every write whose outcome may stay
  * unknown, and must read each stream to its end before it is deleted or trimmed.
  */

@@ -84,7 +84,7 @@ export class StreamModel {
     return (step.fork.offset ?? 0) > source.tail ? 'forkBeyondTail' : undefined;
   }
 
-  /** Applies a write without checking its conditions, so that one wrong answer does not make all later ones look wrong. */
+  /** Applies a write without checking its conditions, so that one wrong response does not make all later ones look wrong. */
   apply(steps: readonly StreamStep[], firstAt: number): void {
     let at = firstAt;
     for (const step of steps) {

@@ -24,7 +24,7 @@ async function balancer(targets: () => readonly RealNode[]) {
       answer.on('error', () => res.destroy()).pipe(res.writeHead(answer.statusCode ?? 502, answer.headers));
     });
     count(1);
-    // A node may refuse a large body, and close the connection before it has read all of it. Its answer still counts.
+    // A node may refuse a large body, and close the connection before it has read all of it. Its response still counts.
     req.pipe(forwarded.on('error', () => res.headersSent || res.destroy()));
     res.on('close', () => {
       count(-1);

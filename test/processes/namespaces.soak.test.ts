@@ -95,7 +95,7 @@ Packets('dropped in a ring of one-way cuts among five nodes leave a working lead
   await withNamespaces({ nodes: 5 }, async (cluster, network) => {
     const load = loadOf(cluster, 'ring');
     await load.progress(200);
-    // No node hears the next one, but each still talks both ways with two others, which makes a majority.
+    // No node receives anything from the next one, but each still talks both ways with two others, which makes a majority.
     for (const id of cluster.ids) network.drop((id % 5) + 1, id);
     await load.progress(300);
     network.heal();

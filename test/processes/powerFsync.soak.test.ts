@@ -67,7 +67,7 @@ Traced('that is slow on one follower delays no client', async () => {
     const load = startLoad({ targets, connections: 16, patienceMs: 6_000, timeoutMs: 5_000, thinkMs: 0 });
     await load.progress(300);
     const tracer = await slowSyncs(cluster.node(1).process?.pid ?? 0, 1_000);
-    // If they waited for that disk, 16 clients would get at most 16 answers a second. Retry, as other disks may stall too.
+    // If they waited for that disk, 16 clients would get at most 16 responses a second. Retry, as other disks may stall too.
     const second = async (): Promise<number> => {
       const [before, beganAt] = [load.doneCount, now()];
       await pause(1_000);

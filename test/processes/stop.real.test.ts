@@ -12,7 +12,7 @@ const isHandover = ({ event, handover }: LogLine): boolean => event === 'electio
 const unhurried = { ...longTimeouts, HANDOVER_MS: '2500' };
 const shared = new SharedCluster(Stop, { env: unhurried });
 
-/** Asserts that every write got a definite answer. A refused one is safe to retry. */
+/** Asserts that every write got a definite response. A refused one is safe to retry. */
 function assertAnswered(counts: Readonly<Record<string, number>>): void {
   for (const outcome of Object.keys(counts)) assert.match(outcome, /^(done$|not_done 503 )/);
 }

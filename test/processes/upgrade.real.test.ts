@@ -1,6 +1,6 @@
 /**
  * A cluster moves between releases while clients write and read at every node. From 0.8.0 on, an application runs too, with the
- * library of that release beside today's. From 0.9.0 on, the release also leaves jobs in every state.
+ * library of that release beside the current one. From 0.9.0 on, the release also leaves jobs in every state.
  */
 
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** The folder of an earlier release's `openLog`, whose program was killed while a job ran, goes on with today's in several processes. */
+/**
+ * The folder of an earlier release's `openLog`, whose program was killed while a job ran, goes on with the current
+ * release in several processes.
+ */
 
 import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';

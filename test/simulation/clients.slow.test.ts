@@ -138,7 +138,7 @@ Clients('get no duplicate for a key, however much other clients write in the mea
 /** A small deduplication table, which remembers 64 keys for at least two seconds. */
 const fewKeys = { volumes: 5, marks: 16, lastMs: 2000 };
 let others = 0;
-/** Writes with this key, and retries until the table has room for it. */
+/** Writes with this key, and retries until the table has capacity for it. */
 function writeKey(scenario: Scenario, at: NodeId, more: Partial<AppendRequest>): Appended {
   for (;;) {
     const answer = scenario.written(at, more);

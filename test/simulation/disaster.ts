@@ -5,7 +5,7 @@
  * - The survivor is a voter that no other fault may damage permanently (see faults.ts), and is not a majority by itself.
  * - None of its entries conflicts with a committed one. A partitioned leader may have such entries, and that cannot be detected
  *   once the other nodes are gone: after a rescue, the ids would refer to that leader's messages.
- * - With named streams, it is not in the middle of copying a log. Such a rescue loses older streams too (namedStreams.test.ts).
+ * - With named streams, it is not in the middle of copying a log. Such a rescue loses older streams too (namedStreams.slow.test.ts).
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { FaultContext } from './faults.ts';

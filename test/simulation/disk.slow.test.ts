@@ -19,7 +19,7 @@ Disks('deposes a leader whose disk stalls for seconds, and restores it later (R2
     scenario.settled(4000, [2]);
     assert.equal(scenario.leaders(at), [2], 'a grey node is not handed the lead');
     cluster.disk(3).faults.slowFsyncMs = 0;
-    scenario.settled(55_000, [3]); // The last write takes 20 s, and then the node rests (R100).
+    scenario.settled(55_000, [3]); // The last write takes 20 s, and then the node cools down (R100).
     assertAgrees(scenario, `seed ${seed}`);
   }
 });
@@ -101,7 +101,7 @@ Disks('refuses writes but serves reads while all disks are full, and recovers wh
   const scenario = Scenario.up({ segmentBytes: 16 * 1024, tailBytes: 4096, totalBytes: 10_000_000 });
   const { cluster } = scenario;
   const big = 'x'.repeat(900);
-  for (const id of three) cluster.disk(id).faults.freeBytes = 20_000; // Room for one more segment.
+  for (const id of three) cluster.disk(id).faults.freeBytes = 20_000; // There is space for one more segment.
   let count = 0;
   const refused = (): boolean =>
     three.every((id) => {
@@ -149,7 +149,7 @@ for (const full of [[1], [3], [1, 2], [2, 3], [1, 2, 3]])
     cluster.kill(leader);
     const rest = three.filter((id) => id !== leader);
     assert.equal(told(...rest), ['DISK_FULL', 'DISK_FULL'], scenario.withLogLines(`${leader} was killed`));
-    // A disk that has only just filled up still has room for a new leader's barrier.
+    // A disk that has only just filled up still has space for a new leader's barrier.
     if (full.length > 1) for (const id of rest) assert.is(codeOf(scenario.read(id, { linearizable: true })), 'ready');
 
     for (const id of full) cluster.disk(id).faults.freeBytes = 1e9;

@@ -126,7 +126,7 @@ Doubles('the duplicate stays out while the original is down, and replaces it onl
     cluster.kill(copy);
     cluster.start(copy);
     const hasVoice = (): boolean => troubleIn(copy) === null && cluster.node(copy).facade.status().leaderId === 3;
-    // Node 3 has now failed twice, so it rests for 30 s first (R100).
+    // Node 3 has now failed twice, so it cools down for 30 s first (R100).
     scenario.waitFor(hasVoice, 50_000, `seed ${seed}: it never leads`);
     cluster.kill(copy);
     assertAgrees(scenario, `seed ${seed}`);

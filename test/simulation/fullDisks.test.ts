@@ -1,4 +1,4 @@
-/** Tests a node whose disk filled up before a trim, so that it has no room for the entry that announces the trim (R35). */
+/** Tests a node whose disk filled up before a trim, so that it has no space for the entry that announces the trim (R35). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';

@@ -1,4 +1,7 @@
-/** The end of a run, after all faults have ended: the cluster must make progress, and its logs must fit what clients were told. */
+/**
+ * The end of a run, after all faults have ended: the cluster must make progress, and its logs must fit the responses
+ * that clients received.
+ */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { judge } from '../history/checkers.ts';
 import { judgeGroups } from '../history/groupCheckers.ts';
@@ -138,7 +141,7 @@ export class HealedCluster {
 
   /**
    * A node may come across old rot only now. That is a fault, so the quiet period then starts again once it has recovered. It also does
-   * when a node has rested, and may lead again (R100).
+   * when a node has cooled down, and may lead again (R100).
    */
   #staysQuiet(): void {
     const { cluster, rotFound } = this.#run;

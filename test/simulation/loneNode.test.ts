@@ -1,4 +1,4 @@
-/** A node without peers rests (R104). It must still do everything in time, and notice what goes wrong. */
+/** A node without peers goes idle (R104). It must still do everything in time, and notice what goes wrong. */
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,4 @@
-/** Trims that must copy kept streams with little room (R38, R51). */
+/** Trims that must copy kept streams with little free space (R38, R51). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { append, create, remove } from '../support/streamWorld.ts';

@@ -90,7 +90,7 @@ Streams('nodes start from images of their tables, and a trim removes the names i
   world.restartAll();
   assert.is(world.scenario.lines('image_loaded').length, 3);
   assert.is(await world.texts(2, 'secret'), 'one');
-  // Without room for a new image, only the trim can remove the old one.
+  // Without space for a new image, only the trim can remove the old one.
   for (const id of nodes) world.cluster.disk(id).faults.freeBytes = 8 * 1024 * 1024;
   await world.written(1, remove('secret'));
   world.fill(1);
@@ -358,7 +358,7 @@ function writeAtRandom(world: World, random: SeededRandom, text: string): void {
   );
 }
 
-// The simulator's random mix checks answers and forward reads (streams/clients.ts), but cannot read backwards.
+// The simulator's random mix checks responses and forward reads (streams/clients.ts), but cannot read backwards.
 Streams('after random faults and trims, a kept stream reads the same forwards and backwards', async () => {
   for (const seed of seeds(8)) {
     const world = new World(seed, { segmentBytes: 1024 * 1024 });

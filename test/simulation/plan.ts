@@ -66,11 +66,11 @@ export interface GroupsPlan {
   readonly poison: number;
   /** The probability that the operator deletes a group, each time that they look at it. */
   readonly churn: number;
-  /** Whether there are timers, pauses, replays and failures that choose their fate (controller.ts). */
+  /** Whether there are timers, pauses, replays and failures that choose their fate (groups/controller.ts). */
   readonly hasControl: boolean;
   /** Whether the operator, if there is control, also moves groups forward as a restore does. */
   readonly hasRestores?: boolean;
-  /** Whether the groups also read streams that get finished (finisher.ts). */
+  /** Whether the groups also read streams that get finished (groups/finisher.ts). */
   readonly hasFinishes?: boolean;
 }
 

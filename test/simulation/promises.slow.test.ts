@@ -15,7 +15,7 @@ const ballotOf = (scenario: Scenario, id: NodeId): { readonly promised: Epoch } 
   electionOf(scenario, id).context.ballot;
 const holdsOffice = (scenario: Scenario, id: NodeId): boolean => typeof electionOf(scenario, id).value === 'object';
 
-/** Node 3 leads and hears node 1, but its own frames are blocked. Node 2 will win the next epoch with node 1's promise. */
+/** Node 3 leads and receives node 1's frames, but its own are blocked. Node 2 will win the next epoch with node 1's promise. */
 function deposedUnknowingly(scenario: Scenario): void {
   const { cluster } = scenario;
   for (let i = 0; i < 5; i++) assert.is(scenario.written(1).kind, 'done');

@@ -13,7 +13,7 @@
  *   majority is gone.
  * - Two runs in five use named streams. Half of those add consumer groups, with poison messages and with workers that crash,
  *   pause and repeat calls.
- * - A third of the runs that trim also archive, to a bucket that fails, loses answers and applies writes late. Checkpoints,
+ * - A third of the runs that trim also archive, to a bucket that fails, loses responses and applies writes late. Checkpoints,
  *   copies and chunks are scaled down to a few kilobytes.
  *
  * Nodes start from segment summaries as real ones do, so rot can survive a restart unnoticed. The report calls that "hidden rot".

@@ -263,7 +263,7 @@ Voters('a node that missed its own removal does not keep the voters from electin
   cluster.kill(1);
   scenario.run(2000);
   assert.is(order(scenario, 3, { voters: [{ id: 3 }] }).kind, 'done');
-  // Node 1 interrupts the campaign of node 3. A slow promise makes 3 wait longer than 1 rests between its own campaigns.
+  // Node 1 interrupts the campaign of node 3. A slow promise makes 3 wait longer than 1 pauses between its own campaigns.
   cluster.kill(3);
   cluster.start(3);
   serves(scenario, 3);

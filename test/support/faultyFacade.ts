@@ -1,4 +1,4 @@
-/** Wraps the facade of a real node, so that a test can see its calls, inject errors and hold answers back. */
+/** Wraps the facade of a real node, so that a test can see its calls, inject errors and hold responses back. */
 import type {
   AppendRequest,
   CommitListener,

@@ -44,7 +44,7 @@ export const guides: readonly string[] = readdirSync(new URL('docs/guides', root
 const references = ['client', 'embedding', 'jobs', 'limits', 'timers', 'workflows', 'state', 'streams', 'consumers'];
 const pages = ['README.md', ...guides, ...references.map((name) => `docs/${name}.md`)];
 
-/** The examples of today's manual, all of which test/client/examples.slow.test.ts runs. */
+/** The examples of the current manual, all of which test/client/examples.slow.test.ts runs. */
 export const examples: readonly Example[] = pages.flatMap((page) => examplesIn(page));
 
 /** Replaces the manual's fixed ports with those of this cluster, and with free ones for `serve`. */

@@ -39,7 +39,7 @@ export function clusterTests(suite: Test, options?: TestClusterOptions) {
     });
 }
 
-/** Advances the clock until the answer comes, for a call that ends with a node's timeout. */
+/** Advances the clock until the response comes, for a call that ends with a node's timeout. */
 export async function whileAdvancing<T>(cluster: TestCluster, answer: Promise<T>): Promise<T> {
   while (!(await Promise.race([answer.then(() => true), cluster.advance(100)])));
   return answer;

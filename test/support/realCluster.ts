@@ -3,8 +3,8 @@
  *
  *   await withCluster({}, async (cluster) => { await cluster.ready(); await cluster.kill(3); … });
  *
- * With `cables`, every peer connection goes through a proxy in this process (cable.ts), so cutting one needs no privileges. The
- * processes are always killed and the folders removed, however the test ends (see realNode.ts).
+ * With `cables`, every peer connection goes through a proxy in this process (scripts/wan/cable.ts), so cutting one needs no
+ * privileges. The processes are always killed and the folders removed, however the test ends (see realNode.ts).
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';

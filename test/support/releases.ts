@@ -40,7 +40,7 @@ const embeddedFileOf = (release: string): string => `${folder}embedded-${release
 /** The kept releases that have `openLog`. */
 export const embeddedReleases = keptReleases.filter((release) => existsSync(embeddedFileOf(release)));
 
-/** Unpacks a release's `openLog` below this folder, with today's dependencies. Returns the URL of the module that exports it. */
+/** Unpacks a release's `openLog` below this folder, with the current dependencies. Returns the URL of the module that exports it. */
 export function unpackEmbedded(release: string, parent: string): URL {
   const root = join(parent, `package-${release}`);
   const files: Record<string, string> = JSON.parse(String(gunzipSync(readFileSync(embeddedFileOf(release)))));

@@ -26,7 +26,7 @@ export interface BucketFaults {
   slowMs: number;
   /** How long an upload takes for each KiB. */
   msPerKiB: number;
-  /** The probability that a call fails without effect, and that it takes effect but its answer is lost. */
+  /** The probability that a call fails without effect, and that it takes effect but its response is lost. */
   failing: number;
   losing: number;
   /** The probability that a write is reported as failed, and takes effect up to `lateMs` later. */
@@ -85,7 +85,7 @@ export class SimulatedBucket {
     Object.assign(this.faults, noFaults);
   }
 
-  /** A paused process receives its answers when it resumes. */
+  /** A paused process receives its responses when it resumes. */
   seenBy(process: Pick<SimulatedProcess, 'alive' | 'deliver'>): ObjectStore {
     const call = <T>(
       kind: keyof typeof this.calls,

@@ -1,4 +1,4 @@
-/** All that can be read from a committed stream table. A table with slots must read exactly like one without (R96). */
+/** All that can be read from a committed stream table. A table with packed jobs must read exactly like one without (R96). */
 import { isDeepStrictEqual } from 'node:util';
 import { countsOf, recordsIn, statusOf } from '../../actors/database/reading/jobState.ts';
 import { storedStates } from '../../actors/database/schema/jobMetadata.ts';

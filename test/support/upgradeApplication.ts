@@ -1,5 +1,5 @@
 /**
- * An application that is half way through a deploy: one process has the library of an earlier release, and another has today's.
+ * An application that is half way through a deploy: one process has the library of an earlier release, and another has the current one.
  *
  * Each process places orders, bills the orders of both in one consumer group, and counts in a replica that both share. Once the log
  * format allows it, both also start, pay and run workflows, and share two job queues. The libraries hide every outage, so any call that
@@ -30,7 +30,10 @@ const writersPerProcess = 15;
 const orderEveryMs = 100;
 /** With few streams, a lease holds many orders, and the workers leave CPU time for the nodes that start. */
 const orderStreams = 4;
-/** A worker rests now and then. Otherwise today's, which claims sooner, would leave hardly any order to the other. */
+/**
+ * A worker pauses now and then. Otherwise the current library's worker, which claims sooner, would leave hardly any
+ * order to the other.
+ */
 const rest = { afterOrders: 100, ms: 150 };
 const countEveryMs = 500;
 const workflowEveryMs = 1_000;
@@ -38,7 +41,7 @@ const jobsEveryMs = 1_000;
 /** The plain jobs of a burst are added at once and end at once, so that they can travel in batches. */
 const burst = { jobs: 8, everyMs: 1_000 };
 /**
- * A node that stops may have granted a lease that no worker has heard of. Its stream waits this long. On a busy machine a call can take
+ * A node that stops may have granted a lease that no worker has received. Its stream waits this long. On a busy machine a call can take
  * two seconds, and a lease that is not renewed in time counts as a crash.
  */
 const leaseMs = 6_000;
@@ -137,7 +140,7 @@ export class Application {
     this.#nodes = nodes;
   }
 
-  /** Starts the writers, workers and replicas of this release and of today's. */
+  /** Starts the writers, workers and replicas of this release and of the current build. */
   async startOrders(oldRelease: string): Promise<void> {
     const replicas: Counter[] = [];
     for (const release of [oldRelease, today]) {
@@ -151,8 +154,8 @@ export class Application {
   }
 
   /**
-   * Starts the workflows of this release and of today's. Both work on one workflow, and pay each other's instances there. Today's worker
-   * takes over each instance that it touches, so each process also has a workflow to itself.
+   * Starts the workflows of this release and of the current build. Both work on one workflow, and pay each other's instances
+   * there. The current build's worker takes over each instance that it touches, so each process also has a workflow to itself.
    */
   async startWorkflows(oldRelease: string): Promise<void> {
     const shared: Checkouts[] = [];
@@ -164,7 +167,7 @@ export class Application {
       this.#ownCheckouts.set(release, own);
       if (!this.#isChanged) for (const id of [`held-${release}`, `idle-${release}`]) await this.#start(own, id);
       shared.push(this.#workOnCheckouts(library, log, release, 'checkouts'));
-      // As in a deploy, today's worker starts last, and so decides the settings of the groups.
+      // As in a deploy, the current build's worker starts last, and so decides the settings of the groups.
       await this.#until('the groups of the shared workflow', async () => {
         const names = (await log.listGroups()).map(({ group }) => group);
         return names.includes('checkouts') && names.includes('checkouts.tasks');
@@ -174,7 +177,7 @@ export class Application {
       this.#checkOut(`shared-${release}`, shared[i] as Checkouts, shared);
   }
 
-  /** Starts the producers and workers of one queue, with this release and with today's. */
+  /** Starts the producers and workers of one queue, with this release and with the current build. */
   async startJobs(oldRelease: string): Promise<void> {
     for (const release of [oldRelease, today]) {
       const library = await load(release);
@@ -186,7 +189,7 @@ export class Application {
     }
   }
 
-  /** Starts the producers and workers of a queue that has only plain jobs, with this release and with today's. */
+  /** Starts the producers and workers of a queue that has only plain jobs, with this release and with the current build. */
   async startPlainJobs(oldRelease: string): Promise<void> {
     const ids: string[] = [];
     for (const release of [oldRelease, today]) {
@@ -431,7 +434,7 @@ export class Application {
     const expected = ids.flatMap((id) => ['added', 'done'].map((what) => `jobs/thumbnails/${id} ${what}`)).sort();
     for (const node of this.#nodes) {
       const messages = await forwards(node, 'jobs/thumbnails/*');
-      // A lease that no worker has heard of runs out, and leaves an attempt.
+      // A lease that no worker has received runs out, and leaves an attempt.
       const records = messages.filter(({ stream }) => !stream.includes('/attempts/'));
       const stored = records.map(({ stream, value }) => `${stream} ${Object(value).state ?? 'added'}`);
       assert.equal(stored.sort(), expected, `the plain jobs at node ${node.id}`);

@@ -11,7 +11,7 @@ import { newestFormatOf } from './upgrade.ts';
 import { untilTrue } from './waiting.ts';
 
 const hourMs = 3_600_000;
-/** The running jobs outlast every restart, and a lease that no worker has heard of ends before a wait of the test does. */
+/** The running jobs outlast every restart, and a lease that no worker has received ends before a wait of the test does. */
 const settings = { leaseMs: 15_000, handlerMs: hourMs };
 
 /** Each name begins with what happens to its job. A `revived` job has died and then succeeded, and a `replayed` one still waits for that. */

@@ -1,4 +1,7 @@
-/** Tells from a node's files which features of log format 9 were really used. No answer of a node shows that, because they only save work. */
+/**
+ * Tells from a node's files which features of log format 9 were really used. No response of a node shows that, because
+ * they only save work.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isBulkOperation } from '../../actors/database/schema/bulkOperations.ts';

@@ -147,7 +147,7 @@ export async function startOurs(
   const inOrder = async (): Promise<void> => {
     for (const node of cluster.nodes) await until(`node ${node.id} to start`, () => hasStarted(node), startMs);
     await cluster.ready();
-    // After its second crash, the best node rests before it leads again.
+    // After its second crash, the best node cools down before it leads again.
     if (crashes < 2) await cluster.leads(best ?? Math.max(...cluster.ids), 30_000);
   };
   try {

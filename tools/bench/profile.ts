@@ -59,7 +59,7 @@ export function spentOn({ nodes, samples, timeDeltas }: CpuProfile, lastMs: numb
   const purpose = new Map<number, string | undefined>();
   const parents = new Map(nodes.flatMap(({ id, children = [] }) => children.map((child) => [child, id] as const)));
   const byId = new Map(nodes.map((node) => [node.id, node]));
-  // A function without a file, such as a method of Map, is charged to its caller's category.
+  // A function without a file, such as a method of Map, is attributed to its caller's category.
   const purposeOf = (id: number): string | undefined => {
     if (purpose.has(id)) return purpose.get(id);
     const { functionName = '', url = '' } = byId.get(id)?.callFrame ?? {};

@@ -31,7 +31,7 @@ export type Scenario = Described & {
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /**
- * Resumes its caller in a callback of its own, as a web server does with each request. Otherwise all the callers that one answer
+ * Resumes its caller in a callback of its own, as a web server does with each request. Otherwise all the callers that one response
  * wakes would go on in the same tick, and a library could join their calls in a way that real programs do not allow.
  */
 export const ownTick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

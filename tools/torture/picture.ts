@@ -31,13 +31,13 @@ const states: Readonly<Record<NodeState | 'unhealthy', readonly [name: string, c
 const faultColour = '#c9574a';
 const outageColour = '#7d1515';
 const left = 80;
-/** Leaves room for the caption of a fault at the very end. */
+/** Leaves space for the caption of a fault at the very end. */
 const right = 170;
 const callsHeight = 200;
 
 const spanOf = ({ fromMs, toMs }: { fromMs: number; toMs: number }) => ({ from: fromMs / 1000, to: toMs / 1000 });
 
-/** Places each fault in the topmost lane that has room for its bar and caption. The longest outage gets a lane of its own. */
+/** Places each fault in the topmost lane that has space for its bar and caption. The longest outage gets a lane of its own. */
 function faultBars({ faults, unavailability }: Result, pixelsPerSecond: number): (Bar & { text: string })[] {
   const freeFrom: number[] = [];
   const placed = faults.map((fault) => {

@@ -19,7 +19,7 @@ class Office {
   #heard = 0;
   /** All clients share one process, which is busy until this time. */
   #freeAt = 0;
-  /** The number of clients that stop after their next answer. */
+  /** The number of clients that stop after their next response. */
   leaving = 0;
 
   constructor(commitMs = 1) {
@@ -35,7 +35,7 @@ class Office {
       settle,
     });
   }
-  /** Starts closed-loop clients. Each spends `workMs` on an answer and then writes again. */
+  /** Starts closed-loop clients. Each spends `workMs` on a response and then writes again. */
   loops(clients: number, { workMs = 0.02, bytes = 100 } = {}): this {
     const { clock } = this.desk;
     const again = (): void => {

@@ -1,4 +1,4 @@
-/** Which node a client asks, and how. The clock is the test's own, so no answer is ever late by chance. */
+/** Which node a client asks, and how. The clock is the test's own, so no response is ever late by chance. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { standardRuntime } from '../../../client/runtime/runtime.ts';

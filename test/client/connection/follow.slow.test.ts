@@ -71,7 +71,7 @@ const cutOff = ({ node }: HttpWorld): void => {
   node.statusPatch = { leaderId: null };
 };
 
-/** Each kind of reader waits at node 1, which is then cut off. If it is paused, its clients hear nothing from it either. */
+/** Each kind of reader waits at node 1, which is then cut off. If it is paused, its clients receive nothing from it either. */
 const leaving = (isPaused: boolean, reason: string) =>
   atNodes(([one], cluster) =>
     withClients(cluster, async ({ client }) => {

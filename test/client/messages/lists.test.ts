@@ -20,7 +20,7 @@ const cuts: Readonly<Record<string, (body: string) => string>> = {
 
 for (const hasLastId of [true, false]) {
   const nodes = hasLastId ? 'with Last-Id' : 'without Last-Id, as before 0.8.0';
-  /** Cuts the first `times` answers. */
+  /** Cuts the first `times` responses. */
   const cutting = (cut: (body: string) => string, times: number): Rewrite => {
     let count = 0;
     return (body, headers) => {
@@ -40,7 +40,7 @@ for (const hasLastId of [true, false]) {
       ] as const;
       for (const [options, expected] of cases) {
         await withProxy(world.url, cutting(cut, 2), async (url) => {
-          // This session has seen the newest message, so the Lamport-Time of the answer tells it nothing new.
+          // This session has seen the newest message, so the Lamport-Time of the response tells it nothing new.
           const log = connect(url, { bookmark: `${world.node.logId()}@${world.timeOf(3000)}` });
           assert.equal(await idsOf(log.read(options)), expected, JSON.stringify(options));
         });

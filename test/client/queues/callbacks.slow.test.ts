@@ -133,7 +133,7 @@ test('a client whose event loop was blocked does not blame its node', async ({ l
   const notices: string[] = [];
   const own = connect(url, { notice: (text) => notices.push(text) });
   await own.stream('s').append([1]);
-  // The block comes after the poll for answers, so the timeout fires before the next one.
+  // The block comes after the poll for responses, so the timeout fires before the next one.
   await new Promise(setImmediate);
   const appending = own.stream('s').append([2]);
   await new Promise(process.nextTick);

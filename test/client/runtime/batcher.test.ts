@@ -5,7 +5,7 @@ import { standardRuntime } from '../../../client/runtime/runtime.ts';
 
 const Batches = suite('client: batcher');
 
-/** The test decides when a turn ends, and when a batch gets its answer. */
+/** The test decides when a turn ends, and when a batch gets its response. */
 function aBatcher() {
   const sent: string[] = [];
   const landings: (() => void)[] = [];

@@ -17,7 +17,7 @@ const at = (time: number): string => `${String(time).padStart(16, '0')}_00000000
 /** The fake node uses only promises, so everything that can happen has happened by the next turn. */
 const settle = (): Promise<void> => new Promise(setImmediate);
 
-/** The node has `room` for this many long polls of single streams. */
+/** `room` is the node's capacity for long polls of single streams. */
 async function aCrowd({
   mayReadPrefix,
   room = count - 100,

@@ -1,4 +1,4 @@
-/** Conditional writes whose first attempt gets no answer, and reaches the cluster after the retry was refused. */
+/** Conditional writes whose first attempt gets no response, and reaches the cluster after the retry was refused. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { all, failureOf } from '../outcomes.ts';

@@ -1,4 +1,4 @@
-/** Named streams at fake nodes, which give the answers that real ones do not: wrong, cut off or lost. */
+/** Named streams at fake nodes, which give the responses that real ones do not: wrong, cut off or lost. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../../client/node.ts';

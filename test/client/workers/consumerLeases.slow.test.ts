@@ -1,4 +1,4 @@
-/** `consume()` at a cluster of three nodes: how it keeps, loses and gives back leases, and how it ends. */
+/** `consume()` at a cluster of three nodes: how it keeps, loses and releases leases, and how it ends. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Append } from '../../../client/node.ts';

@@ -91,7 +91,7 @@ async function compare(number: number, start: Start): Promise<string> {
 
   try {
     for (let stepsLeft = 30; ; stepsLeft--) {
-      await nextTurn(); // XState hears of a settled promise.
+      await nextTurn(); // XState is notified of a settled promise.
       while (dueAt().includes(clock.now())) clock.increment(0);
       const snapshot: AnyMachineSnapshot = actor.getSnapshot();
       const { status, context } = snapshot;

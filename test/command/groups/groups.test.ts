@@ -88,7 +88,7 @@ orders/1    2         1  w1      no\\x1bgood
       (name) => `dlog_group_${name}{group="billing"} 0`,
     ),
   ]);
-  // A node's answer to a claim that finds nothing has no Lamport-Time, which the client must accept.
+  // A node's response to a claim that finds nothing has no Lamport-Time, which the client must accept.
   const idle = await user.exits(0, 'read --group billing');
   assert.is(idle.out, '');
   assert.match(idle.err, /More messages wait for a lease or a back-off to end/);

@@ -106,7 +106,7 @@ Space('takes neither live messages nor their overhead for deleted data', async (
   assert.ok(await isMostlyDeleted(world));
 });
 
-/** Runs jobs on two queues of a new client, and returns what its `notice` has heard. */
+/** Runs jobs on two queues of a new client, and returns what its `notice` has received. */
 async function noticesOfWorkers({ url }: HttpWorld): Promise<string[]> {
   const heard: string[] = [];
   const log = connect(url, { notice: (text) => heard.push(text) });

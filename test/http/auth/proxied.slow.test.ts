@@ -11,9 +11,9 @@ const WithNginx = needs('nginx') ? Proxied : Proxied.skip;
 
 const withChaos = { kill: () => {}, inspect: () => () => {} };
 
-/** The answers to the calls that a node without tokens reserves for local callers. */
+/** The responses to the calls that a node without tokens reserves for local callers. */
 async function localOnlyAnswers(port: number, headers: Record<string, string> = {}): Promise<unknown> {
-  // A local caller gets past the check and is then told that this body, and a plain GET of a WebSocket, are invalid.
+  // A local caller gets past the check and then learns that this body, and a plain GET of a WebSocket, are invalid.
   const change = await call(port, '/cluster', { method: 'PATCH', body: '{}', headers });
   const inspect = await call(port, '/inspect', { headers });
   const kill = await call(port, '/kill', { method: 'POST', headers });

@@ -16,7 +16,7 @@ type Fields = Record<string, unknown>;
 /** The calls to one group. */
 function groupAt(node: Listening, name: string) {
   const call = (kind: string, body?: object) => post(node, `groups/${name}/${kind}`, body);
-  /** Returns the next message with the marks of its lease, or undefined if none comes. */
+  /** Returns the next message with its lease's `failures` and `replayed`, or undefined if none comes. */
   const next = async (timeout = 30_000): Promise<Fields | undefined> => {
     const answer = await call(`claim?timeout=${timeout}`, { max: 1 });
     if (answer.status === 204) return undefined;
@@ -232,7 +232,7 @@ test(
       callAt(node, '/v1/stream/in', { method: 'PATCH', body: '{"keep":true}' }),
     ]);
     assert.equal(refused.map(errorOf), Array(14).fill('409 FORMAT_TOO_OLD'));
-    // An existing stream cannot become a kept one yet. The answer says so, also to a retry and an acknowledgement.
+    // An existing stream cannot become a kept one yet. The response says so, also to a retry and an acknowledgement.
     await append(node, { stream: 'old', values: [0] });
     const appends = ['old', 'fresh'].map((stream) => ({ stream, keep: true, values: [1] }));
     const keyed = () => post(node, 'append', { appends }, { 'Idempotency-Key': 'keep' });

@@ -74,7 +74,7 @@ Append(
     const { code, lines } = await second.finish();
     assert.is(code, 1000, JSON.stringify(lines.at(-1)));
     assert.equal([lines.at(-1)?.n, await countInLog(cluster)], [600, 600]);
-    // Every answer gave the correct ids for its messages.
+    // Every response gave the correct ids for its messages.
     let n = 1;
     for (const line of [...first.lines, ...second.lines]) {
       assert.is(line.first_id, n);

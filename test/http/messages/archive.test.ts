@@ -1,4 +1,4 @@
-/** Lists, single messages and live tails while the archive fails or hangs: a 503 or a broken answer, and never a gap (R67). */
+/** Lists, single messages and live tails while the archive fails or hangs: a 503 or a broken response, and never a gap (R67). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type LogError } from '../../../client/node.ts';

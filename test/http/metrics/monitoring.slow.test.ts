@@ -1,4 +1,4 @@
-/** Dashboard, alerts and metrics fit each other: what is asked for is told, and what is told is shown. */
+/** Dashboard, alerts and metrics fit each other: every metric that is queried is exported, and every exported one is shown. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

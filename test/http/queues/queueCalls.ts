@@ -1,4 +1,4 @@
-/** The calls to one queue. Every answer is checked against the OpenAPI document. */
+/** The calls to one queue. Every response is checked against the OpenAPI document. */
 import * as assert from 'uvu/assert';
 import { receiptText } from '../../../http/api/receipts.ts';
 import { openApiOf } from '../../../http/docs/openapi/document.ts';

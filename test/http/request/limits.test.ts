@@ -126,7 +126,7 @@ async function verdictOfNode(node: Listening, call: Call, example: Example, tria
   return { status, text: status < 400 ? '' : body.toString() };
 }
 
-/** A batch refuses an invalid job by leaving it out. Its answer does not say whether that was the reason, but its parser does. */
+/** A batch refuses an invalid job by leaving it out. Its response does not say whether that was the reason, but its parser does. */
 function dropsJob(call: Call, { body = '' }: Trial): boolean {
   const batch = [addJobs, completeJobs].find((each) => each === call);
   return batch?.body?.parse?.(Buffer.from(body)).jobs.some((job) => !job) ?? false;

@@ -158,7 +158,7 @@ export class Variants {
     const beyond = 'x'.repeat(maxBytes + 1);
     if (type === 'object') return [['beyond its size', { x: beyond }]];
     if (name in this.#setting.samples) return [['beyond its size', beyond]];
-    // A field that is as large as a whole body must leave room for the rest of it.
+    // A field that is as large as a whole body must leave space for the rest of it.
     const room = maxBytes >= 2 ** 22 ? 1_024 : type === undefined ? '""'.length : 0;
     return [
       ['at its size', 'x'.repeat(maxBytes - room)],

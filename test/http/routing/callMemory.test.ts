@@ -16,7 +16,7 @@ const test = (name: string, run: (world: HttpWorld) => Promise<void>): void =>
 const heldAt = async ({ url }: HttpWorld): Promise<number> =>
   Number(/^dlog_http_held_bytes (\d+)/m.exec(await metricsAt(url))?.[1]);
 
-/** Makes one call after another until one is refused. Resolves with the answers to come of those that wait. */
+/** Makes one call after another until one is refused. Resolves with the pending responses of those that wait. */
 async function fill(world: HttpWorld, call: () => Promise<HttpAnswer>): Promise<Promise<HttpAnswer>[]> {
   const waiting: Promise<HttpAnswer>[] = [];
   for (;;) {

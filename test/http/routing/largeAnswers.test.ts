@@ -1,4 +1,4 @@
-/** The bound on the memory of large answers. test/processes/waitingCalls/ sends every such call against it, at a real node. */
+/** The bound on the memory of large responses. test/processes/waitingCalls/ sends every such call against it, at a real node. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { suite } from 'uvu';

@@ -24,7 +24,7 @@ const put = (path: string, body: unknown, headers = {}) => call(path, { ...asJso
 const append = async (name: string, value: unknown): Promise<string> =>
   (await call(`stream/${name}`, asJson(value))).headers.get('stream-next-offset') ?? '';
 const valuesOf = (list: readonly { value?: unknown }[]): unknown[] => list.map((each) => each.value ?? each);
-/** Reads to the end. One answer may hold only the messages of one archived chunk, and chunks are cut by time. */
+/** Reads to the end. One response may hold only the messages of one archived chunk, and chunks are cut by time. */
 async function readAll(path: string): Promise<string> {
   const { text, json, headers } = await call(`stream/${path}`);
   assert.ok(Array.isArray(json), `${path}: ${text}`);

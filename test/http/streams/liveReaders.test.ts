@@ -8,7 +8,10 @@ import { until } from '../../support/httpWorld.ts';
 
 const Readers = suite('the memory of live readers');
 
-/** Starts six readers with room for four pieces. Each reads one piece, and holds it until the test lets its client take it. */
+/**
+ * Starts six readers with a memory budget of four pieces. Each reads one piece, and holds it until the test lets its
+ * client take it.
+ */
 function sixReaders(holdMs: number) {
   const readers = new LiveReaders({ maxLiveBytes: 4 * pieceBytes, holdMs });
   const [read, disconnected]: [number[], number[]] = [[], []];

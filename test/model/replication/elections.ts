@@ -7,7 +7,7 @@ import { emptyLogId, type LogId, showEpoch } from '../logs.ts';
 import { name, type Setting, type Victory } from './setting.ts';
 import { adopting, candidate, leading, none, type World } from './state.ts';
 
-/** The ballot never leads or hears a leader, so leader stickiness (R12) refuses nothing. */
+/** The ballot never leads or hears from a leader, so leader stickiness (R12) refuses nothing. */
 const noOffice = { leads: false, drainingFor: null } as const;
 
 export function electionSteps(setting: Setting, world: World, i: number, next: Take<World>): void {

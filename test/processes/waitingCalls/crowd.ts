@@ -1,4 +1,4 @@
-/** Sends one request again and again without waiting for answers, and keeps the errors that come back. */
+/** Sends one request again and again without waiting for responses, and keeps the errors that come back. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { WebSocket } from 'ws';
@@ -11,7 +11,7 @@ export interface Failure {
 }
 
 const callsPerSocket = 1_000;
-/** A socket whose answers are not read stops starting calls, so it takes many sockets to fill a node. */
+/** A socket whose responses are not read stops starting calls, so it takes many sockets to fill a node. */
 const callsPerUnreadSocket = 4;
 const waveBytes = 16 * 1024 * 1024;
 const maxWaveCalls = 250;
@@ -19,7 +19,7 @@ const maxWaveCalls = 250;
 export class Crowd {
   sent = 0;
   readonly failures: Failure[] = [];
-  /** Whether a call has got an answer that is no error. An event stream that is still open does not count. */
+  /** Whether a call has received a response that is not an error. An event stream that is still open does not count. */
   hasSucceeded = false;
   readonly #port: number;
   readonly #request: Request;
@@ -41,7 +41,7 @@ export class Crowd {
     else for (let i = 0; i < count; i++) await this.#sendOnSocket();
   }
 
-  /** Sends calls whose answers are never read. */
+  /** Sends calls whose responses are never read. */
   async sendWithoutReading(count: number): Promise<void> {
     this.#isReading = false;
     for (let i = 0; i < count; i++) {
@@ -50,7 +50,7 @@ export class Crowd {
     }
   }
 
-  /** It resets the connections, because a write whose client has only closed its side goes on waiting for its answer. */
+  /** It resets the connections, because a write whose client has only closed its side goes on waiting for its response. */
   hangUp(): void {
     for (const connection of this.#connections) connection.resetAndDestroy();
     for (const socket of this.#sockets) socket.terminate();

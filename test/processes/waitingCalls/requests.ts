@@ -20,7 +20,7 @@ export interface Variant {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** The room that is left for the path and the usual headers. */
+/** The space that is left for the path and the usual headers. */
 const headBytes = 1024;
 /** A write has at most 10,000 messages and appends together. */
 const maxElements = 9_990;

@@ -1,11 +1,11 @@
 /**
  * Sends every declared call that can wait as often and as large as is allowed, to a real node with a small heap. Reads are sent
  * with a token that may only read. The node must survive, refuse in a few words, and serve again afterwards. It must also
- * survive crowds that ask for large answers.
+ * survive crowds that ask for large responses.
  *
  *   OPERATIONS=awaitJobs,claimJob npm test -- waitingCalls     only these calls
- *   ONLY=answers npm test -- waitingCalls                      only the large answers
- *   RELEASE=0.11.0 npm test -- waitingCalls                    a kept release, instead of today's build
+ *   ONLY=answers npm test -- waitingCalls                      only the large responses
+ *   RELEASE=0.11.0 npm test -- waitingCalls                    a kept release, instead of the current build
  */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -108,7 +108,7 @@ function waysToWait({ waits = true }: Call): readonly Variant['query'][] {
   return Object.entries(waits).flatMap(([name, values]) => values.map((value) => ({ [name]: value })));
 }
 
-/** Sends calls until one is refused. None may succeed, so the refusal has not waited for room. */
+/** Sends calls until one is refused. None may succeed, so the refusal has not waited for capacity. */
 async function fillWithWaits(node: RealNode, crowd: Crowd): Promise<number> {
   let waiting = 0;
   while (crowd.failures.length === 0) {
@@ -231,7 +231,7 @@ for (const call of timed.filter(({ isWebSocket }) => isWebSocket))
 
 if (!hasOnlyAnswers) Log.run();
 
-// --------------------------------------------------------------------------------------------------- large answers
+// ------------------------------------------------------------------------------------------------- large responses
 
 const large = `ā${'x'.repeat(4_000_000)}`;
 const crowdSize = 200;

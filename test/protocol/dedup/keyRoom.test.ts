@@ -47,7 +47,7 @@ Room('never admits more keys than the table holds, across leader changes, delaye
     const random = new SeededRandom(`room ${seed}`);
     const makesNews = random.pick([0.2, 0.02, 0.002]);
     const stepMs = random.pick([0.5, 20, 400]);
-    /** When each mark was appended. */
+    /** When each key digest was appended. */
     const log: number[] = [];
     let now = 0;
     const nodes = Array.from({ length: 3 }, () => ({ room: new KeyRateLimiter(memory, 0, 0), heard: 0 }));

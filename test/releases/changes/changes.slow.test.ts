@@ -1,5 +1,5 @@
 /**
- * Runs the programs for the lines of the changelog with today's library and nodes. The soak also runs them with those of the last
+ * Runs the programs for the lines of the changelog with the current library and nodes. The soak also runs them with those of the last
  * release, which proves that they are correct programs of it, and adds the ones that need nodes of their own.
  */
 import { suite } from 'uvu';

@@ -1,4 +1,4 @@
-/** What a program gets: real nodes and a library, either both of a kept release or both of today. */
+/** What a program gets: real nodes and a library, either both of a kept release or both of the current build. */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { appendFileSync, mkdtempSync, writeFileSync } from 'node:fs';

@@ -1,8 +1,9 @@
 /**
- * Turns an answer into a text that is the same in every run. Pure.
+ * Turns a response into a text that is the same in every run. Pure.
  *
  * Bodies are compared as text, so that a value that is no longer byte-exact shows. Offsets, leases and the ids of streams are Lamport
- * times, which depend on a node's own chores. They are numbered in the order of their appearance, so their identity still counts.
+ * times, which depend on a node's own background tasks. They are numbered in the order of their appearance, so their identity
+ * still counts.
  */
 import { wordingOf } from '../../../actors/database/schema/jobWording.ts';
 import type { Answer } from './node.ts';
@@ -29,7 +30,7 @@ const replacements: readonly (readonly [pattern: RegExp, replacement: string])[]
   [/(dlog_session=\d+\.)[\w-]{43}(?=\.)/g, '$1SIGNATURE'],
 ];
 
-/** These answers consist of measurements, so only the names of their fields are compared. */
+/** These responses consist of measurements, so only the names of their fields are compared. */
 const measuredPaths = /^\/(?:health|lamport_time|cluster\/space|incidents|metrics)\/?(?:[?#]|$)/i;
 /** These change with every release. differential.slow.test.ts checks that they keep their names. */
 const documentPaths = /^\/(?:openapi\.json|docs|dashboard)/i;
@@ -82,11 +83,11 @@ export function textOf(url: string, answer: Answer, numbering: Numbering): strin
   const code = answer.status >= 400 ? /"code":"(\w+)"/.exec(answer.body)?.[1] : undefined;
   let text = [`${answer.status} ${code ?? ''}`.trim(), ...headerLines(answer), bodyOf(url, answer)].join('\n');
   for (const [pattern, replacement] of replacements) text = text.replace(pattern, replacement);
-  // Only today's node says the log format in its answer to an append.
+  // Only the current node reports the log format in its response to an append.
   if (/^\/v1\/(?:append|socket)/i.test(url)) text = text.replace(/\nlog-format: FORMAT|,"log-format":"FORMAT"/g, '');
-  // Only today's node lets pages read this header.
+  // Only the current node lets pages read this header.
   text = text.replace(/^(access-control-expose-headers: .*), Node-Sick/m, '$1');
-  // A read by prefix ends where the log does, which may be after a chore.
+  // A read by prefix ends where the log does, which may be after the write of a background task.
   if (url.includes('*')) text = text.replace(/^(stream-next-offset: ).*/m, '$1END');
   return text
     .replace(offsetPattern, (time) => numberOf(Number(time)))

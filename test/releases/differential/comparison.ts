@@ -1,5 +1,5 @@
 /**
- * Sends cases to a released node and to today's, and collects the differences.
+ * Sends cases to a released node and to the current one, and collects the differences.
  *
  * Invariant: both nodes are in the same state when a case begins. Their listings are compared after each write that succeeds, unless
  * its case shares the scene, and before a scene is left. After a difference the scene is built again, so that it causes no others.
@@ -13,7 +13,7 @@ import { type Scene, type SceneName, type Step, scenes, targetsIn } from './scen
 export const release = '0.11.0';
 
 export interface Difference extends Case {
-  /** The released node's answer, or its listings if only those differ. */
+  /** The released node's response, or its listings if only those differ. */
   readonly was: string;
   readonly is: string;
 }
@@ -134,7 +134,7 @@ export class Comparison {
     await this.#both(({ node }) => node.stop());
   }
 
-  /** Sends a request to both nodes without comparing the answers. */
+  /** Sends a request to both nodes without comparing the responses. */
   ask(request: Request): Promise<readonly [released: Answer, today: Answer]> {
     return this.#both(({ node }) => node.send(request));
   }

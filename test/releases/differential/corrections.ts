@@ -4,18 +4,18 @@
  */
 
 export interface Correction {
-  /** Why the released answer was wrong. */
+  /** Why the released response was wrong. */
   readonly reason: string;
   /** Default: all. */
   readonly operations?: readonly string[];
   /** Matches the labels of the cases, as a failure prints them. */
   readonly label: RegExp;
   /**
-   * Matches today's answer, which begins with its status and code, as in `400 PARAMETER_INVALID`. If only the states afterwards
-   * differ, it begins with `listings`.
+   * Matches the current node's response, which begins with its status and code, as in `400 PARAMETER_INVALID`. If only the
+   * states afterwards differ, it begins with `listings`.
    */
   readonly is: RegExp;
-  /** Matches the released answer in the same way. Default: any. */
+  /** Matches the released response in the same way. Default: any. */
   readonly was?: RegExp;
   /** CI sends none of the cases that need this entry. */
   readonly onlyInSoak?: boolean;

@@ -1,6 +1,6 @@
 /**
- * Sends the same valid and invalid requests to a node of 0.11.0 and to today's, over HTTP and the socket, with and without tokens.
- * Statuses, headers, bodies and the states afterwards must be equal, except for an error's `detail` and the entries of
+ * Sends the same valid and invalid requests to a node of 0.11.0 and to a current one, over HTTP and the socket, with and
+ * without tokens. Statuses, headers, bodies and the states afterwards must be equal, except for an error's `detail` and the entries of
  * corrections.ts.
  *
  *   npm test -- --ci differential                              all operations

@@ -18,13 +18,13 @@ import { allowedOrigin } from './variations.ts';
 export type TokenFor = 'nothing' | 'writes' | 'all';
 
 export interface Answer {
-  /** 0 if the connection ended without an answer. */
+  /** 0 if the connection ended without a response. */
   readonly status: number;
   readonly headers: Readonly<Record<string, unknown>>;
   readonly body: string;
 }
 
-/** Both wall clocks stand still at this time, so the times in answers can be compared, and no timer fires by chance. */
+/** Both wall clocks stand still at this time, so the times in responses can be compared, and no timer fires by chance. */
 const wallClockMs = Date.parse('2030-01-31T14:05:00Z');
 
 const patienceMs = 120_000;
@@ -46,7 +46,7 @@ export class ComparedNode {
     this.#hasTokens = hasTokens;
   }
 
-  /** Starts a kept release, or today's build. */
+  /** Starts a kept release, or the current build. */
   static async start(release: string | undefined, tokenFor: TokenFor): Promise<ComparedNode> {
     const folder = mkdtempSync(join(tmpdir(), 'differential-'));
     everyFolder.add(folder);

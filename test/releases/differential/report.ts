@@ -7,7 +7,7 @@ const maxLabels = 8;
 
 const firstLineOf = (text: string): string => text.split('\n', 1)[0] ?? '';
 
-/** The first line in which the answers differ, from a little before the place where they part. */
+/** The first line in which the responses differ, from a little before the place where they part. */
 function excerptsOf({ was, is }: Difference): readonly [was: string, is: string] {
   const [before, after] = [was.split('\n'), is.split('\n')];
   if (before[0] !== after[0]) return [before.findLast(Boolean) ?? '', after.findLast(Boolean) ?? ''];

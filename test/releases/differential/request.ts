@@ -16,11 +16,11 @@ export interface Request {
   readonly token?: TokenName;
   /** Sends the request as a call on `/v1/socket`, with these additions to its head. */
   readonly socket?: Readonly<Record<string, unknown>>;
-  /** Sends these frames on a WebSocket of their own to `url`, and takes one message for each as the answer. */
+  /** Sends these frames on a WebSocket of their own to `url`, and takes one message for each as the response. */
   readonly frames?: readonly string[];
-  /** This request is sent first, and its answer is ignored. */
+  /** This request is sent first, and its response is ignored. */
   readonly after?: Request;
-  /** Reads an endless answer up to the end of this pattern. Without it, only the headers of such an answer count. */
+  /** Reads an endless response up to the end of this pattern. Without it, only the headers of such a response count. */
   readonly until?: RegExp;
 }
 

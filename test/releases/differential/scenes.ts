@@ -5,7 +5,7 @@
 import { get, post, type Request, send } from './request.ts';
 
 export interface Step extends Request {
-  /** The named groups of this pattern become the values of `{{name}}`. A read is repeated until its answer matches. */
+  /** The named groups of this pattern become the values of `{{name}}`. A read is repeated until its response matches. */
   readonly take?: RegExp;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The released tests and programs that are expected to fail today. Any other failure fails the check, and so does an entry that
- * is no longer needed.
+ * The released tests and programs that are expected to fail with the current build. Any other failure fails the check, and so
+ * does an entry that is no longer needed.
  */
 
 export interface Exception {

@@ -1,7 +1,7 @@
-/** Rewrites the imports of a release's files, so that they lead to today's package and today's test helpers. Pure. */
+/** Rewrites the imports of a release's files, so that they lead to the current package and test helpers. Pure. */
 import { posix } from 'node:path';
 
-/** The package name under which a project finds today's build, for the helpers that start clusters. */
+/** The package name under which a project finds the current build, for the helpers that start clusters. */
 export const helperPackage = 'today';
 /** Marks a module that users cannot import. Whatever depends on one is removed (publicParts.ts). */
 export const internalPrefix = 'internal/';

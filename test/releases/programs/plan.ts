@@ -19,7 +19,7 @@ export interface Plan {
   readonly files: Files;
   readonly testFiles: readonly string[];
   readonly programs: readonly ManualProgram[];
-  /** The tests and programs that are only compiled, because today's suite or an earlier release runs the same. */
+  /** The tests and programs that are only compiled, because the current suite or an earlier release runs the same. */
   readonly duplicates: readonly string[];
   readonly leftOut: readonly LeftOut[];
 }
@@ -27,7 +27,7 @@ export interface Plan {
 /** The releases from 0.9.0 on, oldest first. */
 export const releases: readonly string[] = keptReleases.slice(keptReleases.indexOf('0.9.0'));
 
-/** CI leaves some or all of today's tests in these files to the soak, and must not run their released copies instead. */
+/** CI leaves some or all of the current tests in these files to the soak, and must not run their released copies instead. */
 const heavyFiles = /\/(?:fakeTimers|ordersBrowser)\./;
 const runsNow = (path: string): boolean => isSoak || (tierOf(path) !== 'soak' && !heavyFiles.test(path));
 
@@ -41,7 +41,7 @@ const regressions = (): Files => ({
 
 export function plans(): Plan[] {
   const today = programsIn(collectFiles(root)).files;
-  // The examples are started by today's `npm run example`, which finds them by a relative path.
+  // The examples are started by the current `npm run example`, which finds them by a relative path.
   const runner = filesWhere(today, (path) => path.startsWith('scripts/'));
   const seen = new Set(examples.map(identityOf));
   withoutDuplicates(filesWhere(today, runsNow), seen);

@@ -1,5 +1,5 @@
 /**
- * The examples, the manual's programs and the library's tests of each release compile and run against today's package and nodes.
+ * The examples, the manual's programs and the library's tests of each release compile and run against the current package and nodes.
  * docs/testing.md describes the check, and results/releases.json lists what ran and what did not.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -27,7 +27,7 @@ const hangingIn = (plan: Plan): readonly string[] =>
 const omittedIn = (plan: Plan): readonly string[] => (isSoak ? [] : exceptionsIn(plan).map(({ name }) => name));
 const results: Record<string, unknown> = {};
 
-/** Compiles the release's project and runs it. As in today's suite, files that start real nodes or a browser run alone. */
+/** Compiles the release's project and runs it. As in the current suite, files that start real nodes or a browser run alone. */
 async function check(plan: Plan, project: string): Promise<Failure[]> {
   const failures = await compile(project);
   const ran: Record<string, unknown> = {};

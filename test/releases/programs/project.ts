@@ -1,4 +1,4 @@
-/** Sets up a user's project for the programs of a release, with today's package installed, and compiles it. */
+/** Sets up a user's project for the programs of a release, with the current package installed, and compiles it. */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

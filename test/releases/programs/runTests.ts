@@ -1,4 +1,4 @@
-/** Runs a released test file in a process of its own, as `npm test` runs today's. */
+/** Runs a released test file in a process of its own, as `npm test` runs the current ones. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { judge } from '../../../scripts/test/judge.ts';

@@ -1,4 +1,4 @@
-/** Selects what a user could have written from the files of a release, and makes it import today's package. Pure. */
+/** Selects what a user could have written from the files of a release, and makes it import the current package. Pure. */
 import { withMappedImports } from './imports.ts';
 import { type Programs, publicPartsOf } from './publicParts.ts';
 import type { Files } from './sources.ts';

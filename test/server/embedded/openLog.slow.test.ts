@@ -75,7 +75,7 @@ test('openings share a node under any name of the folder, until the last is clos
   assert.match(refused.output, 'FOLDER_IN_USE');
   assert.match(refused.output, 'give openLog() the option `shared: true` in each of them');
 
-  // This opening arrives while the node is stopping.
+  // This instance is opened while the node is stopping.
   const [, c] = await Promise.all([b.close(), new Promise(setImmediate).then(() => open())]);
   await c.close();
   const idle = host('idle');

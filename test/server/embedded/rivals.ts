@@ -49,7 +49,7 @@ function removeAll(folder: string): void {
 }
 
 export interface Rival extends ScriptProcess {
-  /** Resolves with the line that says how the append, or the opening before it, has ended. */
+  /** Resolves with the line that says how the append, or the `openLog` before it, has ended. */
   append(): Promise<string>;
   /** Resolves once the signal has ended the process. */
   end(signal: NodeJS.Signals): Promise<unknown>;

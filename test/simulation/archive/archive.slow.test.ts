@@ -259,7 +259,7 @@ Archive('a leader without ARCHIVE_URL holds back trims until the archive is turn
   assert.equal(story.verdict([1, 2]), []);
 });
 
-/** Node 1 has no ARCHIVE_URL, and returns after two trims. Returns the different answers that it gives for these ids, in order. */
+/** Node 1 has no ARCHIVE_URL, and returns after two trims. Returns the different responses that it gives for these ids, in order. */
 function answersWhileCopying(story: ArchiveStory, ids: readonly number[]): string[][] {
   const { cluster } = story;
   cluster.kill(1);

@@ -1,5 +1,5 @@
 /**
- * Reads at random places of the history, and compares each answer with the committed log (I34). The other clients mostly stay near
+ * Reads at random places of the history, and compares each response with the committed log (I34). The other clients mostly stay near
  * the end of the log, so they seldom reach the bucket, and they never scan the log or read a stream backwards.
  */
 
@@ -102,7 +102,7 @@ export class HistoryReaders {
     );
   }
 
-  /** Calls `then` unless the answer is 503, or the node has stopped serving. */
+  /** Calls `then` unless the response is 503, or the node has stopped serving. */
   #ask<T>(
     node: NodeId,
     read: (reply: (found: readonly T[] | RequestError) => void) => HistoryRead,

@@ -17,7 +17,7 @@ export const isolatedUploader = (seed: number) =>
     network.heal();
   });
 
-/** The store ignores conditions, and a lost answer makes the leader repeat an upload. */
+/** The store ignores conditions, and a lost response makes the leader repeat an upload. */
 export const carelessStore = (seed: number) => {
   const story = new ArchiveStory({ seed, ...alone });
   const { bucket } = story.cluster;

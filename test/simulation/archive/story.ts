@@ -91,7 +91,7 @@ export class ArchiveStory extends Scenario {
     return answers[0] as T;
   }
 
-  /** Makes an admin request that must succeed, and gives the followers time to hear of it. */
+  /** Makes an admin request that must succeed, and gives the followers time to learn of it. */
   order(at: NodeId, change: Change): void {
     const outcome = this.ordered(at, change);
     if (outcome.kind !== 'done') throw new Error(this.withLogLines(JSON.stringify(outcome)));

@@ -41,7 +41,7 @@ export interface Claimed {
 }
 
 export interface ClaimCall extends ClaimOptions {
-  /** When the worker disconnects. If it has not been answered by then, the node gives the lease back. */
+  /** When the worker disconnects. If it has not been answered by then, the node releases the lease. */
   readonly leavesAfterMs: number | null;
 }
 
@@ -57,7 +57,7 @@ export class GroupCalls {
   readonly #streams: StreamCalls;
   readonly #saysSince: boolean;
   readonly #queues = new WeakMap<Node, ClaimQueue>();
-  /** The highest Lamport time in any answer. */
+  /** The highest Lamport time in any response. */
   #heard: Lamport = 0;
 
   constructor(surroundings: Surroundings, streams: StreamCalls, saysSince: boolean) {

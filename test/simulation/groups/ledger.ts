@@ -74,7 +74,7 @@ export const isDeadLetter = (head: Operation | undefined): boolean =>
 type Place = Pick<Position, 'group' | 'stream' | 'offset' | 'count'>;
 const keyOf = ({ group, stream, offset, count }: Place): string => `${group} ${stream} ${offset} ${count}`;
 
-/** The leader measures a lease by its own clock, which may run this much too fast (plan.ts). */
+/** The leader measures a lease by its own clock, which may run this much too fast (../plan.ts). */
 export const maxClockRate = 1.05;
 
 export class GroupLedger {
@@ -129,7 +129,7 @@ export class GroupLedger {
     for (const key of earlier.#restored) this.#restored.add(key);
   }
 
-  /** I28. A worker was told that its claim, or its call with a receipt of this lease, was done at the time `at`. */
+  /** I28. A worker was notified that its claim, or its call with a receipt of this lease, was done at the time `at`. */
   checkAnswer(lease: Lamport, at: Lamport): void {
     if (this.#leases.get(at) === lease) return;
     const logged = this.#leases.has(at) ? `the lease was ${this.#leases.get(at) ?? 'over'}` : 'that is not committed';

@@ -102,7 +102,7 @@ export class Workers {
   }
   get history(): GroupHistory {
     const { groups, messages, lost } = this.#ledger.committed;
-    // A rescue voids the answers and the leases in the part of the log that it lost (R42).
+    // A rescue voids the responses and the leases in the part of the log that it lost (R42).
     const survives = (at: Lamport): boolean => !lost.some(({ after, before }) => at > after && at < before);
     return {
       consumptions: groups.consumptions(messages),
@@ -267,7 +267,7 @@ export class Workers {
     return [culprit ? fail(culprit, more) : ack, ...(count > 0 ? [appends] : []), ...timers, ...finish];
   }
 
-  /** Now and then an answer is lost on its way, so the worker repeats a call that was decided long ago. */
+  /** Now and then a response is lost on its way, so the worker repeats a call that was decided long ago. */
   #send(steps: Steps, next: () => void): void {
     const random = this.#random;
     const send = this.#calls.write(steps, random.chance(0.5));

@@ -40,7 +40,7 @@ Jobs(
     await world.ask(step({ kind: 'control', group, action: 'pause', stream: null }));
     const receipt = { stream, lease: lease!.number, offset, count };
     void world.write(3, [step({ kind: 'fail', group, receipt, error: 'no', isPermanent: true })]);
-    // The followers get the failure, but the leader does not hear of that.
+    // The followers get the failure, but the leader does not learn of that.
     for (const follower of [1, 2]) world.cluster.pause(follower);
     await world.run(50);
     world.cluster.crash(3);

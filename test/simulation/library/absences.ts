@@ -24,7 +24,7 @@ const minuteMs = 60_000;
 const keysLastMs = 12 * minuteMs;
 /** Some sleeps end just before or after the default timeout of 30 s. */
 const sleepsMs = [5_000, 29_500, 29_950, 30_100, 40_000, 40_000, 4 * minuteMs, 180 * minuteMs, 180 * minuteMs];
-/** Each write has a mark of its own among its values, by which it is found in the log. */
+/** Each write has a unique marker among its values, by which it is found in the log. */
 const markPattern = /mark-\d+-/g;
 
 /** Resolves with false if the answer is wrong. */
@@ -33,7 +33,7 @@ type Call = (mark: string, options: CallOptions) => Promise<unknown>;
 const tally = { initial: 0, reduce: (count: number, _: string) => count + 1 };
 const inbox = createMachine({ on: { note: { actions: assign({}) } } });
 
-/** Each kind of call has a session of its own, because one answer would bring a shared session up to date for all. */
+/** Each kind of call has a session of its own, because one response would bring a shared session up to date for all. */
 async function callsOf({ log, workflows }: AppProcess): Promise<Record<string, Call>> {
   const inSession = <R>(make: (session: Session<string>) => R): R => make(log.session());
   const flow = workflows(log.session(), 'inboxes', inbox, { version: 'v1' });
@@ -126,7 +126,7 @@ export class AbsenceRun implements World {
     for (let round = 0; round < rounds; round++) {
       const name = random.pick([...this.#faults.keys()]);
       this.#faults.set(name, (this.#faults.get(name) ?? 0) + 1);
-      // Cuts hit requests and answers alike, so some repeats find their write in the log and others do not.
+      // Cuts hit requests and responses alike, so some repeats find their write in the log and others do not.
       let cuts = random.pick([0, 0, 1, 3]);
       app.machine.link.cutsAt = (bytes) => /mark-|lamport-time/i.test(`${bytes}`) && random.chance(0.3) && cuts-- > 0;
       await neighbour.host.sleep(0);

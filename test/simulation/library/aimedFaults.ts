@@ -25,7 +25,7 @@ const takenReceipt = /"taken":\[\{.*?"receipt":"([^"]+)"/;
 export class AimedFaults {
   readonly #target: AimedTarget;
   readonly #random: SeededRandom;
-  /** The receipts in the answers that were lost. */
+  /** The receipts in the responses that were lost. */
   readonly #lostReceipts = new Set<string>();
   #nextFailoverAt = 0;
 

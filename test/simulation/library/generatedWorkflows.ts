@@ -171,7 +171,7 @@ export class GeneratedWorkflows {
     }
   }
 
-  /** What a sender was told is what every reader finds, whichever release it runs. */
+  /** The result that a sender received is what every reader finds, whichever release it runs. */
   #checkSends(id: string, { states }: Seen, messages: readonly Envelope<Message>[]): void {
     const machine = this.#machineWith(new Outside());
     // An event that was pushed in has no record of its own, so a reader computes its step.

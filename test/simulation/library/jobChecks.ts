@@ -8,7 +8,7 @@ import { keepsPlace } from './places.ts';
 import type { Plan } from './plan.ts';
 import type { Journal } from './promises.ts';
 
-/** While a job waits, other work may get ahead of it for this long: a lease lasts a second, and it may be given back a few times. */
+/** While a job waits, other work may get ahead of it for this long: a lease lasts a second, and it may be released a few times. */
 const overtakingMs = 4_000;
 /** After a longer gap between two of its jobs, a stream has waited for its turn too, or has had one long job. */
 const maxGapMs = 1_000;

@@ -70,7 +70,7 @@ export class Jobs {
   readonly tails = new Map<string, string>();
   /** The processes that a job has killed. */
   readonly crashed = new Set<string>();
-  /** The jobs that have killed a process in which nothing else ran. Earlier crashes may then be charged to them too (R70). */
+  /** The jobs that have killed a process in which nothing else ran. Earlier crashes may then count against them too (R70). */
   readonly convicted = new Set<Job>();
   /** Called when a run begins. */
   began: (run: Run) => void = () => {};

@@ -4,7 +4,7 @@ import { deadConnectionMs, type Journal } from './promises.ts';
 
 /**
  * Whether a lease has only the promises of 0.10.0 (R70), because of its worker's library or the log format. A worker learns of an
- * upgrade from the answer to a claim, which may be waiting on a dead connection.
+ * upgrade from the response to a claim, which may be waiting on a dead connection.
  */
 export function hasOldTerms(journal: Journal, { worker, grantedAt, position }: Lease): boolean {
   return (
@@ -19,7 +19,7 @@ export const crashesBeforeAloneIn = (journal: Journal, lease: Lease): number =>
 /** Whether a fault of the nodes, the link or the process can have kept the worker from renewing or settling its lease in time. */
 export function isLostToFault(journal: Journal, { worker, renewedAt, end }: EndedLease, leaseMs: number): boolean {
   const { machine, abortsAt } = journal.lifeOf(worker);
-  // A client that closes has only a moment to give its leases back.
+  // A client that closes has only a moment to release its leases.
   const toleratedMs = abortsAt === undefined ? leaseMs / 2 : 0;
   return journal.aftermaths(machine, renewedAt, end.at).some(({ kind, ms }) => kind !== 'delay' || ms > toleratedMs);
 }
@@ -27,7 +27,7 @@ export function isLostToFault(journal: Journal, { worker, renewedAt, end }: Ende
 /** The library of 0.10.0 aborts a claim within a second. The rest allows for a round trip. */
 const oldClaimAbortMs = 1_050;
 
-/** When the library of 0.10.0 gets a suspect, it aborts its other claims, and never sees an answer that is already on its way. */
+/** When the library of 0.10.0 gets a suspect, it aborts its other claims, and never sees a response that is already on its way. */
 function isLostToAbortedClaim(journal: Journal, lease: EndedLease, leases: Leases): boolean {
   const { worker, group, grantedAt, renewedAt } = lease;
   if (!journal.lifeOf(worker).isOld || renewedAt > grantedAt) return false;

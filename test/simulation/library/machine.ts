@@ -23,7 +23,7 @@ export interface World {
 }
 
 export interface ProcessOptions {
-  /** Default: today's. */
+  /** Default: the current library. */
   readonly library?: Library | undefined;
   /** Default: the one that has all rights. */
   readonly token?: Token | undefined;
@@ -34,7 +34,7 @@ const usualDelayMs = 150;
 const deadlineSlackMs = 20;
 /** With a timeout of this length, a small call has the time to find a way that works. */
 export const ampleMs = 20_000;
-/** A `close()` may take this much longer than its timeout, to give leases back. */
+/** A `close()` may take this much longer than its timeout, to release leases. */
 const giveBackMs = 1_000;
 
 /** A worker's errors begin like this if it has broken one of its invariants. */
@@ -82,7 +82,7 @@ export class AppProcess {
   readonly random: SeededRandom;
   /** The function of its own library. */
   readonly workflows: typeof workflows;
-  /** The release of that library, unless it is today's. */
+  /** The release of that library, unless it is the current one. */
   readonly release: Library['release'] | undefined;
   /** Whether it has the library of 0.10.0, which promises less. */
   readonly isOld: boolean;

@@ -127,7 +127,7 @@ export const noCounts = {
   takenAfterTasks: 0,
   takenByAdds: 0,
   takenOutOfTurn: 0,
-  /** The answers with such a lease that were lost on purpose, and the repeats that have brought it after all. */
+  /** The responses with such a lease that were lost on purpose, and the repeats that have brought it after all. */
   takeAnswersLost: 0,
   leasesFoundAgain: 0,
   /** The steps whose write has moved their group past them. */
@@ -140,14 +140,14 @@ export const noCounts = {
   shopOldRuns: 0,
   closes: 0,
   takeovers: 0,
-  /** The leases that an embedded node has ended because their opening was gone, or because their answer was lost. */
+  /** The leases that an embedded node has ended because their instance was gone, or because their response was lost. */
   leasesOfCrashed: 0,
   leasesOfStopped: 0,
   leasesUnanswered: 0,
   /** The leases that have outlasted `leaseMs` without a renewal, and those of them that ran out in the end. */
   leasesKept: 0,
   leasesKeptInVain: 0,
-  /** The leases that ran out as in a cluster, because their holder had no opening, had not got them, or had given them up. */
+  /** The leases that ran out as in a cluster, because their holder had no embedded instance, had not got them, or had given them up. */
   leasesOfOutsider: 0,
   leasesUnreported: 0,
   leasesAbandoned: 0,

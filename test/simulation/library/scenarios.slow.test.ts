@@ -213,7 +213,7 @@ Scenarios('behind proxies that refuse batches, jobs are added and completed alth
     let done = 0;
     start(async ({ log }) => {
       const queue = log.queue('proxied');
-      await queue.add(0); // Its answer tells the client the log format.
+      await queue.add(0); // Its response tells the client the log format.
       await Promise.all(numbers(9).map((n) => queue.add(n)));
       queue.work(() => {}, { onDone: () => void done++ });
     }, refusingProxy);
@@ -308,7 +308,7 @@ Scenarios('jobs that were claimed ahead of a slow one keep their place', () =>
     const order: number[] = [];
     log.consume<number>('line', { streams: 'line/*' }, ({ value }) => host.sleep(order.push(value) === 50 ? 2000 : 0));
     await until('all jobs', isDone(log, 'line'));
-    // The answers to claims that are in flight together may overtake each other.
+    // The responses to claims that are in flight together may overtake each other.
     const displaced = order.filter((value, place) => Math.abs(value - place) > 10);
     assert.equal([order.length, displaced, journal.counts.leases > 300], [300, [], true]);
   }),

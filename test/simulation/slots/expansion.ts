@@ -1,4 +1,7 @@
-/** Keeps a table without slots, which gets only the expansion of the committed log, and compares the nodes' tables with it (I39). */
+/**
+ * Keeps a table without packed jobs, which gets only the expansion of the committed log, and compares the nodes' tables
+ * with it (I39).
+ */
 
 import { type StreamSizes, streamSizes } from '../../../actors/database/schema/limits.ts';
 import type { StreamId } from '../../../actors/database/schema/rows.ts';
@@ -14,7 +17,7 @@ export class Expansion {
   readonly table: StreamTable;
   /** The offset and text of each message, by the id of its stream. */
   readonly messages = new Map<StreamId, [offset: number, text: string][]>();
-  /** How many slots the comparisons have covered. */
+  /** How many packed jobs the comparisons have covered. */
   comparedSlots = 0;
   readonly #cluster: () => SimulatedCluster;
   readonly #stepsPerRow: number;
@@ -24,7 +27,7 @@ export class Expansion {
   readonly #comparedAt = new Map<NodeId, number>();
 
   /**
-   * `sizes` are those of the nodes, because the room for copies depends on them. A comparison reads every row, so a node is compared
+   * `sizes` are those of the nodes, because the space for copies depends on them. A comparison reads every row, so a node is compared
    * again only after `stepsPerRow` further steps for each.
    */
   constructor(cluster: () => SimulatedCluster, sizes: Partial<StreamSizes> | undefined, stepsPerRow: number) {

@@ -1,4 +1,4 @@
-/** A seeded bug: a backup skips the shorthand in the log, instead of expanding it. */
+/** A seeded bug: a backup skips the bulk operations in the log, instead of expanding them. */
 
 import { isBulkOperation } from '../../../actors/database/schema/bulkOperations.ts';
 import { streamWritesOf } from '../../../actors/database/table/committed.ts';

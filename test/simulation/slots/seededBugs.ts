@@ -1,4 +1,4 @@
-/** Readers that miss slots. Each appears when one module is replaced by `<file>.ts` of this folder. */
+/** Readers that miss packed jobs. Each appears when one module is replaced by `<file>.ts` of this folder. */
 export const slotBugs = [
   { file: 'missedInListings', replaces: 'actors/database/table/streams/storedStreams', shows: /^I39:.*queues/ },
   { file: 'missedInBackups', replaces: 'http/streams/prefixReader', shows: /^I39:.*a backup/ },

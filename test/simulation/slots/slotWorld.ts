@@ -1,4 +1,4 @@
-/** A simulated cluster whose queue has mostly plain jobs. Whatever its nodes answer is compared with the log's expansion (I39). */
+/** A simulated cluster whose queue has mostly plain jobs. Every response of its nodes is compared with the log's expansion (I39). */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { StreamMessage } from '../../../actors/database/reading/reading.ts';

@@ -1,4 +1,7 @@
-/** Slots and shorthand in a cluster (R96, R97). The simulations of the library and of full disks compare them with their expansion too. */
+/**
+ * Packed jobs and bulk operations in a cluster (R96, R97). The simulations of the library and of full disks compare
+ * them with their expansion too.
+ */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';

@@ -32,7 +32,7 @@ async function limit(world: World, terminal: Terminal): Promise<void> {
   await setLimit(terminal, limitBytes);
   let peakLiveBytes = 0;
   for (let written = 0; written < 2 * world.smallestDisk; written += 0.7 * plan.maxItemBytes) {
-    // Finished jobs and workflows are kept for some seconds too, so they need room below the half.
+    // Finished jobs and workflows are kept for some seconds too, so they need space below the half.
     const kinds = world.liveBytes < keptBytes ? [...plan.kept, ...plan.garbage] : plan.garbage;
     assert.ok(await world.write(world.liveBytes < 0.47 * limitBytes ? kinds : ['messages']), 'a write was refused');
     peakLiveBytes = Math.max(peakLiveBytes, world.liveBytes);
@@ -73,7 +73,7 @@ async function recover(world: World, terminal: Terminal): Promise<void> {
   await Promise.all(disturbances);
   await followHints(terminal, { receipts });
   world.tellSizes('the operator has finished');
-  // A single trim, or a log that is nearly all kept data, may leave so little room that the hints are needed once more.
+  // A single trim, or a log that is nearly all kept data, may leave so little free space that the hints are needed once more.
   if (!(await acceptsWrites(world))) {
     assert.ok(mayGiveUp || plan.trimsFirst, 'writes have not resumed');
     await followHints(terminal, { receipts });

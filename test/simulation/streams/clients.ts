@@ -1,7 +1,7 @@
 /**
  * Simulated clients of named streams. They all use the same few names, so their conditions, closes, truncations and deletions race.
  *
- * - A writer repeats a write that has a key or a producer, sometimes without waiting for the first answer.
+ * - A writer repeats a write that has a key or a producer, sometimes without waiting for the first response.
  * - A reader continues where it stopped, at any node.
  * - Each node's streams are also read in full after it commits a trim, and at the end of the run.
  */
@@ -29,7 +29,7 @@ export const noStreamCounts = {
   streamWrites: 0,
   streamRefusals: 0,
   streamReads: 0,
-  /** Reads that were told of trimmed messages. */
+  /** Reads that were notified of trimmed messages. */
   readsGone: 0,
   forks: 0,
   expiries: 0,
@@ -55,12 +55,12 @@ export class StreamClients {
   readonly #calls: StreamCalls;
   readonly #random: SeededRandom;
   readonly #plan: Plan;
-  /** The last tail of each stream that any client has heard of, and the next position of each producer in it. */
+  /** The last tail of each stream that any client has seen, and the next position of each producer in it. */
   readonly #tails = new Map<string, Lamport>();
   readonly #producers = new Map<string, ProducerPosition>();
   /** The start of the log when each node's streams were last read in full. */
   readonly #starts = new Map<NodeId, Lamport>();
-  /** The highest Lamport time in any answer. */
+  /** The highest Lamport time in any response. */
   #heard: Lamport = 0;
   #texts = 0;
   #isStopping = false;
@@ -204,7 +204,7 @@ export class StreamClients {
       const answered = (outcome: WriteOutcome): void => {
         this.#learn(steps, outcome);
         if ('code' in outcome && outcome.code === 'FORMAT_TOO_OLD') this.#upgrade(this.#anyNode());
-        // Now and then an answer is lost on its way, so the client repeats a write that was decided long ago.
+        // Now and then a response is lost on its way, so the client repeats a write that was decided long ago.
         if (left > 0 && (!('at' in outcome) || random.chance(0.1))) attempt(random.between(5, 300), left - 1);
         if (--open === 0) next();
       };

@@ -2,7 +2,7 @@
  * The named streams of the whole committed log, as a node would know them that never restarted or trimmed anything. It ignores
  * checkpoints, because they must not change a complete table. What nodes serve is compared with it (I26, I27).
  *
- * It also tells the history checkers what clients cannot know: when writes without an answer took effect, which streams expired,
+ * It also tells the history checkers what clients cannot know: when writes without a response took effect, which streams expired,
  * and what a rescue lost.
  */
 
@@ -34,7 +34,10 @@ const describe = (table: StreamTable): string => JSON.stringify(contentsOf(table
 /** What follows from the first `batches` of the committed log. */
 class Replayed {
   batches = 0;
-  /** It has no slots, and gets only the expansion of shorthand. So the nodes' tables are compared with what those stand for (R96, R97). */
+  /**
+   * It has no packed jobs, and gets only the expansion of bulk operations. So the nodes' tables are compared with what
+   * those stand for (R96, R97).
+   */
   readonly table = tableWithoutSlots();
   /** The table after each batch that may have changed it. */
   readonly tables = [{ index: 0 as Index, contents: describe(this.table) }];

@@ -42,7 +42,7 @@ export class LifetimeLedger {
     else if (!this.#lags(row)) this.#idleSince.set(at, this.#writtenAt.get(row.id) ?? 0);
   }
 
-  /** A client was told that the deletion at `at` found its stream idle since that wall time. */
+  /** A client was notified that the deletion at `at` found its stream idle since that wall time. */
   checkIdle(at: Lamport, since: number): void {
     this.counts.idleDeletions++;
     const wasIdle = (this.#idleSince.get(at) ?? Number.POSITIVE_INFINITY) <= since;

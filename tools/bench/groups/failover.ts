@@ -2,7 +2,7 @@
  * Counts the messages that `log.consume` delivers again when the leader is killed under load. Writers append to all streams while 8
  * workers consume them, and the client library knows all three nodes. The killed node returns before the next kill.
  *
- * If a claim's answer is lost with the leader, no worker gets that lease, and its stream waits until the lease runs out. Those
+ * If a claim's response is lost with the leader, no worker gets that lease, and its stream waits until the lease runs out. Those
  * messages arrive late but once, so they are counted separately.
  */
 import { connect } from '../../../client/node.ts';

@@ -68,7 +68,7 @@ export interface GrpcHeard {
   ended(stream: number, isGood: boolean): void;
 }
 
-/** Data that is waiting for room in the server's flow control windows. */
+/** Data that is waiting for space in the server's flow control windows. */
 interface Unsent {
   readonly stream: number;
   window: number;

@@ -95,7 +95,7 @@ export const allSteps: readonly Step[] = [
   { scenario: 'post', options: '--runs 30 --seconds 0.3', seconds: 45 },
 ];
 
-/** The saved scenarios that were measured with an earlier method. They may lack some of today's figures. */
+/** The saved scenarios that were measured with an earlier method. They may lack some of the current figures. */
 export const outdatedIn = ({ scenarios }: Saved): string[] =>
   allSteps.flatMap(({ scenario, method }) =>
     scenarios[scenario] && scenarios[scenario].method !== method ? [scenario] : [],

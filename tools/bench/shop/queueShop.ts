@@ -69,7 +69,7 @@ export const queueShop =
     };
   };
 
-/** BullMQ is told to keep as many finished jobs as this log does. By default, it would keep them all. */
+/** BullMQ is configured to keep as many finished jobs as this log does. By default, it would keep them all. */
 export const bullQueueShop: OpenShop = async ([connection]) => {
   const orders = new Queue<Order, Invoice>(name, { connection });
   const work = (concurrency: number, got: (order: Order) => Promise<void>) => {

@@ -119,7 +119,7 @@ export class Disks {
     await this.#room.run('fallocate', '--length', `${bytes}`, join(this.#cluster.node(id).dataDir, ballast));
   }
 
-  /** Gives back this much of what `fill` has taken. */
+  /** Frees this much of what `fill` has taken. */
   async free(id: number, bytes: number): Promise<void> {
     const path = join(this.folder(id), ballast);
     await truncate(path, (await stat(path)).size - bytes);

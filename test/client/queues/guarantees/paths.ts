@@ -72,7 +72,7 @@ const addTogether = inOneCall(({ queue }, jobs) =>
   ),
 );
 
-/** Another program waits for each answer. */
+/** Another program waits for each response. */
 const oneByOne =
   (send: (site: Site, name: string, job: NewJob) => Promise<unknown>): Path =>
   async (site, name, jobs) => {

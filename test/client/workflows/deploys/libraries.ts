@@ -1,4 +1,4 @@
-/** The parts of a library that decide and record steps: today's, and those of 0.10.0. */
+/** The parts of a library that decide and record steps: the current ones, and those of 0.10.0. */
 import { readFileSync } from 'node:fs';
 import { foldWith } from '../../../../client/workflows/fold.ts';
 import { History } from '../../../../client/workflows/history.ts';

@@ -2,7 +2,7 @@
  * Narrow tokens try every declared call with every option, over HTTP and the socket. The oracle is a model of the manual (manual.ts).
  *
  * - Whatever a request changes, even as a side effect, the manual must grant that to its token.
- * - No answer may hold a secret of the scene that the token may not read.
+ * - No response may hold a secret of the scene that the token may not read.
  * - The rights that the manual names for a request must suffice. Without any one of them, it must change nothing.
  *
  * A write that succeeds is costly, because the node must then start again. So a quick run lets only some succeed, and sends each sample in

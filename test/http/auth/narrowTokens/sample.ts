@@ -4,7 +4,7 @@ import type { Headers, Request } from './sending.ts';
 
 export interface Sample extends Request {
   readonly rights: readonly Grant[];
-  /** Whether the answer is 409. Such a sample tries what an error reveals, and does not count as a use of its options. */
+  /** Whether the response is 409. Such a sample tries what an error reveals, and does not count as a use of its options. */
   readonly isConflict?: true;
 }
 

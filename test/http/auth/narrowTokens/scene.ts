@@ -41,7 +41,7 @@ export const settingsOfFork = (offset: string): Headers => ({
   'Stream-TTL': '86400',
 });
 
-// biome-ignore lint/suspicious/noExplicitAny: The scene takes a few fields from answers that other tests check.
+// biome-ignore lint/suspicious/noExplicitAny: The scene takes a few fields from responses that other tests check.
 type Json = any;
 
 class Builder {
@@ -66,7 +66,7 @@ class Builder {
     return text;
   }
 
-  /** Resolves with the JSON of the answer, or of its first line. */
+  /** Resolves with the JSON of the response, or of its first line. */
   async send(line: string, json?: unknown, more: Headers = {}): Promise<Json> {
     const [method = '', url = ''] = line.split(' ');
     const headers = { 'Content-Type': 'application/json', ...more };

@@ -54,7 +54,7 @@ export class Connections {
     return answer.status === 207 ? { ...answer, status: Number.parseInt(lines.at(-1) ?? '', 10) } : answer;
   }
 
-  /** Opens a WebSocket. A body is sent as a frame, and the answer then has the reply. */
+  /** Opens a WebSocket. A body is sent as a frame, and the response then has the reply. */
   asWebSocket({ url, headers, body }: Request): Promise<Answer> {
     const socket = new WebSocket(`ws://127.0.0.1:${this.#port}${url}`, { headers });
     return new Promise<Answer>((resolve, reject) => {

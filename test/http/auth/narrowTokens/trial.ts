@@ -109,7 +109,7 @@ export class Trial {
     return way === 'HTTP' ? connections.overHttp(request) : connections.overSocket(request);
   }
 
-  /** The secrets in the answer that the token may not read. An answer may repeat the token's own rights. */
+  /** The secrets in the response that the token may not read. A response may repeat the token's own rights. */
   #secretsIn({ headers, body }: Answer, token: Token): readonly string[] {
     const text = `${JSON.stringify(headers)} ${body}`.replace(/\b(?:read|write)[:=][\w./-]+/g, (right) =>
       token.may.includes(right as Grant) ? '' : right,

@@ -1,4 +1,4 @@
-/** The leases of an embedded log whose openings end and stand still (R105), in virtual time. */
+/** The leases of an embedded log whose instances end and stall (R105), in virtual time. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { heavy } from '../../../support/seeds.ts';

@@ -1,6 +1,6 @@
 /**
- * A simulated opening of a shared folder (R105). It stands in for the threads, the lock and the presence of server/embedded/, and
- * wires the production code for leases as they do:
+ * A simulated embedded instance on a shared folder (R105). It stands in for the threads, the lock and the presence of
+ * server/embedded/, and wires the production code for leases as they do:
  *
  *   application --LeaseReports--> its thread, which has the HeldLeases --at most every 100 ms--> the LeaseKeeper of the node
  *
@@ -19,7 +19,7 @@ import { Host } from '../scheduler.ts';
 import type { Holder, LeaseRules } from './leaseRules.ts';
 
 export const nodeId = 1;
-/** Every id of an opening begins with this. */
+/** Every id of an instance begins with this. */
 export const idPrefix = 'opening~';
 
 /** The time that a message takes between threads or processes. */
@@ -28,16 +28,16 @@ const hopMs = 0.2;
 const retryMs = 25;
 const reportEveryMs = 100;
 
-/** An opening that takes over first wins the lock and starts the node, and later serves the others. */
+/** An instance that takes over first wins the lock and starts the node, and later serves the others. */
 export type Stage = 'starting' | 'serving';
 
-/** What the openings share. */
+/** What the instances share. */
 export interface Folder extends World {
   readonly rules: LeaseRules;
   /** All that there have ever been, by their ids. */
   readonly openings: Map<string, EmbeddedInstance>;
   readonly stopNotes: Set<string>;
-  /** The opening that has the lock. */
+  /** The instance that has the lock. */
   owner: EmbeddedInstance | undefined;
   tookOver(owner: EmbeddedInstance, stage: Stage): void;
 }
@@ -49,21 +49,21 @@ export class EmbeddedInstance implements Holder {
   isStopping = false;
   /** While this is set, its application can make no call. */
   isCutOff = false;
-  /** It exists once this opening starts the node. */
+  /** It exists once this instance starts the node. */
   keeper: LeaseKeeper | undefined;
   readonly #folder: Folder;
   readonly #workerName: string;
   readonly #thread: Host;
   readonly #holdings = new HeldLeases();
   readonly #reports: LeaseReports;
-  /** The node that watches this opening. */
+  /** The node that watches this instance. */
   #watchedBy: { readonly owner: EmbeddedInstance; readonly watcher: OpeningWatcher } | undefined;
   #reporting: 'idle' | 'resting' | 'due' = 'idle';
-  /** This opening's own node, which `#serves` guests once its keeper has started. */
+  /** This instance's own node, which `#serves` guests once its keeper has started. */
   #node: SimulatedProcess | undefined;
   #serves = false;
   #isLeaving = false;
-  /** The owner as the thread knows it, and the last one that the application has heard of. */
+  /** The owner as the thread knows it, and the last one that the application was notified of. */
   #visited: EmbeddedInstance | undefined;
   #reached: EmbeddedInstance | undefined;
   #main: (() => void) | undefined;
@@ -111,7 +111,7 @@ export class EmbeddedInstance implements Holder {
     const { nodes, journal, rules } = this.#folder;
     const [url] = nodes.urls as [string];
     const locate = (_: string, mustAnswer?: true): string => {
-      // Each node has a port of its own, so a client cannot reach one that it has not heard of.
+      // Each node has a port of its own, so a client cannot reach one that it does not know about.
       if (mustAnswer && (this.isCutOff || !this.#reached?.isAlive))
         throw Object.assign(new Error('no node'), { code: 'ECONNREFUSED' });
       return url;
@@ -177,7 +177,7 @@ export class EmbeddedInstance implements Holder {
     else this.#reporting = 'due';
   }
 
-  /** The opening's own node shares its thread, and hears of each change at once. */
+  /** The instance's own node shares its thread, and is notified of each change at once. */
   #sendHoldings(): void {
     if (this.#watchedBy?.owner === this)
       return this.#node?.deliver(() => this.#watchedBy?.watcher.hear(this.#holdings));

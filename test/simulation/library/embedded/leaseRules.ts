@@ -1,6 +1,6 @@
 /**
  * Checks when and how each lease on an embedded node ends (L47 to L50). It knows the leases from the committed log, what the workers
- * have got and given up, and what the faults have done. It never asks the keeper or the holdings what they believe.
+ * have got and given up, and what the faults have done. It never asks the keeper or `HeldLeases` what they believe.
  *
  * Nobody can act while they are paused, so each allowance counts only the time in which all who are needed have been running.
  */
@@ -10,7 +10,7 @@ import { type EndedLease, isRevoked, type Lease } from '../leases.ts';
 import type { Journal, PromiseId } from '../promises.ts';
 import { workflowName } from '../shortcuts/parcels.ts';
 
-/** What is true of an opening. */
+/** What is true of an embedded instance. */
 export interface Holder {
   readonly id: string;
   readonly isAlive: boolean;
@@ -32,9 +32,9 @@ const defaultHandlerMs = 300_000;
 const reportMs = 130;
 /** A write of the node is committed within this time. */
 const commitMs = 50;
-/** A lease that is committed after its opening has gone is found half a second later. */
+/** A lease that is committed after its instance has gone is found half a second later. */
 const secondLookMs = 500 + commitMs;
-/** An opening finds the new node, repeats its writes there, waits half a second, and reports. */
+/** An instance finds the new node, repeats its writes there, waits half a second, and reports. */
 const catchUpMs = 800;
 
 /** The running time that has passed under the current node, since something became true of a lease. */
@@ -44,7 +44,7 @@ interface Waits {
   reported: number;
   unanswered: number;
   overdue: number;
-  /** When the node must have heard that the worker has given the lease up. */
+  /** When the node must have learned that the worker has given the lease up. */
   releasedAt?: number;
 }
 const noWaits = (): Waits => ({ gone: 0, reported: 0, unanswered: 0, overdue: 0 });
@@ -112,7 +112,7 @@ export class LeaseRules {
 
   // ---------------------------------------------------------------------------------------------------- the workers
 
-  /** Returns a host that also notes what the workers of this opening have got. */
+  /** Returns a host that also notes what the workers of this instance have got. */
   watchHost(holder: Holder, host: LeaseHost): LeaseHost {
     const note = (receipt: string, atWorker: Followed['atWorker']): Followed => {
       const followed = this.#all.get(numberIn(receipt)) as Followed;
@@ -178,7 +178,7 @@ export class LeaseRules {
     const after = lease.end?.position;
     const isGone = holder?.isAlive === false;
     const mustBeCrash = isGone && !holder.isStopping && !wasRevoked;
-    // Only a lease that is given back keeps its place.
+    // Only a lease that is released keeps its place.
     const isCrash = !!after?.hasCrashed && after.place === 0;
     const isFree =
       after?.failures === lease.position.failures && after.unchargedCrashes === lease.position.unchargedCrashes;

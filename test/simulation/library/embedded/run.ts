@@ -1,6 +1,6 @@
 /**
- * One run of the embedded world (R105). Several openings share a folder, and one of them runs its node, which has no peers. Another
- * worker connects from outside. Faults end and pause the openings, and a supervisor starts a new one for each that ends.
+ * One run of the embedded world (R105). Several instances share a folder, and one of them runs its node, which has no peers. Another
+ * worker connects from outside. Faults end and pause the instances, and a supervisor starts a new one for each that ends.
  *
  * Of the library's plan, it takes the faults, their timing and the log formats.
  */
@@ -26,7 +26,7 @@ const startMs = 1_500;
 /** This outlasts the timeout of the calls in flight. */
 const longSleepMs = 40_000;
 const loopbackMs = 0.1;
-/** This is in the answer to a write that has taken a lease. */
+/** This is in the response to a write that has taken a lease. */
 const takenText = '"taken":[{';
 
 export class EmbeddedRun implements Folder {
@@ -45,9 +45,9 @@ export class EmbeddedRun implements Folder {
   readonly #application: Application;
   readonly #supervisor: Host;
   readonly #faults: Map<EmbeddedFaultName, number>;
-  /** The open client of each opening. */
+  /** The open client of each instance. */
   readonly #clients = new Map<EmbeddedInstance, Log<string>>();
-  /** Each of these machines runs one opening at a time, except while a closing one overlaps with the next. */
+  /** Each of these machines runs one instance at a time, except while a closing one overlaps with the next. */
   readonly #places = new Map<Machine, EmbeddedInstance>();
   #outsider: AppProcess | undefined;
   /** The faults that wait for their moment. */
@@ -158,7 +158,7 @@ export class EmbeddedRun implements Folder {
     this.#application.run(opening.app, log, () => this.#clients.get(opening) === log);
   }
 
-  /** Call it in the application. Resolves with false if the opening has no client that is open. */
+  /** Call it in the application. Resolves with false if the instance has no client that is open. */
   async #closeClient(opening: EmbeddedInstance): Promise<boolean> {
     const log = this.#clients.get(opening);
     this.#clients.delete(opening);
@@ -166,7 +166,7 @@ export class EmbeddedRun implements Folder {
     return log !== undefined;
   }
 
-  /** Sometimes that takes so long that no opening is left meanwhile. */
+  /** Sometimes that takes so long that no instance is left meanwhile. */
   #replace(opening: EmbeddedInstance): void {
     const { machine } = opening.app;
     if (this.#places.get(machine) !== opening) return;
@@ -251,7 +251,7 @@ export class EmbeddedRun implements Folder {
       });
       return `${victim.id} closes its client`;
     },
-    // A client that cannot reach the node gives its leases up, although its opening lives on.
+    // A client that cannot reach the node gives its leases up, although its instance lives on.
     clientReload: (victim) => {
       const isCut = this.#random.chance(0.5);
       victim.app.host.soon(async () => {
@@ -313,7 +313,7 @@ export class EmbeddedRun implements Folder {
     link.listeners.add(listen);
   }
 
-  /** The new node then gets the repeat of a write together with what its opening has reported meanwhile. */
+  /** The new node then gets the repeat of a write together with what its instance has reported meanwhile. */
   #stallRepeat(): void {
     const ms = Math.round(this.#random.between(400, 900));
     this.journal.tell(`the node is frozen for ${ms} ms before it reads a repeated write`);

@@ -1,6 +1,6 @@
 /**
  * Follows the queue's consumer group through the committed log: which streams have work, and what may keep it waiting. It shares no
- * code with the leader's decisions. Where it cannot know whether a limit has room, it assumes that it has none.
+ * code with the leader's decisions. Where it cannot know whether a limit has capacity left, it assumes that it has none.
  */
 import type { PositionOperation } from '../../../../actors/database/schema/groupOperations.ts';
 import type { AppendOperation, Operation } from '../../../../actors/database/schema/operations.ts';

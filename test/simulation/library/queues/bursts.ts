@@ -1,6 +1,6 @@
 /**
  * A web server that adds plain jobs in bursts, which the library sends in batches (R95). Some jobs are invalid, forbidden or aborted, or
- * repeat the id of a neighbour. Each must end as it would have alone (L39), and as its answer says (L23).
+ * repeat the id of a neighbour. Each must end as it would have alone (L39), and as its result says (L23).
  *
  * One process follows another. Each closes its client in the middle of its last burst, and some have a narrow token.
  */
@@ -74,7 +74,7 @@ export class Bursts {
         calls.push(this.#add(process, random.pick([...sessions, fresh]), add, timeoutMs));
       }
     };
-    // The first answer tells the client the log format.
+    // The first response tells the client the log format.
     calls.push(this.#add(process, log, this.#draw(process, isNarrow)[0] as Add, ampleMs));
     for (let left = random.pick([1, 3, 6]); left > 0 && goesOn(); left--) {
       await host.sleep(random.pick([0, 2, 500, 1500]));

@@ -7,7 +7,7 @@ import type { Run } from './runs.ts';
 import type { QueueWorld } from './world.ts';
 
 type Call = 'onDone' | 'onFailed' | 'onFailed with isLast';
-/** Without a fault, a worker hears of a commit within this time. */
+/** Without a fault, a worker is notified of a commit within this time. */
 const answerMs = 500;
 
 export class Callbacks {
@@ -42,7 +42,7 @@ export class Callbacks {
     this.#deathsTold.set(n, (this.#deathsTold.get(n) ?? 0) + 1);
   }
 
-  /** Names a death that `onDead` has yet to hear of. */
+  /** Names a death that `onDead` has not been called for yet. */
   untoldDeath(): string | false {
     const entries = [...this.#world.ledger.entries.values()];
     const untold = entries.find(({ draft, letters }) => (this.#deathsTold.get(draft.n) ?? 0) < letters);

@@ -7,7 +7,7 @@ import { prefix } from './drafts.ts';
 import type { QueueWorld } from './world.ts';
 
 const maxIdleMs = 2_500;
-/** A worker begins a job within this time, or gives it back. A job that only goes back and forth is still waiting. */
+/** A worker begins a job within this time, or releases it. A job that only goes back and forth is still waiting. */
 const pickUpMs = 500;
 /** No back-off, and no rest after a hold, is longer with our settings. Only suspects may wait longer. */
 const maxBackoffMs = 1_300;

@@ -1,4 +1,4 @@
-/** Adds jobs in every way that a queue offers, and compares each answer with the log (L23, L24, L45). */
+/** Adds jobs in every way that a queue offers, and compares each result with the log (L23, L24, L45). */
 import { LogError } from '../../../../client/common/errors.ts';
 import type { AddedJob, Queue } from '../../../../client/types.ts';
 import { type AppProcess, ampleMs } from '../machine.ts';
@@ -19,7 +19,7 @@ export class Producer {
   readonly #writes: { readonly drafts: readonly Draft[]; readonly ids: readonly string[]; readonly at: number }[] = [];
   /** Lists of jobs that were added in this order. */
   readonly #ordered: Draft[][] = [];
-  /** Lists of jobs that one client has added to a sequence or a key in this order, without waiting for the answers. */
+  /** Lists of jobs that one client has added to a sequence or a key in this order, without waiting for the results. */
   readonly #raced: Draft[][] = [];
   readonly #world: QueueWorld;
 

@@ -9,7 +9,7 @@ const maxHolds = 8;
 export class Starvation {
   readonly #world: QueueWorld;
   readonly #leases: Leases;
-  /** For each ready stream, how often each other stream has held it back since its line last moved. */
+  /** For each ready stream, how often each other stream has held it back since the streams ahead of it last moved up. */
   readonly #suffered = new Map<Row, Map<Row, number>>();
 
   constructor(world: QueueWorld, leases: Leases) {
@@ -37,7 +37,7 @@ export class Starvation {
     }
   }
 
-  /** Call it when a lease has ended without a hold, and was not merely given back. Those behind it have then moved up. */
+  /** Call it when a lease has ended without a hold, and was not merely released. Those behind it have then moved up. */
   served({ tenant, priority }: Row): void {
     for (const row of this.#suffered.keys())
       if (priority < row.priority || (priority === row.priority && tenant === row.tenant)) this.#suffered.delete(row);

@@ -39,7 +39,7 @@ function hasAttempts(attempts: readonly JobAttempt[], view: View): boolean {
 }
 
 /**
- * The library of 0.10.0, and today's in log format 7, join a status from several reads. That has these known limits:
+ * The library of 0.10.0, and the current one in log format 7, join a status from several reads. That has these known limits:
  *
  * - A dead job looks unfinished until it has its outcome, and a replayed one can still look dead.
  * - A job of a sequence can get the position of another one, and counts as delayed by the caller's clock.

@@ -148,15 +148,15 @@ export class ShortcutRules {
   }
 
   /**
-   * A fault may lose the answer that brings a taken lease. The repeat of the write then brings it, or gives it back. So such a lease runs
-   * out only if its process has ended or given up, or has not recovered from the fault by then.
+   * A fault may lose the response that brings a taken lease. The repeat of the write then brings it, or releases it. So such a
+   * lease runs out only if its process has ended or given up, or has not recovered from the fault by then.
    */
   ranOut({ stream, worker, position, grantedAt, renewedAt, end }: EndedLease): void {
     const journal = this.#journal;
     if (!this.#taken.has(position.lease?.number) || renewedAt > grantedAt) return;
     const { machine, killedAt, abortsAt } = journal.lifeOf(worker);
     const hasGivenUp = (killedAt ?? abortsAt) !== undefined || (this.#shop.gaveUpAt.get(worker) ?? 0) > grantedAt;
-    // A cut connection is opened again at once. Later cuts do not hold the repeat up, because they come after other answers.
+    // A cut connection is opened again at once. Later cuts do not hold the repeat up, because they come after other responses.
     const isHeldUp = journal
       .aftermaths(machine, grantedAt, end.at)
       .some(({ kind }) => kind === 'delay' || (kind === 'cut' && end.at - grantedAt < retryMs));

@@ -64,7 +64,7 @@ export class Shop {
   /** The instances and the jobs that are known to exist, by their ids. */
   readonly #parcels = new Map<string, Kind>();
   readonly #jobs: string[] = [];
-  /** What the process that has added a job was told of its outcome. */
+  /** The outcome of a job, as the process that added it has received it. */
   readonly #answers = new Map<string, string>();
   /** The processes that still make work. */
   readonly #busy = new Set<AppProcess>();

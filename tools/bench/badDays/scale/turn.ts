@@ -17,7 +17,7 @@ export interface OpenQueue extends JobQueue {
 
 export interface Cost {
   readonly ms: number;
-  /** The CPU time of the client and all nodes together. It includes what the nodes do just after the answer. */
+  /** The CPU time of the client and all nodes together. It includes what the nodes do just after the response. */
   readonly cpuMs: number;
 }
 

@@ -16,7 +16,7 @@ export interface Plan {
 
 export type Command = 'count' | 'release' | 'close';
 
-/** The answer to every command: how many runs had begun by the time `at`, and when the first did. */
+/** The reply to every command: how many runs had begun by the time `at`, and when the first did. */
 export interface Tally {
   readonly runs: number;
   readonly firstAt: number;

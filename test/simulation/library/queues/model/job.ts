@@ -100,7 +100,7 @@ function statusIn(source: Stream | undefined, job: Job, streams: Streams, group:
     const error = position.error ?? undefined;
     if (isExhausted(position, group)) return { state: 'dead', failures, error };
     if (lease && !lease.isRevoked) return { state: 'running', worker: lease.worker, failures };
-    // A job also rests after a hold, but then no try has failed.
+    // A job also waits after a hold, but then no try has failed.
     if (position.isBackingOff && (failures > 0 || position.hasCrashed))
       return {
         state: 'retrying',

@@ -1,6 +1,6 @@
 /**
  * A model of the queue, with one record for each job. It follows the committed appends, timers, positions and letters. It never looks
- * at the marks in the nodes' rows, and shares no code with actors/database/ or the library.
+ * at the job metadata in the nodes' rows, and shares no code with actors/database/ or the library.
  *
  * After each batch, it notes what has changed. An answer is right if it was true after some batch during its call.
  */
@@ -74,7 +74,7 @@ export class Model {
     return this.#counts.slice(this.#counts.findLastIndex(({ from }) => from < since)).map(({ counts }) => counts);
   }
 
-  /** The positions that a job's record and line have had since then, whichever job they were about. */
+  /** The positions that a job's record and its sequence or schedule have had since then, whichever job they were about. */
   positionsNear({ name, line = '' }: Job, since: number): Position[] {
     return [name, line].flatMap((stream) => {
       const all = this.#positions.get(stream) ?? [];
@@ -262,7 +262,7 @@ export class Model {
     if (job) job.keyFreedAt = Math.min(job.keyFreedAt, this.#journal.now);
   }
 
-  /** A lease has ended. It was a try if the job has failed, crashed or succeeded, but not if it was given back or cancelled. */
+  /** A lease has ended. It was a try if the job has failed, crashed or succeeded, but not if it was released or cancelled. */
   #tried(before: Position, { position, finished }: PositionOperation, isDeadline: boolean): void {
     const { number = 0, worker = '' } = before.lease ?? {};
     const grant = this.grants.get(number);

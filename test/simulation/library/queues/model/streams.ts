@@ -1,4 +1,7 @@
-/** The queue's streams and dead letters, as the committed operations leave them. It knows nothing of the marks in the nodes' rows. */
+/**
+ * The queue's streams and dead letters, as the committed operations leave them. It knows nothing of the job metadata in
+ * the nodes' rows.
+ */
 
 import type { PositionOperation } from '../../../../../actors/database/schema/groupOperations.ts';
 import type { Position } from '../../../../../actors/database/schema/groupRows.ts';
