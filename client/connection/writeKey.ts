@@ -4,6 +4,9 @@
  * `Key-Since` is the session's Lamport time before the first attempt, and nodes refuse an unknown key if they have forgotten keys since
  * then (R10d). The time of an idle session is that old even if its key is new. So after such a refusal, a key that the client has made
  * goes on without the header, but only while nodes are sure to remember any attempt that may have been committed (R10c).
+ *
+ * That is for five minutes after the first such attempt, by both of the client's clocks. Full disks can make nodes forget keys
+ * sooner. So a session that has written in the last five minutes never drops the header after an attempt whose outcome is unknown.
  */
 import type { LogError } from '../common/errors.ts';
 import { keyYoungMs } from '../common/limits.ts';

@@ -1,4 +1,9 @@
-/** The leader writes a dead letter a moment after the last failure (R90). Calls wait for that, so that clients do not see the gap. */
+/**
+ * The leader writes a dead letter a moment after the last failure (R90). Calls wait for that, so that clients do not see the gap.
+ *
+ * The last `fail` waits for up to a second. A call that lists, replays or discards dead jobs waits for the letters of all deaths so
+ * far. If none is committed within its timeout, it fails with `LOG_NOT_CAUGHT_UP`, which the library retries.
+ */
 
 import type { GroupId } from '../../actors/database/schema/groupRows.ts';
 import type { StreamId } from '../../actors/database/schema/rows.ts';

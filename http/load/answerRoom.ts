@@ -8,6 +8,8 @@
  * - Reads may use only a part of the budget, so they cannot hold up claims.
  * - A client that takes nothing for `stallMs` is disconnected. While calls wait, the client of a read gets only `holdMs`, and must take
  *   its whole response within `stallMs`. It loses nothing, because it can ask again.
+ *
+ * While a claim waits for its turn, the node renews its leases.
  */
 import type { Socket } from 'node:net';
 import { IdleLimits } from './idleLimits.ts';

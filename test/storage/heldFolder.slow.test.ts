@@ -1,4 +1,4 @@
-/** R106 for a folder and its disk. test/server/embedded/rivals.slow.test.ts tries it with whole programs. */
+/** R106 for a folder and its disk. test/server/embedded/rivals.real.test.ts tries it with whole programs. */
 import { execFileSync, spawn } from 'node:child_process';
 import {
   linkSync,

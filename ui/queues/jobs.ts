@@ -1,4 +1,9 @@
-/** Names the jobs of a queue, and works out why one has not run. actors/database/schema/jobNames.ts describes the streams. Pure. */
+/**
+ * Names the jobs of a queue, and works out why one has not run. actors/database/schema/jobNames.ts describes the streams. Pure.
+ *
+ * A queue is said to have no worker in only two cases: it has no consumer group, or jobs have been ready for 30 seconds while none
+ * has finished and none is running now.
+ */
 
 import { jobsPrefix, queueNameOf, queueNamePattern, streamsOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary, JobStatus } from '../../client/index.ts';

@@ -1,4 +1,9 @@
-/** One instance: its statechart, what it waits for, its history and its context. */
+/**
+ * One instance: its statechart, what it waits for, its history and its context.
+ *
+ * The path is inferred from the instance's last 300 messages, and child machines are not drawn. The chart is that of the worker that
+ * started last with this version. A machine with more than 300 states or 1,000 transitions gets none.
+ */
 import { useMemo, useState } from 'preact/hooks';
 import { cancelType, isUnstored, retryType, startType, structureStreamOf } from '../../client/workflows/inspection.ts';
 import { may } from '../access.ts';

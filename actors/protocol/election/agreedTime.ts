@@ -2,6 +2,11 @@
  * The time on which the voters' wall clocks agree (R101). Pure.
  *
  * A clock is given by its *origin*: what it showed when this node's monotonic clock was at 0. That stays the same until the clock is set.
+ *
+ * If the known clocks leave the median open, the last agreed time decides, which each node continues on its monotonic clock. Those
+ * times can differ too, as when a clock drifts, or there may be none. Then timers, schedules and stored times go by the earlier
+ * clock, and only delays count from the later. If the earlier is before the log's first write, schedules and stored times use the
+ * later too.
  */
 import type { NodeId } from '../epoch.ts';
 

@@ -1,6 +1,8 @@
 /**
  * The pace of the voters' disks: how long a majority of them takes for a write (R110). No leader could commit any sooner, so the timeouts
  * that wait for a disk grow with it. Pure.
+ *
+ * A voter reports a slow write before it has finished, but with at most 2 s.
  */
 import type { NodeId } from '../epoch.ts';
 import type { Decides } from './agreedTime.ts';

@@ -2,6 +2,9 @@
  * Decides whether a node is fit to lead (R100). Fitness only orders the candidates, and never decides what is committed. Pure.
  *
  *   fit --a symptom, or repeated failures--> sick --they are over--> recovering --it has rested--> fit
+ *
+ * A disk is slow if the median of its writes in the last 5 s exceeds both 100 ms and five times that of the other voters. It hangs
+ * if a read or write has waited for 2 s or, if its finished writes were slow, for five times the pace (R110).
  */
 
 export const symptomCauses = ['clock', 'slowDisk', 'hungDisk'] as const;

@@ -1,6 +1,10 @@
 /**
  * The recent failures of each node (R100). A node that crashes forgets its own, so all nodes keep all of them, and pass them on in
  * their pings. The higher count wins.
+ *
+ * The winner of an election counts a failure against the last leader, unless that has handed over or was stopping. A leader also
+ * counts one if a follower loses its connection without having said that it is stopping, or falls silent before it has cooled down.
+ * The end of any other sickness counts too.
  */
 import type { NodeId } from '../epoch.ts';
 import { maxLapses, type NodeLapse } from '../formats/vitals.ts';

@@ -1,6 +1,10 @@
 /**
  * The examples, the manual's programs and the library's tests of each release compile and run against the current package and nodes.
  * docs/testing.md describes the check, and results/releases.json lists what ran and what did not.
+ *
+ * `npm run keep -- TAG` saves a release's sources in test/releases/, so the check needs no git history. A test that uses the
+ * library's internals is left out, and the other tests of its file still run. Only the soak runs the tests that are expected to
+ * fail.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

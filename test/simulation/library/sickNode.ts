@@ -1,6 +1,9 @@
 /**
  * An application whose clients all prefer one node, which then gets sick. Each path has a process of its own, so that it has to find that
  * out by itself. The stories measure every path by the true time, and return what went wrong.
+ *
+ * From 15 s on, jobs, batches, appends and readers may take at most twice as long as before, and no worker may lose a lease that it
+ * renews. The stories run with and without sockets, with released libraries, and with clients that know only that node.
  */
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { connectIn } from '../../../client/session/full.ts';

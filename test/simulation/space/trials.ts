@@ -1,4 +1,10 @@
-/** What must hold on small disks. Each trial throws if it does not. */
+/**
+ * What must hold on small disks. Each trial throws if it does not.
+ *
+ * The real library and the real commands run against one node or three, with disks of a few MiB. The operator runs only the commands
+ * that `/health` names. Each trial ends by reading all kept data, before and after a power cut of all nodes. search.ts runs a trial
+ * on many seeds.
+ */
 import * as assert from 'uvu/assert';
 import { checkKept } from '../../support/space/application.ts';
 import { followHints, setLimit, type Terminal } from '../../support/space/operator.ts';

@@ -2,6 +2,9 @@
  * The leader's deadlines for leases and back-offs (R55), in monotonic milliseconds. They are only in its memory, so a new leader takes
  * what is left of each lease from its own count (R58). A back-off ends at its stored time, but never lasts longer than its length under one leader,
  * whose clock may be far behind that of the previous one (R72).
+ *
+ * A new leader first allows a third of the lease time, or 2 s if that is more, once for each renewal. A node that has restarted
+ * counts from its start. The deadlines begin again at their full length when a leader's full disk has free space again.
  */
 
 import { Heap } from '../../collections/heap.ts';
