@@ -227,7 +227,7 @@ export function announceDiskSpace({ context, self, system }: Args): void {
   }
 }
 
-/** Leases age by `intervalMs`, so that is 0 for a ping between two heartbeats. */
+/** The pipeline counts `intervalMs` as elapsed time, so that is 0 for a ping between two heartbeats. */
 export function ping(
   { context, self, system }: Acting,
   leading: boolean,

@@ -257,7 +257,7 @@ export class StateReader {
 
   get #erasureAgeSeconds(): number | null {
     const core = this.inside('pipeline')?.core;
-    const oldest = core && oldestErasuresFrom(core.streams.table.erasures, this.inside('writer')?.lowestLamport ?? 0);
+    const oldest = core && oldestErasuresFrom(core.applier.table.erasures, this.inside('writer')?.lowestLamport ?? 0);
     return oldest ? Math.max(0, Math.floor((core.wallClock.now() - oldest.time) / 1000)) : null;
   }
 

@@ -1,4 +1,4 @@
-/** How much the log can still grow on a majority of the voters, and how much of that is spoken for (R38, streams/space.ts). */
+/** How much the log can still grow on a majority of the voters, and how much of that is spoken for (R38, database/table/space.ts). */
 
 import { lastRoomOf, reserveOf, type TableSize, workingRoomOf } from '../database/table/space.ts';
 import type { NodeId } from '../protocol/epoch.ts';
@@ -11,7 +11,7 @@ const smallDiskBytes = 2 ** 30;
 interface Node {
   readonly self: NodeId;
   readonly configuration: Configuration;
-  readonly streams: { readonly table: TableSize };
+  readonly applier: { readonly table: TableSize };
 }
 
 export class ClusterRoom {
@@ -64,10 +64,10 @@ export class ClusterRoom {
   }
 
   get reserve(): number {
-    return reserveOf(this.#node.streams.table, this.segmentBytes);
+    return reserveOf(this.#node.applier.table, this.segmentBytes);
   }
   get working(): number {
-    return workingRoomOf(this.#node.streams.table, this.segmentBytes);
+    return workingRoomOf(this.#node.applier.table, this.segmentBytes);
   }
   get last(): number {
     return lastRoomOf(this.segmentBytes);

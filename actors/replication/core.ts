@@ -1,16 +1,12 @@
 /**
- * The state that all roles of the pipeline share: the in-memory log, the key and stream tables, the path to the writer, and the commit
- * index.
+ * The state that all roles of the pipeline share: the in-memory log, the key table, the path to the writer, and the commit index.
+ * What a committed batch means for the database is left to the applier (applier.ts).
  *
  * - Batches reach the writer in log order. Each gets a ticket number, and tickets become durable in order.
  * - The commit index never decreases. Other actors are notified of each committed batch once, in order (R11).
  */
 
-import { closingSeconds } from '../database/schema/erasures.ts';
-import type { StreamLimits, StreamSizes } from '../database/schema/limits.ts';
-import { CommittedStreams, hasClockReading } from '../database/table/committed.ts';
-import { LeaseAges } from '../database/table/groups/leaseAges.ts';
-import type { Clock, Failpoints, LeaseHolders, RandomSource } from '../ports.ts';
+import type { Clock, Failpoints, RandomSource } from '../ports.ts';
 import { type ArchiveState, clusterOfTimeline, newestTimeline, type Timeline } from '../protocol/archive/state.ts';
 import { KeyAge } from '../protocol/dedup/keyAge.ts';
 import { KeyRateLimiter } from '../protocol/dedup/keyRoom.ts';
@@ -28,21 +24,18 @@ import type { Recovered } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
 import { type Scope, tell } from '../runtime/system.ts';
 import type { BlockedTrim } from '../status.ts';
+import { Applier, type ApplierInput } from './applier.ts';
 import { ClusterRoom } from './clusterRoom.ts';
 
 /** How much trimmed log is spared for a follower that is catching up, as a share of the retained entries. */
 const sparedShare = 1 / 4;
-const reportTableEveryMs = 500;
 
-export interface CoreInput {
+export interface CoreInput extends ApplierInput {
   readonly self: NodeId;
   readonly about: About;
   readonly clock: Clock;
   readonly wallClock: AgreedClock;
   readonly failpoints: Failpoints;
-  readonly leaseHolders?: LeaseHolders | undefined;
-  readonly streamSizes: StreamSizes;
-  readonly streamLimits: StreamLimits;
   /** Names new timelines. Only a node with an archive has it. */
   readonly archiveRandom?: RandomSource | undefined;
 }
@@ -58,13 +51,7 @@ export class Core {
   readonly keys: KeyTable;
   readonly keyRoom: KeyRateLimiter;
   readonly keyAge: KeyAge;
-  streams: CommittedStreams;
-  readonly leaseAges = new LeaseAges();
-  readonly leaseHolders: LeaseHolders | undefined;
-  /** When this node last saw a reading of the stream clock committed (R47). */
-  streamClockSeenAt: number;
-  readonly streamSizes: StreamSizes;
-  readonly streamLimits: StreamLimits;
+  readonly applier: Applier;
   readonly archiveRandom: RandomSource | undefined;
   clusterId: string | null;
   readonly scope: Scope;
@@ -92,8 +79,6 @@ export class Core {
   #fsyncMsMax: number | null = null;
   #droppedBefore: Index = 1;
   #heardStart: Index = 1;
-  #closedAt = Number.NEGATIVE_INFINITY;
-  #tableReportedAt = Number.NEGATIVE_INFINITY;
   /** When this node learned that the newest committed configuration was committed. */
   #datedAt: number;
   #reported: Position | null = null;
@@ -108,13 +93,9 @@ export class Core {
     this.about = input.about;
     this.clock = input.clock;
     this.failpoints = input.failpoints;
-    this.leaseHolders = input.leaseHolders;
     this.log = log;
     this.keys = keys;
-    this.streams = streams;
-    this.streamClockSeenAt = this.clock.now();
-    this.streamSizes = input.streamSizes;
-    this.streamLimits = input.streamLimits;
+    this.applier = new Applier(this, input, streams);
     this.wallClock = input.wallClock;
     this.archiveRandom = input.archiveRandom;
     this.clusterId = identity.clusterId;
@@ -199,16 +180,6 @@ export class Core {
     return this.log.firstEpoch || this.keys.firstEpoch;
   }
 
-  /**
-   * Whether the stream table is complete. It is not while this node's files begin after the start that it has committed (R50),
-   * or while it lacks the checkpoint that its table must start from (R49).
-   */
-  get hasAllStreams(): boolean {
-    const { commit, configurations, beginning } = this.log;
-    const { start, tableFrom } = configurations.committedAt(commit);
-    return beginning.index < start.index && tableFrom >= this.streams.knownFrom;
-  }
-
   /** The archive's newest timeline, if it bears this cluster's id (R60). */
   ownTimeline(archive: ArchiveState | null): Timeline | null {
     const timeline = archive && newestTimeline(archive);
@@ -248,7 +219,7 @@ export class Core {
     if (!this.storeIdle || batch.baseIndex !== previous.index + 1) return false;
     this.log.replaceLog(previous, batch);
     this.keys.beginAnew(batch.baseIndex);
-    this.streams = new CommittedStreams(this.streamSizes);
+    this.applier.reset();
     this.#appended(batch, batch.baseLamport - 1); // There is no predecessor to compare with.
     this.persist(epoch, previous, batch, 'begins');
     tell(this.scope, 'ingress', { type: 'log.begun' });
@@ -307,8 +278,7 @@ export class Core {
     this.notedCommit = commit;
     this.#reportLog();
     this.#dropOld(sendingFrom);
-    this.#closeErased();
-    this.#reportTable();
+    this.applier.report();
   }
   #reportLog(): void {
     const { last } = this.log;
@@ -321,28 +291,6 @@ export class Core {
     });
     this.#reported = last;
     this.#fsyncMsMax = null;
-  }
-  #reportTable(): void {
-    const { streams } = this;
-    const now = this.clock.now();
-    if (!streams.lastBatch || now < this.#tableReportedAt + reportTableEveryMs) return;
-    this.#tableReportedAt = now;
-    tell(this.scope, 'writer', {
-      type: 'table.reported',
-      streams,
-      isComplete: this.hasAllStreams,
-      start: this.start.index,
-    });
-  }
-  /** Retention deletes only whole segments, and a quiet log might never fill the one that holds an erasure (R78). */
-  #closeErased(): void {
-    const newest = this.streams.table.erasures.at(-1);
-    const now = this.clock.now();
-    const { seconds } = this.configuration.keep;
-    if (!newest || seconds === 0 || now < this.#closedAt + closingSeconds(seconds) * 1000) return;
-    this.#closedAt = now;
-    const freeBytes = (this.space?.free ?? Number.POSITIVE_INFINITY) - this.room.reserve;
-    tell(this.scope, 'writer', { type: 'segment.close', after: newest.to, freeBytes });
   }
 
   /** The agreed start of the log (R32), according to the configuration that is committed here. */
@@ -383,11 +331,7 @@ export class Core {
     );
     const batches = this.log.commitTo(index);
     const marks = batches.reduce((sum, batch) => sum + this.keys.commit(batch).count, 0);
-    const { clock: reading } = this.streams.table;
-    const streamWrites = batches.flatMap((batch) => this.streams.commit(batch));
-    // A leader that has only just learned the newest reading logs the same one again, however old it is.
-    if (this.streams.table.clock > reading || streamWrites.some(hasClockReading))
-      this.streamClockSeenAt = this.clock.now();
+    const applied = this.applier.apply(batches);
     if (batches.some(({ type }) => type === 'config')) {
       this.#datedAt = this.clock.now();
       const configuration = this.log.configurations.committedAt(index);
@@ -403,10 +347,7 @@ export class Core {
       lamport: this.log.commitLamport,
       lastId: this.log.lastCommittedId,
       batches,
-      ...(streamWrites.length > 0 && {
-        streamWrites,
-        changedGroups: this.streams.table.groups.shortlists.takeChanged(),
-      }),
+      ...applied,
     } as const;
     tell(this.scope, 'ingress', event);
     tell(this.scope, 'sessions', event);

@@ -67,9 +67,8 @@ export class Pipeline {
         if (event.purpose === 'data') return this.#donor.serve(event.peer, event.epoch, event.batches);
         break;
       case 'ping.fill':
-        // Each heartbeat counts for its interval, so a pause of this node ages no lease.
-        if (event.hasLeader && role.kind !== 'halted' && !core.diskFull)
-          core.leaseAges.count(event.intervalMs, core.streams.table.groups);
+        // Each heartbeat counts for its interval, so a pause of this node does not count as elapsed time.
+        if (event.hasLeader && role.kind !== 'halted' && !core.diskFull) core.applier.tick(event.intervalMs);
         break;
       case 'ping.noted':
         core.hearStart(event.ping.start);
@@ -121,7 +120,7 @@ export class Pipeline {
     this.role.end();
     this.#donor.serves = 0;
     this.role = next;
-    this.core.leaseAges.noteFailover(this.core.streams.table.groups);
+    this.core.applier.roleChanged();
   }
 
   #readCommitted(event: Extract<PipelineEvent, { type: `${string}.read` }>, inMemory: readonly Batch[] | 'cold'): void {

@@ -1,7 +1,7 @@
 /** Runs an observer in isolation. The node's other actors are stubs whose snapshots the test controls. */
 
 import type { EventObject } from 'xstate-pinned';
-import { CommittedStreams } from '../../actors/database/table/committed.ts';
+import { StreamTable } from '../../actors/database/table/table.ts';
 import type { NodeView, SeenView, Wanted } from '../../actors/observation.ts';
 import { Observer } from '../../actors/observer/observer.ts';
 import { makeRecord, type NodeRecord } from '../../actors/observer/record.ts';
@@ -41,7 +41,7 @@ export class ObserverWorld {
       }),
       clock: () => ({ context: { time: 7 } }),
       sessions: () => ({ context: sessions }),
-      pipeline: () => ({ context: { role: {}, core: { log: this.#emptyLog, streams: new CommittedStreams() } } }),
+      pipeline: () => ({ context: { role: {}, core: { log: this.#emptyLog, applier: { table: new StreamTable() } } } }),
     };
     for (const peer of [2, 3]) {
       snapshots[`link:${peer}`] = () => ({

@@ -38,7 +38,7 @@ export class Answers {
     const { origin, write } = submission;
     if (!this.isListening(origin, write.tag.boot)) return;
     if (!earlier) return this.refuse(origin, [submission], 'keyExpired', false);
-    // A batch of jobs is logged with another number of contents than its request has (R95).
+    // A stream write may be logged with a different number of contents than its request has (R95).
     const isSameSize = write.isStreams || earlier.count === write.count;
     const isSame = isSameSize && write.key?.bodyHash.toString('latin1').startsWith(earlier.bodyHash);
     if (!isSame) return this.refuse(origin, [submission], 'keyReused');

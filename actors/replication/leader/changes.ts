@@ -27,7 +27,7 @@ import { tell } from '../../runtime/system.ts';
 import type { BlockedTrim } from '../../status.ts';
 import type { Core } from '../core.ts';
 import type { InternalEntry } from './internalEntry.ts';
-import type { StreamWriter } from './streams/streamWriter.ts';
+import type { Decider } from './streams/decider.ts';
 import { Archiving } from './trimming/archiving.ts';
 import { Checkpointer } from './trimming/checkpointer.ts';
 import { Retention } from './trimming/retention.ts';
@@ -68,11 +68,11 @@ export class Changes {
   /** The request that is waiting for the archive. */
   #waiting: { readonly ask: Ask; readonly until: number } | null = null;
 
-  constructor(core: Core, epoch: Epoch, streams: StreamWriter, leadership: Leadership) {
+  constructor(core: Core, epoch: Epoch, { writer }: Decider, leadership: Leadership) {
     this.#core = core;
-    this.trimmer = new Trimmer(core, epoch, streams);
-    this.retention = new Retention(core, streams.garbage);
-    this.checkpointer = new Checkpointer(core, streams);
+    this.trimmer = new Trimmer(core, epoch, writer);
+    this.retention = new Retention(core, writer.garbage);
+    this.checkpointer = new Checkpointer(core, writer);
     this.archiving = new Archiving(core);
     this.#leadership = leadership;
   }

@@ -26,14 +26,14 @@ export interface Joined {
 
 type Keyed = Pick<EncodedWrite, 'key' | 'run' | 'count' | 'isStreams'>;
 /** The keys that a write has reserved while it is in flight. */
-interface Claim extends Span {
+interface Reservation extends Span {
   readonly write: Keyed;
   joined: readonly Submission[];
 }
 interface KeyedBatch {
   readonly begin: Index;
   readonly end: Index;
-  readonly claims: readonly Claim[];
+  readonly reservations: readonly Reservation[];
   readonly marks: number;
 }
 
@@ -41,13 +41,13 @@ const nobody: readonly Submission[] = [];
 
 export class Deduplicator {
   readonly #core: Pick<Core, 'keys' | 'keyRoom' | 'clock'>;
-  /** The claims by key stem, oldest first. */
-  readonly #claims = new Map<string, Claim[]>();
+  /** The reservations by key stem, oldest first. */
+  readonly #reservations = new Map<string, Reservation[]>();
   /** The uncommitted batches with keys, in order, and the number of key digests that they will add to the table. */
   readonly #batches: KeyedBatch[] = [];
   #marks = 0;
-  /** The claims for the next batch. Each is estimated to add one digest. */
-  #taken: Claim[] = [];
+  /** The reservations for the next batch. Each is estimated to add one digest. */
+  #taken: Reservation[] = [];
 
   /** `uncommitted` holds the batches after the commit index at the time when this node becomes leader. */
   constructor(core: Pick<Core, 'keys' | 'keyRoom' | 'clock'>, uncommitted: readonly Batch[]) {
@@ -60,7 +60,7 @@ export class Deduplicator {
           count: write.contents.length,
           ...(batch.type === 'streams' && { isStreams: true as const }),
         };
-        this.#claim(keyed, spansIn(keyed));
+        this.#reserve(keyed, spansIn(keyed));
       }
       this.appended(batch);
     }
@@ -73,7 +73,7 @@ export class Deduplicator {
     const spans = spansIn(write);
     const obstacle = this.#obstacle(submission, spans);
     if (!obstacle) {
-      this.#claim(write, spans);
+      this.#reserve(write, spans);
       return { kind: 'new' };
     }
     if (write.run) return { kind: 'divide' };
@@ -83,11 +83,11 @@ export class Deduplicator {
     return { kind: 'joined' };
   }
 
-  #obstacle({ firstTry }: Submission, spans: readonly Span[]): Claim | KeyJudgement | null {
+  #obstacle({ firstTry }: Submission, spans: readonly Span[]): Reservation | KeyJudgement | null {
     const { keys, keyRoom, clock } = this.#core;
     for (const span of spans) {
-      const claim = this.#claims.get(span.stem)?.find(({ from, to }) => from <= span.to && to >= span.from);
-      if (claim) return claim;
+      const reservation = this.#reservations.get(span.stem)?.find(({ from, to }) => from <= span.to && to >= span.from);
+      if (reservation) return reservation;
       const batch = keys.findAny(span);
       if (batch > 0) return { kind: 'known', batch };
     }
@@ -95,41 +95,41 @@ export class Deduplicator {
     return keyRoom.isLeft(this.#marks + this.#taken.length + spans.length - 1, clock.now()) ? null : { kind: 'full' };
   }
 
-  #claim(write: Keyed, spans: readonly Span[]): void {
+  #reserve(write: Keyed, spans: readonly Span[]): void {
     for (const { stem, from, to } of spans) {
-      const claim = { stem, from, to, write, joined: nobody };
-      const others = this.#claims.get(stem);
-      if (others) others.push(claim);
-      else this.#claims.set(stem, [claim]);
-      this.#taken.push(claim);
+      const reservation = { stem, from, to, write, joined: nobody };
+      const others = this.#reservations.get(stem);
+      if (others) others.push(reservation);
+      else this.#reservations.set(stem, [reservation]);
+      this.#taken.push(reservation);
     }
   }
-  #release(claim: Claim): void {
-    const all = this.#claims.get(claim.stem) ?? [];
-    if (all.length > 1) all.splice(all.indexOf(claim), 1);
-    else this.#claims.delete(claim.stem);
+  #release(reservation: Reservation): void {
+    const all = this.#reservations.get(reservation.stem) ?? [];
+    if (all.length > 1) all.splice(all.indexOf(reservation), 1);
+    else this.#reservations.delete(reservation.stem);
   }
 
   /** The batch must hold all writes that were found to be new since the previous batch. */
   appended(batch: Batch): void {
     if (this.#taken.length === 0) return;
     const marks = this.#core.keys.marksOf(batch).count;
-    this.#batches.push({ begin: batch.baseIndex, end: batch.endIndex, claims: this.#taken, marks });
+    this.#batches.push({ begin: batch.baseIndex, end: batch.endIndex, reservations: this.#taken, marks });
     this.#marks += marks;
     this.#taken = [];
   }
 
-  /** Releases the claims up to the commit index, and returns the duplicates that were waiting for those writes. */
+  /** Releases the reservations up to the commit index, and returns the duplicates that were waiting for those writes. */
   committedTo(commit: Index): readonly Joined[] {
     const committed: Joined[] = [];
     let count = 0;
-    for (const { begin, end, claims, marks } of this.#batches) {
+    for (const { begin, end, reservations, marks } of this.#batches) {
       if (end > commit) break;
       count++;
       this.#marks -= marks;
-      for (const claim of claims) {
-        this.#release(claim);
-        for (const submission of claim.joined) committed.push({ submission, batch: begin });
+      for (const reservation of reservations) {
+        this.#release(reservation);
+        for (const submission of reservation.joined) committed.push({ submission, batch: begin });
       }
     }
     this.#batches.splice(0, count);
@@ -138,21 +138,21 @@ export class Deduplicator {
 
   /** Releases the keys of a write that was dropped before being appended. Returns its duplicates, which must be checked again. */
   free({ write }: Submission): readonly Submission[] {
-    const freed = this.#taken.filter((claim) => claim.write === write);
-    this.#taken = this.#taken.filter((claim) => claim.write !== write);
-    for (const claim of freed) this.#release(claim);
+    const freed = this.#taken.filter((reservation) => reservation.write === write);
+    this.#taken = this.#taken.filter((reservation) => reservation.write !== write);
+    for (const reservation of freed) this.#release(reservation);
     return freed.flatMap(({ joined }) => joined);
   }
 
   /** Drops the duplicates that came over a closed connection, because they must not be appended later (R24). */
   dropFrom(origin: NodeId): void {
-    for (const claim of [...this.#claims.values()].flat())
-      claim.joined = claim.joined.filter((submission) => submission.origin !== origin);
+    for (const reservation of [...this.#reservations.values()].flat())
+      reservation.joined = reservation.joined.filter((submission) => submission.origin !== origin);
   }
 
   /** All duplicates that are waiting for their original to commit. */
   get waiting(): readonly Submission[] {
-    return [...this.#claims.values()].flat().flatMap(({ joined }) => joined);
+    return [...this.#reservations.values()].flat().flatMap(({ joined }) => joined);
   }
 }
 

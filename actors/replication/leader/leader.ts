@@ -4,7 +4,8 @@
  *
  * Waiting writes are put into one batch as soon as the writer is idle (group commit). A single message therefore goes out
  * immediately, and batches grow naturally under load. A batch is encoded once, and the same bytes go to the writer and to every
- * peer.
+ * peer. Writes to named streams are first turned into operations by the decider (streams/decider.ts), which may also hold one back
+ * until it is due, and has writes of its own.
  *
  * - A write is appended only in the epoch that its sender addressed (R24).
  * - The leader counts itself only after its own fsync, and commits by counting replicas only for entries of its own epoch (R9).
@@ -13,7 +14,6 @@
  *   peers and timers.
  */
 
-import { isRemoval } from '../../database/decide/streams/removals.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
 import { type Batch, type BatchType, encodeBatch } from '../../protocol/formats/batch.ts';
 import {
@@ -36,13 +36,12 @@ import { Followers } from './followers.ts';
 import type { InternalEntry } from './internalEntry.ts';
 import { ReadRounds } from './readRounds.ts';
 import { Reads } from './reads.ts';
-import { Claims } from './streams/claims.ts';
-import { StreamWriter } from './streams/streamWriter.ts';
+import { Decider, needsRoom, weightOf } from './streams/decider.ts';
 import { countOf, originsOf, type Submission, WriteQueues } from './submissions.ts';
 import { Uncommitted } from './uncommitted.ts';
 
 /** The limits of one batch. Appending, committing and answering it each block the event loop, which must not starve the peers. */
-const batchLimits = { maxBytes: 1024 * 1024, maxMessages: 10_000, maxWrites: 1_000 };
+const batchLimits = { maxBytes: 1024 * 1024, maxMessages: 10_000, maxWrites: 1_000, weightOf };
 /** The limit on writes waiting to be appended. Further writes are refused as not done. */
 const maxWaitingBytes = 32 * 1024 * 1024;
 
@@ -51,14 +50,11 @@ interface Forming {
   readonly count: number;
   /** Set for an internal entry, which has no client writes. */
   readonly entry: 'barrier' | InternalEntry | null;
-  /** Whether the claims that are due are decided at its end. */
-  readonly decidesClaims: boolean;
+  /** Whether the held writes that are due are decided at its end. */
+  readonly decidesHeld: boolean;
   /** Whether it belongs to a change of the configuration, such as a trim. */
   readonly isChange?: boolean;
 }
-
-/** The entry for claims that are due while no other stream write is. */
-const onlyClaims: InternalEntry = { type: 'streams', count: 1, writes: () => [] };
 
 /** What the leading role has found out about the followers. */
 export interface FollowerHealth {
@@ -70,10 +66,6 @@ export interface FollowerHealth {
 
 /** An alarm for a later time is set in steps, because the wall clock may drift meanwhile. */
 const maxAlarmMs = 60_000;
-/** What is due but has not been done is tried again after this long. */
-const overdueAlarmMs = 50;
-
-const needsRoom = ({ write: { decoded } }: ForwardedWrite): boolean => !decoded || !isRemoval(decoded.requests);
 
 export class Leader {
   readonly epoch: Epoch;
@@ -81,14 +73,13 @@ export class Leader {
   readonly reads: Reads;
   readonly followers: Followers;
   readonly #submissions = new WriteQueues();
-  readonly streams: StreamWriter;
-  readonly #claims: Claims;
+  readonly decider: Decider;
   readonly #answers: Answers;
   /** Resumes batching on the next turn of the event loop after a run was split. */
   readonly #nextTurn: Wake;
-  /** Fires when the next timer is due, the next lease or back-off ends, or a stream may expire. */
+  /** Fires when the decider may have a write that is due. */
   readonly #nextDue: Wake;
-  /** The leader's own stream writes take turns with those of clients, so that many due timers do not hold clients up. */
+  /** The leader's own stream writes take turns with those of clients, so that a burst of them does not hold clients up. */
   #wasOwnTurn = false;
   #wasChangesTurn = false;
   readonly #uncommitted = new Uncommitted();
@@ -127,13 +118,12 @@ export class Leader {
     this.#recall = new DuplicateLookup(core, epoch, (submission, earlier) =>
       this.#answers.repeated(submission, earlier),
     );
-    this.streams = new StreamWriter(core);
-    this.#claims = new Claims(this.streams, this.#answers, (node) => node === core.self || responsive.has(node));
-    this.changes = new Changes(core, epoch, this.streams, {
+    this.decider = new Decider(core, this.#answers, (node) => node === core.self || responsive.has(node));
+    this.changes = new Changes(core, epoch, this.decider, {
       connected: () => core.candidates(this.followers.progress.keys(), near),
       confirm: () => this.reads.askForAdmin(),
     });
-    this.#form({ writes: [], count: 1, entry: 'barrier', decidesClaims: false });
+    this.#form({ writes: [], count: 1, entry: 'barrier', decidesHeld: false });
   }
 
   get uncommitted(): boolean {
@@ -149,17 +139,17 @@ export class Leader {
     if (this.#submissions.bytes > maxWaitingBytes) return this.#answers.refuse(origin, writes, 'overloaded');
     for (const { write, firstTry } of writes) {
       const submission = { origin, write, firstTry };
-      if (!this.#claims.hold(submission)) this.#submissions.add(submission);
+      if (!this.decider.hold(submission)) this.#submissions.add(submission);
     }
     this.flush();
   }
   withdrawn(origin: NodeId, n: number): void {
-    this.#claims.withdraw(origin, n);
+    this.decider.withdraw(origin, n);
   }
 
   /** Refuses the queued writes, except removals, because too few voters have disk space. They are in no log and never will be. */
   refuseWaiting(): void {
-    const waiting = [...this.#submissions.takeAll(), ...this.#claims.takeAll()];
+    const waiting = [...this.#submissions.takeAll(), ...this.decider.takeAll()];
     this.#submissions.putBack(waiting.filter((each) => !needsRoom(each)));
     this.#answers.refuseAll(waiting.filter(needsRoom), 'diskFull');
   }
@@ -167,12 +157,12 @@ export class Leader {
   /** Starts the next batch from the queued writes, unless something blocks it. */
   flush(): void {
     const core = this.#core;
-    const isHeld = (): boolean => this.#forming !== null || this.#drainingFor !== null || !core.storeIdle;
+    const isBlocked = (): boolean => this.#forming !== null || this.#drainingFor !== null || !core.storeIdle;
     const hasTable = core.configuration.tableFrom > 0;
-    if (core.diskFull && this.#submissions.hasStreamWrites && !this.streams.removalRoom.allows('client'))
+    if (core.diskFull && this.#submissions.hasStreamWrites && !this.decider.hasRoomForRemovals)
       this.#answers.refuseAll(this.#submissions.takeAll(), 'diskFull');
     if (this.#submissions.hasStreamWrites && !hasTable) this.changes.checkpointer.want();
-    const mayForm = this.established && !isHeld();
+    const mayForm = this.established && !isBlocked();
     const change = mayForm ? this.#nextChange(hasTable) : null;
     const entry = change ?? (mayForm ? this.#ownWrites(hasTable) : null);
     if (entry)
@@ -180,26 +170,26 @@ export class Leader {
         writes: [],
         count: entry.type === 'streams' ? entry.count : 1,
         entry,
-        decidesClaims: !change,
+        decidesHeld: !change,
         isChange: change !== null,
       });
     if (this.changes.isBeginning) return;
     const decidesStreams = this.established && hasTable; // Stream writes need the table at the end of the log (R43).
     while (this.#submissions.hasWrites(decidesStreams)) {
-      if (isHeld() || this.#nextTurn.isSet || this.changes.trimmer.isClosing) return;
+      if (isBlocked() || this.#nextTurn.isSet || this.changes.trimmer.isClosing) return;
       if (this.#hasUncommittedCheckpoint && !this.established) return;
       if (this.#barrierIndex === 0 || this.#uncommitted.isFull) return;
       const writes = this.#newOf(this.#submissions.take(batchLimits, decidesStreams));
-      const decidesClaims = writes[0]?.write.isStreams === true;
-      if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null, decidesClaims });
-      // The claims were to share a batch with these writes, which have all turned out to be duplicates or been refused.
-      else if (this.#dueClaims(decidesStreams)) return this.flush();
+      const decidesHeld = writes[0]?.write.isStreams === true;
+      if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null, decidesHeld });
+      // The held writes were to share a batch with these, which have all turned out to be duplicates or been refused.
+      else if (this.#nextHeld(decidesStreams)) return this.flush();
     }
   }
 
   /** A node without peers commits at once, so a long checkpoint or copy would leave no turn to other writes. */
   #nextChange(hasTable: boolean): InternalEntry | null {
-    const yields = this.#wasChangesTurn && (this.#submissions.hasWrites(hasTable) || this.streams.isDue);
+    const yields = this.#wasChangesTurn && (this.#submissions.hasWrites(hasTable) || this.decider.isDue);
     const entry = yields ? null : this.changes.next();
     this.#wasChangesTurn = entry?.type === 'streams';
     if (yields) this.#nextDue.by(this.#core.clock.now());
@@ -208,18 +198,17 @@ export class Leader {
 
   #ownWrites(hasTable: boolean): InternalEntry | null {
     const isClientsTurn = this.#wasOwnTurn && this.#submissions.hasWrites(hasTable);
-    const entry = isClientsTurn || this.#uncommitted.isFull ? null : (this.streams.next() ?? this.#dueClaims(hasTable));
+    const entry = isClientsTurn || this.#uncommitted.isFull ? null : (this.decider.next() ?? this.#nextHeld(hasTable));
     this.#wasOwnTurn = entry !== null;
     // Heartbeats look too, and so notice when the wall clock has jumped.
-    const idleMs = Math.min(this.streams.idleMs, hasTable ? this.#claims.idleMs : Infinity);
-    const alarmMs = Math.min(idleMs > 0 ? idleMs : overdueAlarmMs, this.streams.expiryIdleMs);
+    const { alarmMs } = this.decider;
     if (Number.isFinite(alarmMs)) this.#nextDue.by(this.#core.clock.now() + Math.min(Math.ceil(alarmMs), maxAlarmMs));
     return entry;
   }
 
-  /** While stream writes are queued, the claims are decided with those. */
-  #dueClaims(hasTable: boolean): InternalEntry | null {
-    return hasTable && !this.#submissions.hasStreamWrites && this.#claims.isDue ? onlyClaims : null;
+  /** While stream writes are queued, the held ones are decided with those. */
+  #nextHeld(hasTable: boolean): InternalEntry | null {
+    return hasTable && !this.#submissions.hasStreamWrites ? this.decider.nextHeld() : null;
   }
 
   /** Returns the writes that should be appended, stopping at the first run that must be split. */
@@ -291,16 +280,13 @@ export class Leader {
       tell(core.scope, 'clock', { type: 'batch.extended', lastLamport: firstLamport + count - 1 });
     const firstId = content instanceof Configuration ? content.nextIdFrom(log.nextId) : log.nextId;
     const header = { epoch: this.epoch, type, baseIndex, baseLamport: firstLamport, firstId, count };
-    const batch = encodeBatch(header, writes, content, this.streams.version);
+    const batch = encodeBatch(header, writes, content, this.decider.version);
     core.failpoints.reach(entry === 'barrier' ? 'barrier.appended' : 'batch.encoded');
     core.append(previous, batch);
     if (entry === 'barrier') this.#barrierIndex = batch.endIndex;
     const origins = originsOf(submissions);
     this.#note(batch, submissions, origins);
-    if (!forming.isChange) {
-      this.streams.garbage.appended(batch);
-      this.streams.removalRoom.appended(batch);
-    }
+    if (!forming.isChange) this.decider.appended(batch);
     // Send to the followers first, because the path to their disks is longer than the path to ours.
     this.followers.feedAll(batch, origins);
     core.persist(this.epoch, previous, batch);
@@ -309,14 +295,14 @@ export class Leader {
 
   /** Returns the writes to log, and the submissions that they stand for. */
   #writesOf(
-    { writes: submissions, entry, decidesClaims }: Forming,
+    { writes: submissions, entry, decidesHeld }: Forming,
     firstLamport: Lamport,
   ): { readonly submissions: readonly Submission[]; readonly writes: readonly EncodedWrite[] } {
     const isOwn = entry !== 'barrier' && entry?.type === 'streams';
     const writes = isOwn ? entry.writes(firstLamport) : this.#decided(submissions, firstLamport);
-    if (!decidesClaims) return { submissions, writes };
-    const claims = this.#claims.decide(writes.reduce((at, { count }) => at + count, firstLamport));
-    return { submissions: submissions.concat(claims.submissions), writes: writes.concat(claims.logged) };
+    if (!decidesHeld) return { submissions, writes };
+    const held = this.decider.decideHeld(writes.reduce((at, { count }) => at + count, firstLamport));
+    return { submissions: submissions.concat(held.submissions), writes: writes.concat(held.logged) };
   }
 
   /** A refusal takes fewer Lamport times than were stamped for its write. The rest are skipped. */
@@ -325,12 +311,12 @@ export class Leader {
     if (!submissions[0]?.write.isStreams) return submissions.map(({ write }) => write);
     const writes: EncodedWrite[] = [];
     for (const submission of submissions) {
-      const logged = this.streams.decide(submission.write, at);
-      for (const write of [logged, ...this.streams.followUps(at + logged.count)]) {
+      const logged = this.decider.decide(submission.write, at);
+      for (const write of logged) {
         writes.push(write);
         at += write.count;
       }
-      if (submission.write.key && !logged.key) this.#submissions.putBack(this.#keys.free(submission));
+      if (submission.write.key && !logged[0].key) this.#submissions.putBack(this.#keys.free(submission));
     }
     return writes;
   }
@@ -338,7 +324,7 @@ export class Leader {
   #note(batch: Batch, writes: readonly Submission[], origins: readonly NodeId[]): void {
     for (const { origin, write } of writes) {
       const { boot, n } = write.tag;
-      // A claim that has waited, or a duplicate that took its original's place, can be appended after a newer write from the same origin.
+      // A write that was held, or a duplicate that took its original's place, can be appended after a newer write from the same origin.
       this.#appended.set(origin, { boot, n: Math.max(n, this.appendedFrom(origin, boot)) });
     }
     this.#keys.appended(batch);
@@ -361,7 +347,7 @@ export class Leader {
     this.followers.disconnected(peer);
     this.reads.rounds.disconnected(peer);
     this.#submissions.dropFrom(peer);
-    this.#claims.dropFrom(peer);
+    this.decider.dropFrom(peer);
     this.#keys.dropFrom(peer);
     if (!this.#forming || this.#forming.entry !== null) return;
     // A duplicate of a dropped write takes that write's place, so it stays ahead of later writes from its own client.
@@ -492,7 +478,7 @@ export class Leader {
     this.cancelTimers();
     const forming = this.#forming?.writes ?? [];
     this.#forming = null;
-    const queued = [...this.#submissions.takeAll(), ...this.#claims.takeAll()];
+    const queued = [...this.#submissions.takeAll(), ...this.decider.takeAll()];
     this.#answers.refuseAll([...forming, ...queued, ...this.#keys.waiting, ...this.#recall.waiting], 'notLeader');
     this.reads.end();
   }

@@ -121,7 +121,7 @@ export class Leading extends Role {
     const now = this.core.clock.now();
     const { suspectMs, patienceMs } = timing;
     leader.followers.tick(unansweredSuspicions * suspectMs + patienceMs);
-    if (leader.changes.isDue(now) || leader.streams.isDue) leader.flush();
+    if (leader.changes.isDue(now) || leader.decider.isDue) leader.flush();
     const ends = this.#ends;
     if (now - (ends.at(-1)?.at ?? now) > intervalMs + suspectMs) this.#wokeAt = now;
     ends.push({ at: now, last: this.core.log.last.index });

@@ -5,7 +5,6 @@
  * - When a connection closes, its writes are dropped before the HELLO of the next connection is answered.
  */
 
-import { isBatchRequest } from '../../database/schema/jobRequests.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { FirstTry } from '../../protocol/formats/frames.ts';
 import type { EncodedWrite } from '../../protocol/formats/write.ts';
@@ -22,16 +21,8 @@ export interface BatchLimits {
   readonly maxBytes: number;
   readonly maxMessages: number;
   readonly maxWrites: number;
-}
-
-/** A step of a call on many jobs is a small write, but the leader logs up to this many contents for each of its jobs (R92). */
-const contentsPerJob = 8;
-
-function weightOf({ count, decoded }: EncodedWrite): number {
-  const head = decoded?.requests[0]?.head;
-  // Each job of a batch has one message. Its append adds a name and a try, which may be much longer (R95).
-  if (head && isBatchRequest(head)) return contentsPerJob * count;
-  return head?.kind === 'actOnJobs' ? count + contentsPerJob * (head.jobs.length + head.letters.length) : count;
+  /** How many messages a write counts as. */
+  readonly weightOf: (write: EncodedWrite) => number;
 }
 
 export class Submissions {
@@ -52,7 +43,7 @@ export class Submissions {
   }
 
   /** Removes and returns as many writes as fit, in order. The first write is taken even if it is too large. */
-  take({ maxBytes, maxMessages, maxWrites }: BatchLimits): readonly Submission[] {
+  take({ maxBytes, maxMessages, maxWrites, weightOf }: BatchLimits): readonly Submission[] {
     const taken: Submission[] = [];
     let bytes = 0;
     let messages = 0;

@@ -9,7 +9,7 @@ const Rounds = suite('garbage among kept streams');
 function afterOneRound() {
   const table = { keptBytes: 8000, copyOverhead: 0, checkpointBytes: 0 };
   const [start, last] = [{ index: 1 }, { index: 100 }];
-  const garbage = new Garbage({ start, log: { last }, streams: { table } } as never);
+  const garbage = new Garbage({ start, log: { last }, applier: { table } } as never);
   const write = (bytes: number) => garbage.appended({ bytes: Buffer.alloc(bytes), endIndex: ++last.index } as never);
   const copyAll = (): void => {
     for (const end = last.index; start.index <= end; start.index++, last.index++) assert.ok(garbage.requestRound());

@@ -4,13 +4,14 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Submission, Submissions } from '../../../actors/replication/leader/submissions.ts';
+import { weightOf } from '../../../actors/replication/leader/streams/decider.ts';
+import { type BatchLimits, type Submission, Submissions } from '../../../actors/replication/leader/submissions.ts';
 import { aWrite } from '../../support/actorWorld.ts';
 
 const Waiting = suite('submissions');
 
 const submission = (n: number, origin = 2): Submission => ({ origin, write: aWrite({ n }), firstTry: 0 });
-const wide = { maxBytes: 1e6, maxMessages: 1e6, maxWrites: 1e6 };
+const wide: BatchLimits = { maxBytes: 1e6, maxMessages: 1e6, maxWrites: 1e6, weightOf };
 const numbersOf = (submissions: readonly Submission[]): number[] => submissions.map(({ write }) => write.tag.n);
 const from1To = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 

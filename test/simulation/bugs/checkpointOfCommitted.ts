@@ -12,7 +12,7 @@ export * from '../../../actors/replication/leader/trimming/checkpointer.ts';
 export class Checkpointer extends real.Checkpointer {
   constructor(core: Core, writer: StreamWriter) {
     const committed: Pick<StreamWriter, 'table' | 'version' | 'entryOf'> = {
-      table: core.streams.table,
+      table: core.applier.table,
       get version() {
         return writer.version;
       },

@@ -3,12 +3,12 @@
  * this time already, so the clock leaps, and streams expire early.
  */
 
-import * as real from '../../../actors/replication/core.ts';
+import * as real from '../../../actors/replication/applier.ts';
 
-export * from '../../../actors/replication/core.ts';
+export * from '../../../actors/replication/applier.ts';
 
-export class Core extends real.Core {
-  constructor(...given: ConstructorParameters<typeof real.Core>) {
+export class Applier extends real.Applier {
+  constructor(...given: ConstructorParameters<typeof real.Applier>) {
     super(...given);
     const startedAt = this.streamClockSeenAt;
     Object.defineProperty(this, 'streamClockSeenAt', { get: () => startedAt, set: () => undefined });

@@ -27,7 +27,7 @@ export class Deduplicator extends real.Deduplicator {
     const requests = requestCodec.decode(readWrite(new ByteReader(submission.write.bytes)).contents);
     const moment = { at: 1, now: 1, format: this.#core.configuration.format, clock: 1, start: 0 };
     const isRefused =
-      requests !== 'malformed' && decide(this.#core.streams.table, requests, moment)[0]?.head.kind === 'refused';
+      requests !== 'malformed' && decide(this.#core.applier.table, requests, moment)[0]?.head.kind === 'refused';
     return isRefused ? { kind: 'new' } : judgement;
   }
 }

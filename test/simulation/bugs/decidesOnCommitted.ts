@@ -28,7 +28,7 @@ export class StreamWriter extends real.StreamWriter {
   /** Only the table that the decision reads is replaced. The earlier use tells the time, and the later ones apply the result. */
   override get table(): StreamTable {
     if (!this.#isDeciding) return super.table;
-    const committed = this.#core.streams.table;
+    const committed = this.#core.applier.table;
     return new Proxy(committed, {
       get: (_, key) => {
         if (key !== 'firstTime') this.#isDeciding = false;

@@ -3,11 +3,11 @@
  * until it has applied a checkpoint, so existing streams seem to be missing.
  */
 
-import * as real from '../../../actors/replication/core.ts';
+import * as real from '../../../actors/replication/applier.ts';
 
-export * from '../../../actors/replication/core.ts';
+export * from '../../../actors/replication/applier.ts';
 
-export class Core extends real.Core {
+export class Applier extends real.Applier {
   override get hasAllStreams(): boolean {
     return true;
   }

@@ -67,7 +67,7 @@ export class StreamCalls {
   checkDraft(node: NodeId, { table, commitIndex }: StreamsView): void {
     const { role, core } = this.#cluster.node(node).root.system.get('pipeline').getSnapshot().context as Pipeline;
     const hasDraft = role instanceof Leading && role.leader.established && core.configuration.tableFrom > 0;
-    const draft = hasDraft && role.leader.streams.table;
+    const draft = hasDraft && role.leader.decider.writer.table;
     if (draft && draft.appliedTo === table.appliedTo)
       this.ledger.checkTable(`the draft of node ${node}`, { table: draft, commitIndex });
   }

@@ -39,9 +39,9 @@ export class BackgroundTasks {
     this.#core = core;
     this.#draft = draft;
     this.#ports = {
-      committed: core.streams.table,
-      sizes: core.streamSizes,
-      limits: core.streamLimits,
+      committed: core.applier.table,
+      sizes: core.applier.streamSizes,
+      limits: core.applier.streamLimits,
       read: (id, after, maxBytes) => this.#read(id, after, maxBytes),
       write: (write) => wait((resume) => this.#write(write, resume)),
       pause: (ms) => wait((resume) => this.#pause(ms, resume)),

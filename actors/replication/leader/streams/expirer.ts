@@ -26,8 +26,9 @@ export class Expirer {
     this.isLogged = isLogged;
     this.#core = core;
     this.#table = table;
-    this.#expiry = new Expiry(table, core.streamSizes.sweepRows, isLogged);
-    this.#origin = table.clock > 0 ? core.streamClockSeenAt - table.clock : core.clock.now();
+    const { streamSizes, streamClockSeenAt } = core.applier;
+    this.#expiry = new Expiry(table, streamSizes.sweepRows, isLogged);
+    this.#origin = table.clock > 0 ? streamClockSeenAt - table.clock : core.clock.now();
     this.#firstReading = this.clock;
   }
 

@@ -38,8 +38,8 @@ export class Garbage {
 
   /** Starts a round of copies if there is enough new garbage. Returns whether a round is under way. */
   requestRound(): boolean {
-    const { log, start, streams } = this.#core;
-    const liveBytes = liveBytesOf(streams.table);
+    const { log, start, applier } = this.#core;
+    const liveBytes = liveBytesOf(applier.table);
     const bytes = this.#writtenBytes - liveBytes;
     if (bytes - this.#found.bytes >= minShare * liveBytes) this.#found = { index: log.last.index, bytes };
     // The size of the kept data is an estimate, which may grow by more than was written.

@@ -72,7 +72,7 @@ export class StreamWriter {
   #expirer: Expirer | undefined;
   readonly #deadlines = new Deadlines(
     () => this.#core.wallClock.now(),
-    (lease) => this.#core.leaseHolders?.graceMsOf(lease) ?? 0,
+    (lease) => this.#core.applier.leaseHolders?.graceMsOf(lease) ?? 0,
   );
   #chores: BackgroundTasks | undefined;
   /** The consequences of the last write, which have yet to be logged. */
@@ -96,10 +96,10 @@ export class StreamWriter {
   /** Do not use this before the barrier is committed. */
   get table(): StreamTable {
     if (this.#table) return this.#table;
-    const { streams, hasAllStreams, clock, leaseAges } = this.#core;
-    invariant(hasAllStreams, 'R49', 'the leader does not have the whole stream table');
-    this.#table = streams.table.draft();
-    this.#deadlines.startAll(streams.table.groups, clock.now(), leaseAges);
+    const { applier, clock } = this.#core;
+    invariant(applier.hasAllStreams, 'R49', 'the leader does not have the whole stream table');
+    this.#table = applier.table.draft();
+    this.#deadlines.startAll(applier.table.groups, clock.now(), applier.leaseAges);
     return this.#table;
   }
 
@@ -140,7 +140,7 @@ export class StreamWriter {
     const count = countBeforeShortcuts(decoded.requests);
     const requests = decoded.requests.slice(0, count);
     const moment = this.#momentAt(at);
-    const limits = limitsIn(moment.format, this.#core.streamLimits);
+    const limits = limitsIn(moment.format, this.#core.applier.streamLimits);
     const { steps, afterwards } =
       moment.format >= formatOfJobs
         ? decideWithJobs(this.table, requests, moment, limits)
@@ -160,7 +160,7 @@ export class StreamWriter {
     return this.#consequences.length === 0 ? [] : this.#writesOf(this.#consequences.splice(0), at);
   }
   #writesOf(consequences: readonly FollowUp[], at: Lamport): EncodedWrite[] {
-    const journal = new FollowUps(this.table, this.#core.streamLimits, this.#momentAt(at), this.#apply);
+    const journal = new FollowUps(this.table, this.#core.applier.streamLimits, this.#momentAt(at), this.#apply);
     for (const consequence of consequences) consequence(journal);
     return journal.writes;
   }
@@ -231,7 +231,7 @@ export class StreamWriter {
 
   /** Whether a group's sweep may still find another tenant or priority, which older log formats lack, or a queue's may find jobs. */
   isSweeping(id: GroupId): boolean {
-    const table = this.#table ?? this.#core.streams.table;
+    const table = this.#table ?? this.#core.applier.table;
     const group = table.groups.get(id);
     return this.version >= formatOfLimits && group !== undefined && (group.needsSweep || needsSweep(group));
   }
@@ -263,7 +263,7 @@ export class StreamWriter {
   }
 
   #nextTimed(): InternalEntry | null {
-    const { clock, streamLimits } = this.#core;
+    const { clock, applier } = this.#core;
     const { table } = this;
     const due = this.#deadlines.takeDue(table.groups, clock.now(), maxOwnWrites);
     const own = [...due.map((position) => this.#endOf(position)), ...this.#firings()];
@@ -273,7 +273,7 @@ export class StreamWriter {
     if (this.#expiry.needsTick)
       return this.entryOf([{ head: ({ clock }) => ({ kind: 'touch', id: 0, usedAt: clock }) }]);
     for (const id of this.#produced) {
-      const forgets = producersToForget(table, id, streamLimits).slice(0, maxOwnWrites);
+      const forgets = producersToForget(table, id, applier.streamLimits).slice(0, maxOwnWrites);
       if (forgets.length > 0) return this.entryOf(forgets.map((forget) => ({ head: () => forget })));
       this.#produced.delete(id);
     }
@@ -322,7 +322,7 @@ export class StreamWriter {
     let bytes = 0;
     let cost = 0;
     for (const timer of this.table.timers.size > 0 ? this.table.timers.inTurn() : []) {
-      const isFull = cost >= maxFirings || bytes >= this.#core.streamSizes.partBytes;
+      const isFull = cost >= maxFirings || bytes >= this.#core.applier.streamSizes.partBytes;
       // Jobs that are tied must be sorted together.
       if (timer.dueAt > wallNow || (isFull && !(areTied(timer, due.at(-1)) && recordDelayedBy(this.table, timer))))
         break;

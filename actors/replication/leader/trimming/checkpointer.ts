@@ -32,7 +32,8 @@ export class Checkpointer {
     this.#isWanted = true;
   }
   get isDue(): boolean {
-    const { configuration, streams, streamSizes, diskFull, room } = this.#core;
+    const { configuration, applier, diskFull, room } = this.#core;
+    const { streams, streamSizes } = applier;
     if (this.#isWanted || this.#running) return true;
     const { size, producerCount, timers } = streams.table;
     const rows = size + producerCount + timers.size;
@@ -44,9 +45,9 @@ export class Checkpointer {
 
   /** Returns the next entry, which must be appended at once, or null while the previous part is uncommitted. */
   next(): InternalEntry | null {
-    const { log, configuration, streamSizes } = this.#core;
+    const { log, configuration, applier } = this.#core;
     this.#running ??= {
-      parts: new Checkpoint(this.#writer.table, streamSizes.partBytes, this.#writer.version),
+      parts: new Checkpoint(this.#writer.table, applier.streamSizes.partBytes, this.#writer.version),
       from: log.last.index + 1,
       last: 0,
     };

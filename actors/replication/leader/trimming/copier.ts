@@ -49,7 +49,7 @@ export class Copier {
     let bytes = 0;
     let largest = { id: 0, bytes: 0 };
     const everything = rangeBelow('');
-    for (const rows of this.#dueIn(this.#core.streams.table.copyOverhead > 0 ? everything : null, start)) {
+    for (const rows of this.#dueIn(this.#core.applier.table.copyOverhead > 0 ? everything : null, start)) {
       for (const row of rows) {
         const own = copyBytesOf(row);
         bytes += own;
@@ -73,7 +73,7 @@ export class Copier {
     const writer = this.#writer;
     const { erasures } = writer.table;
     // The rows that are read from now on must show those erasures.
-    while (this.#core.streams.table.appliedTo < (erasures.at(-1)?.to ?? 0)) yield* this.#errand.pause(1);
+    while (this.#core.applier.table.appliedTo < (erasures.at(-1)?.to ?? 0)) yield* this.#errand.pause(1);
     yield* this.#walk(start, isTight, (writes) =>
       // These copies may hold messages that have been deleted since they were read, so that erasure must count from here.
       this.#errand.append(() => writer.entryOf(writer.table.erasures === erasures ? writes : [...writes, erasure])),
@@ -82,7 +82,8 @@ export class Copier {
 
   /** Passes the writes of each entry to `deliver`, and returns the size of all. */
   *#walk(start: Lamport, isTight: boolean, deliver: (writes: readonly CopyWrite[]) => Task): Task<number> {
-    const { log, streamSizes } = this.#core;
+    const { log, applier } = this.#core;
+    const { streamSizes } = applier;
     const { partBytes } = streamSizes;
     const entry: CopyWrite[] = [];
     let bytes = 0;
@@ -108,9 +109,9 @@ export class Copier {
 
   /** Yields the streams that are due, a page of the table at a time (R76). */
   *#dueIn(names: NameRange | null, start: Lamport): Iterable<StreamRow[]> {
-    const { streams, streamSizes } = this.#core;
+    const { table, streamSizes } = this.#core.applier;
     for (let range = names; range; ) {
-      const { streams: found, rest } = streams.table.streams.step(range, streamSizes.sweepRows);
+      const { streams: found, rest } = table.streams.step(range, streamSizes.sweepRows);
       range = rest;
       yield found.map(({ row }) => row).filter((row) => needsCopy(row, start));
     }
@@ -139,7 +140,7 @@ export class Copier {
   }
 
   #withoutFinishedLetters({ id, name }: StreamRow, chunks: readonly StreamChunk[]): readonly StreamChunk[] {
-    const groups = this.#core.streams.table.groups.covering(name);
+    const groups = this.#core.applier.table.groups.covering(name);
     const letters = groups.find((group) => group.letters.stream === id)?.letters;
     if (!letters) return chunks;
     return chunks.map((chunk) => ({

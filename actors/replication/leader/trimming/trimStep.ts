@@ -93,8 +93,8 @@ export class TrimStep {
   }
 
   *#plan(due: Survey, segments: readonly SegmentStart[]): Task<Plan | BlockedTrim> {
-    const { room, keys, streams, configuration } = this.#core;
-    if (streams.table.size === 0) return this.#atOnce();
+    const { room, keys, applier, configuration } = this.#core;
+    if (applier.table.size === 0) return this.#atOnce();
     while (!room.isKnown) yield* this.#errand.pause(patience.everyMs);
 
     const floor = room.bytes > room.reserve ? room.reserve : room.working;
@@ -126,9 +126,9 @@ export class TrimStep {
 
   /** Returns whether so much of the log is not kept that retention may copy whatever lies in the way. */
   #requestFullCopy(): boolean {
-    const { room, space, diskFull, streams, log, time, configuration } = this.#core;
+    const { room, space, diskFull, applier, log, time, configuration } = this.#core;
     if (!space || diskFull) return true;
-    const { table } = streams;
+    const { table } = applier;
     const { seconds } = configuration.keep;
     const isOld = seconds > 0 && this.#goal.index <= log.configurations.datedBy(time - seconds);
     // An age limit copies each message only once in its period, so the copies' overhead does not matter.
@@ -147,7 +147,7 @@ export class TrimStep {
     return this.#core.diskFull ? keyBytesWhenFull : Number.POSITIVE_INFINITY;
   }
   #checkpointBytesFor({ index }: Start): number {
-    const { configuration, streams } = this.#core;
-    return index > configuration.tableFrom ? streams.table.checkpointBytes : 0;
+    const { configuration, applier } = this.#core;
+    return index > configuration.tableFrom ? applier.table.checkpointBytes : 0;
   }
 }

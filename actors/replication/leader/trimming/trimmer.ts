@@ -132,12 +132,13 @@ export class Trimmer {
    * round trip for each of those, retention would get slower and slower, and fall behind the writers.
    */
   #mayGoAhead({ checkpoint, committedBytes, hasLastCheckpoint }: KeyProgress): boolean {
-    return !hasLastCheckpoint && checkpoint.takenBytes - committedBytes < this.#core.streamSizes.keyEntryBytes;
+    return !hasLastCheckpoint && checkpoint.takenBytes - committedBytes < this.#core.applier.streamSizes.keyEntryBytes;
   }
 
   #beginKeys({ start, keyBytes }: Plan): KeyProgress {
-    const { log, keys, keyAge, clock, streamSizes, configuration } = this.#core;
-    const checkpoint = new KeyCheckpoint(keys, streamSizes.keyEntryBytes, keyAge.oldTo(clock.now()), keyBytes);
+    const { log, keys, keyAge, clock, applier, configuration } = this.#core;
+    const { keyEntryBytes } = applier.streamSizes;
+    const checkpoint = new KeyCheckpoint(keys, keyEntryBytes, keyAge.oldTo(clock.now()), keyBytes);
     const unread = checkpoint.begin({ index: start.index - 1, lamport: start.lamport - 1 });
     return {
       start,
@@ -181,11 +182,11 @@ export class Trimmer {
 
   /** Whether the new start would remove deleted messages that have outlived retention's age limit (R78). */
   #erasesOverdue(start: Lamport): boolean {
-    const { streams, configuration, wallClock } = this.#core;
+    const { applier, configuration, wallClock } = this.#core;
     const { keep, startLamport } = configuration;
     return (
       keep.seconds > 0 &&
-      erasesOverdue(streams.table.erasures, startLamport, start, wallClock.now(), keep.seconds * 1000)
+      erasesOverdue(applier.table.erasures, startLamport, start, wallClock.now(), keep.seconds * 1000)
     );
   }
 
@@ -197,7 +198,7 @@ export class Trimmer {
     const until = core.clock.now() + blockedForMs;
     core.blockedTrim = () => {
       const isUnchanged = core.configuration.start.index === start.index && core.configuration.revision === revision;
-      const isGone = blocked.streamId > 0 && !core.streams.table.get(blocked.streamId);
+      const isGone = blocked.streamId > 0 && !core.applier.table.get(blocked.streamId);
       return isUnchanged && core.clock.now() < until && !isGone ? blocked : null;
     };
     return blocked;
