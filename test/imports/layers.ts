@@ -1,0 +1,151 @@
+/**
+ * Which layer of the project may import which:
+ *
+ *   protocol, database <- actors <- transport, storage, diagnosis <- http <- server <- command <- scripts
+ *
+ * The last three also use the client, but like all code outside `client/` and `test/`, only through the modules in `library`.
+ * The rules between `protocol/` and `database/` are in database.ts.
+ */
+import { folderOf, importedBy, withoutComments } from './scanner.ts';
+
+interface Rule {
+  /** The files that the rule applies to: everything under a folder, or a single file. */
+  readonly of: string;
+  /** The files, folders and modules that they may import. A name ending in `/` or `:` is a prefix. */
+  readonly may: readonly string[];
+}
+
+/** The public entry points of the library, and the modules that it keeps for the rest of this project. */
+const library = [
+  ...['index', 'node', 'browser', 'xstate'].map((name) => `client/${name}.ts`),
+  ...['host', 'copies', 'raw', 'stored', 'types', 'wire', 'workflows/inspection'].map((name) => `client/${name}.ts`),
+];
+/** The one module that the nodes, the library and the dashboard share. */
+const jobNames = 'actors/database/schema/jobNames.ts';
+const jobWording = 'actors/database/schema/jobWording.ts';
+const logFormats = 'actors/protocol/formats/logFormats.ts';
+const pure = ['actors/protocol/', 'actors/database/'];
+const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', ...pure];
+/** The server modules whose types the dashboard may import. None of their code may reach the browser. */
+const shown = [
+  ...['http/api/', 'http/schema/'],
+  ...['actors/status.ts', 'actors/observation.ts', ...pure],
+  ...['http/live/protocol.ts', 'diagnosis/incidents/view.ts'],
+];
+/** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
+const atBothEnds = [
+  jobNames,
+  jobWording,
+  logFormats,
+  'http/api/covers.ts',
+  ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
+  ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts'],
+  ...['actors/protocol/election/fitness.ts', 'diagnosis/cluster/sickness.ts', 'diagnosis/incidents/sickSpells.ts'],
+  ...['size', 'sizeLimit', 'spaceView', 'words'].map((name) => `diagnosis/cluster/space/${name}.ts`),
+  ...['judge', 'leaderTerms', 'causes', 'steps', 'waits', 'problems', 'changes', 'outages', 'reach', 'words'].map(
+    (name) => `diagnosis/incidents/${name}.ts`,
+  ),
+];
+/** The branches of the actor tree. They communicate by events, so each imports only itself and what all of them share. */
+const branches = ['ingress', 'reads', 'election', 'membership', 'replication', 'store', 'peers', 'archive'].map(
+  (name) => `actors/${name}/`,
+);
+const belowBranches = [...edge, 'actors/runtime/', 'xstate-pinned', 'node:buffer', 'node:zlib'];
+const belowDeclarations = [
+  ...['http/schema/', 'http/errors.ts', ...edge],
+  ...['json', 'offsets', 'query', 'span', 'times'].map((name) => `http/request/${name}.ts`),
+];
+const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
+const building = ['node:', 'esbuild', 'elkjs'];
+const belowServer = ['actors/', 'transport/', 'storage/', 'diagnosis/', 'http/', 'client/', 'node:'];
+const fromOutside = ['scripts/', 'server/', 'command/', 'client/'];
+/** The first rule that matches a file applies. */
+const rules: readonly Rule[] = [
+  { of: jobNames, may: [] },
+  { of: logFormats, may: [] },
+  { of: jobWording, may: [jobNames] },
+  { of: 'actors/protocol/dedup/keys.ts', may: [...pure, 'node:crypto'] }, // For hashing, never for randomness.
+  { of: 'actors/database/decide/streams/schedules.ts', may: [...pure, 'croner'] }, // It is given the time, and sets no timer.
+  ...pure.map((of) => ({ of, may: [...pure, 'node:buffer', 'node:zlib'] })),
+  { of: 'actors/ports.ts', may: [...pure] },
+  { of: 'actors/status.ts', may: [...pure] },
+  { of: 'actors/observation.ts', may: [...pure, 'actors/status.ts'] },
+  { of: 'actors/facade.ts', may: [...pure, 'actors/status.ts', 'actors/observation.ts'] },
+  ...branches.map((branch) => ({ of: branch, may: [branch, ...belowBranches] })),
+  { of: 'actors/runtime/', may: belowBranches },
+  { of: 'actors/', may: ['actors/', 'xstate-pinned', 'node:buffer', 'node:zlib'] },
+  { of: 'transport/', may: ['transport/', 'actors/ports.ts', ...pure, 'node:', 'ws'] },
+  { of: 'storage/archive/s3.ts', may: ['storage/archive/', 'aws4fetch'] },
+  { of: 'storage/', may: ['storage/', 'actors/ports.ts', ...pure, 'node:'] },
+  { of: 'diagnosis/', may: ['diagnosis/', ...edge, 'node:timers/promises', 'node:zlib'] },
+  // The declarations do no I/O and know no handler, so that the clients can take their types from them.
+  { of: 'http/schema/', may: belowDeclarations },
+  { of: 'http/api/', may: ['http/api/', 'http/live/protocol.ts', 'diagnosis/', ...belowDeclarations] },
+  { of: 'http/', may: ['http/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
+  // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
+  { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
+  { of: 'client/runtime/reloads.ts', may: ['client/', 'node:fs'] },
+  { of: 'client/node.ts', may: ['client/', 'node:os'] },
+  // These use the application's XState, and never the version that is pinned for the nodes.
+  { of: 'client/xstate.ts', may: ['client/', 'xstate'] },
+  { of: 'client/workflows/xstateVersion.ts', may: ['xstate'] },
+  { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
+  { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
+  { of: 'client/wire.ts', may: ['client/', 'http/api/', 'http/schema/'] },
+  { of: 'client/queues/', may: ['client/', jobNames, jobWording] },
+  { of: 'client/workers/tryReports.ts', may: ['client/', jobNames] },
+  { of: 'client/', may: ['client/'] },
+  // Run by the build, never in a browser.
+  { of: 'ui/build.mjs', may: ['ui/', ...building] },
+  { of: 'ui/layout.mjs', may: ['ui/', ...building] },
+  // The layout engine is large, so only these two may name it. The first imports its types, and the second the URL of its worker.
+  { of: 'ui/actors/arranging.ts', may: ['ui/', 'actors/observation.ts', 'elkjs/lib/elk-api.js'] },
+  { of: 'ui/workflows/elk.ts', may: ['ui/', 'actors/observation.ts', 'elkjs/lib/'] },
+  { of: 'ui/', may: ['ui/', 'client/', ...shown, ...atBothEnds, ...drawing] },
+  // Experiments see a cluster only from outside: through its responses and the types of its live feed.
+  { of: 'scripts/experiment/pictures/', may: ['scripts/experiment/', 'echarts/', '@resvg/resvg-js'] },
+  { of: 'scripts/experiment/', may: [...fromOutside, 'http/live/protocol.ts', 'node:', 'ws'] },
+  { of: 'testing/', may: ['testing/', 'server/', ...belowServer] },
+  { of: 'scripts/test/', may: ['scripts/test/', 'server/program/arguments.ts', 'node:', 'uvu/run'] },
+  { of: 'scripts/build/', may: ['scripts/build/', 'node:', 'esbuild'] },
+  { of: 'scripts/example/', may: [...fromOutside, 'node:', 'esbuild'] },
+  // The demo shows a cluster in a browser.
+  { of: 'scripts/demo/', may: [...fromOutside, 'node:', 'playwright-core'] },
+  { of: 'scripts/', may: ['scripts/', 'server/', 'command/', ...belowServer, 'zx'] },
+  // The command starts a node from its bundle, which has a documented path.
+  { of: 'command/', may: ['command/', 'server/', 'scripts/serve.ts', ...belowServer] },
+  { of: 'server/', may: ['server/', ...belowServer, 'bunyan'] },
+];
+
+/** Returns one message per forbidden import, naming both files. */
+export function forbiddenImports(file: string, source: string): string[] {
+  const rule = rules.find(({ of }) => (of.endsWith('/') ? file.startsWith(of) : file === of));
+  if (rule === undefined) return [];
+  return importedBy(file, source)
+    .filter((name) => !rule.may.some((may) => (/[/:]$/.test(may) ? name.startsWith(may) : name === may)))
+    .map((name) => `${file} must not import ${name}`);
+}
+
+/** Returns one message per import that reaches into the library past its named modules. */
+export function importsOfInternals(file: string, source: string): string[] {
+  if (file.startsWith('client/')) return [];
+  return importedBy(file, source)
+    .map((name) => name.replace(/^dist\/(.*)\.js$/, '$1.ts'))
+    .filter((name) => name.startsWith('client/') && !library.includes(name))
+    .map((name) => `${file} must not import ${name}. Use one of ${library.join(', ')}.`);
+}
+
+/** Only the modules in `library` stand at the top of `client/`, and the file that checks the types of one of them. */
+export function strayModules(file: string): string[] {
+  const isNamed = library.includes(file) || file === 'client/wireChecks.ts';
+  return folderOf(file) === 'client/' && !isNamed ? [`${file} must move into a folder of client/`] : [];
+}
+
+/** The dashboard and the library may import only types from the node's code, except for the modules in `atBothEnds`. */
+export function importsThatRun(file: string, source: string): string[] {
+  if (!/^(?:ui|client)\//.test(file) && !atBothEnds.includes(file)) return [];
+  const code = withoutComments(source).replace(/\b(?:import|export)\s+type\b[^'"]*?\bfrom\s*['"][^'"]+['"]/g, ' ');
+  return importedBy(file, code)
+    .filter((name) => /^(?:actors|diagnosis|http)\//.test(name) && !atBothEnds.includes(name))
+    .map((name) => `${file} must import only types of ${name}`);
+}
