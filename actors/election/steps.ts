@@ -218,8 +218,8 @@ export function follow({ context, self, system }: Args, epoch: Epoch): void {
  */
 export function announceDiskSpace({ context, self, system }: Args): void {
   const { ballot, full } = context;
-  const lacksRoom = ballot.lacksRoom(now({ context }));
-  const isFull = { pipeline: lacksRoom, gateway: lacksRoom || ballot.diskFull };
+  const lacksSpace = ballot.lacksRoom(now({ context }));
+  const isFull = { pipeline: lacksSpace, gateway: lacksSpace || ballot.diskFull };
   for (const name of ['pipeline', 'gateway'] as const) {
     if (isFull[name] === full[name]) continue;
     full[name] = isFull[name];

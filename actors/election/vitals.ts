@@ -43,7 +43,7 @@ function diskWaitsIn({ ballot, diskTimes, writes }: VitalsContext, now: number):
 export function examine(context: VitalsContext, now: number): Vitals {
   const { ballot, writes, timers, fitnessLog } = context;
   const { checkup, table } = ballot;
-  // A busy or paused process hears late of a write, and that is not the disk's fault.
+  // A busy or paused process is notified of a write late, and that is not the disk's fault.
   const lateMs = Math.max(0, now - timers.heartbeatAt);
   if (lateMs > pausedFromMs) writes.wokeAt = now;
   const quickestMs = context.diskTimes.takeQuickestWriteMs();
@@ -57,7 +57,7 @@ export function examine(context: VitalsContext, now: number): Vitals {
   fitnessLog.note(table.self, checkup.fitnessOf(table.self, now));
   // Nothing new is known about a silent peer, except that it may have failed.
   for (const peer of table.peers)
-    if (table.up(peer, now, ballot.timing.suspectMs) || checkup.lapses.isResting(peer, now))
+    if (table.up(peer, now, ballot.timing.suspectMs) || checkup.lapses.isCoolingDown(peer, now))
       fitnessLog.note(peer, checkup.fitnessOf(peer, now));
   return { ...checkup.own, wallMs: context.wallClock.now(), lapses: checkup.lapses.all(now) };
 }

@@ -1,5 +1,5 @@
 /**
- * Admission control: decides whether there is room for another write. It reports the size of the backlog to the gateway, and
+ * Admission control: decides whether there is capacity for another write. It reports the size of the backlog to the gateway, and
  * applies the gateway's state as backpressure.
  *
  * The backlog is bounded in bytes and in count, whatever the gateway says. Writes beyond that are refused as not done.

@@ -56,7 +56,7 @@ export interface IngressInput {
 /** A FORWARD frame is sent as soon as its writes reach this size. */
 const forwardBytes = 256 * 1024;
 const retryMs = 15;
-/** How long a withdrawn claim waits to hear whether it was granted first, and how long if the node is stopping. */
+/** How long a withdrawn claim waits to learn whether it was granted first, and how long if the node is stopping. */
 const withdrawalMs = { running: 10_000, stopping: 500 };
 
 export class Ingress {
@@ -474,9 +474,9 @@ export class Ingress {
     this.#forget(pending);
     if (pending.request.waits) this.#claims.delete(pending.request);
     this.#admission.went(pending.bytes);
-    const told = pending.isDoubtful && isError(outcome) ? { ...outcome, outcome: 'unknown' as const } : outcome;
-    if (isError(told)) pending.order?.failed(told);
-    pending.settle(told);
+    const reported = pending.isDoubtful && isError(outcome) ? { ...outcome, outcome: 'unknown' as const } : outcome;
+    if (isError(reported)) pending.order?.failed(reported);
+    pending.settle(reported);
     if (this.#stopping) this.#tellSettled();
   }
 

@@ -26,14 +26,14 @@ export interface Standing {
 }
 export type Group = TraceEvent['group'];
 
-interface Told {
+interface EventKind {
   readonly event: NodeEventName;
   readonly group: 'election' | 'fault';
 }
-const election = (event: NodeEventName): Told => ({ event, group: 'election' });
-const fault = (event: NodeEventName): Told => ({ event, group: 'fault' });
+const election = (event: NodeEventName): EventKind => ({ event, group: 'election' });
+const fault = (event: NodeEventName): EventKind => ({ event, group: 'fault' });
 /** Maps log events to their names in the event history. */
-const told: ReadonlyMap<string, Told> = new Map([
+const eventKinds: ReadonlyMap<string, EventKind> = new Map([
   ['node_started', fault('started')],
   ['cluster_joined', fault('joined')],
   ['election_started', election('campaigns')],
@@ -77,9 +77,9 @@ export class EventHistory implements LogLines {
   readonly #lines: LogLines;
   readonly #wallClock: WallClock;
   readonly #standing: () => Standing;
-  readonly #heard: (view: EventView, group: Group) => void;
+  readonly #onEvent: (view: EventView, group: Group) => void;
   readonly #events: EventView[] = [];
-  #told = 0;
+  #total = 0;
   readonly #connected = new Set<NodeId>();
   /** Why each peer was last refused. A refused peer keeps retrying, and only a new reason is recorded. */
   readonly #refusals = new Map<NodeId, string>();
@@ -92,25 +92,25 @@ export class EventHistory implements LogLines {
     self: NodeId,
     ports: { readonly log: LogLines; readonly wallClock: WallClock },
     standing: () => Standing,
-    heard: (view: EventView, group: Group) => void,
+    onEvent: (view: EventView, group: Group) => void,
   ) {
     this.#self = self;
     this.#lines = ports.log;
     this.#wallClock = ports.wallClock;
     this.#standing = standing;
-    this.#heard = heard;
+    this.#onEvent = onEvent;
   }
 
   get events(): readonly EventView[] {
     return [...this.#events];
   }
   /** The number of events since boot, including those that are no longer kept. */
-  get told(): number {
-    return this.#told;
+  get total(): number {
+    return this.#total;
   }
-  /** Returns the events after the first `told` ones, as far as they are still kept. */
-  since(told: number): readonly EventView[] {
-    const fresh = Math.min(this.#events.length, this.#told - told);
+  /** Returns the events after the first `count` ones, as far as they are still kept. */
+  since(count: number): readonly EventView[] {
+    const fresh = Math.min(this.#events.length, this.#total - count);
     return this.#events.slice(this.#events.length - fresh);
   }
   get wantsDebug(): boolean {
@@ -119,7 +119,7 @@ export class EventHistory implements LogLines {
 
   write(level: 'debug' | 'info' | 'warn' | 'error', event: string, message: string, fields?: LogFields): void {
     this.#lines.write(level, event, message, fields);
-    const entry = told.get(event);
+    const entry = eventKinds.get(event);
     if (!entry || !this.#isNews(event, message, fields)) return;
     const isOwn = event === 'leader_elected' && fields?.leader === this.#self;
     const view = {
@@ -130,9 +130,9 @@ export class EventHistory implements LogLines {
       ...(isOwn && { election: electionIn(fields) }),
     };
     this.#events.push(view);
-    this.#told++;
+    this.#total++;
     if (this.#events.length > maxNodeEvents) this.#events.shift();
-    this.#heard(view, entry.group);
+    this.#onEvent(view, entry.group);
   }
 
   /** The peer is connected, so errors from failed attempts no longer apply. Only the last real break is still shown. */

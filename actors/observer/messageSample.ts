@@ -61,8 +61,8 @@ export class MessageSample {
 
   take(): NodeView['messages'] {
     const others = this.#sample.take();
-    const room = maxShownMessages - this.#violations.length;
-    const shown = [...this.#violations, ...others.slice(Math.max(0, others.length - room))];
+    const capacity = maxShownMessages - this.#violations.length;
+    const shown = [...this.#violations, ...others.slice(Math.max(0, others.length - capacity))];
     const messages = { count: this.#count, shown: shown.sort((a, b) => a.id - b.id) };
     this.#count = 0;
     this.#violations = [];

@@ -158,7 +158,7 @@ export class Observer {
       case 'recall.received':
         return this.#recall.asked(event.peer, event.frame);
       case 'recalled.received':
-        return this.#recall.told(event.peer, event.frame);
+        return this.#recall.received(event.peer, event.frame);
       case 'past.found':
         return this.#recall.found(event.peer, event.nonce, event.heardAt, event.bytes);
       case 'past.due':
@@ -273,7 +273,7 @@ export class Observer {
     const { history } = this.#input.record;
     if (now < this.#wholeAt) return history.since(this.#wholeUntil);
     this.#wholeAt = now + fullHistoryEveryMs;
-    this.#wholeUntil = history.told;
+    this.#wholeUntil = history.total;
     return history.events;
   }
 

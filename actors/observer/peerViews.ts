@@ -10,45 +10,45 @@ import { readView } from './viewText.ts';
 /** A peer sends one view per tick, but on a bad link several can arrive together. */
 const maxUnread = 4;
 
-interface Heard {
+interface Received {
   /** The views received since the last tick, with their arrival times. */
   unread: { readonly bytes: Buffer; readonly at: number }[];
   newest: { readonly view: NodeView; readonly at: number } | null;
 }
 
 export class PeerViews {
-  readonly #heard = new Map<NodeId, Heard>();
+  readonly #received = new Map<NodeId, Received>();
   /** The number of views that were dropped. */
   refused = 0;
 
   arrived(peer: NodeId, bytes: Buffer, at: number): void {
-    const heard = this.#heard.get(peer) ?? { unread: [], newest: null };
-    this.#heard.set(peer, heard);
-    heard.unread.push({ bytes, at });
-    if (heard.unread.length <= maxUnread) return;
-    heard.unread.shift();
+    const received = this.#received.get(peer) ?? { unread: [], newest: null };
+    this.#received.set(peer, received);
+    received.unread.push({ bytes, at });
+    if (received.unread.length <= maxUnread) return;
+    received.unread.shift();
     this.refused++;
   }
 
   /** Returns the views received since the last tick, in order. For a peer that sent none, repeats its latest view. */
   turn(now: number): SeenView[] {
-    return [...this.#heard].flatMap(([peer, heard]) => {
-      const fresh = heard.unread.splice(0).flatMap(({ bytes, at }) => {
+    return [...this.#received].flatMap(([peer, received]) => {
+      const fresh = received.unread.splice(0).flatMap(({ bytes, at }) => {
         const view = readView(bytes);
-        if (view && view.node === peer && isNewer(view, heard.newest?.view)) {
-          heard.newest = { view, at };
-          return [heard.newest];
+        if (view && view.node === peer && isNewer(view, received.newest?.view)) {
+          received.newest = { view, at };
+          return [received.newest];
         }
         this.refused++;
         return [];
       });
-      const shown = fresh.length > 0 || !heard.newest ? fresh : [heard.newest];
+      const shown = fresh.length > 0 || !received.newest ? fresh : [received.newest];
       return shown.map(({ view, at }) => ({ ageMs: now - at, view }));
     });
   }
 
   forget(): void {
-    this.#heard.clear();
+    this.#received.clear();
   }
 }
 

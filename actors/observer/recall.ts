@@ -82,7 +82,7 @@ export class Recall {
     send(this.#scope, peer, { kind: 'recall', nonce, part: answering.parts.length, question });
   }
 
-  told(peer: NodeId, { nonce, part, parts, heardAt, saidAt, bytes }: FrameOf<'recalled'>): void {
+  received(peer: NodeId, { nonce, part, parts, heardAt, saidAt, bytes }: FrameOf<'recalled'>): void {
     const asked = this.#asked.get(nonce);
     const answering = asked?.open.get(peer);
     if (!asked || !answering || part !== answering.parts.length) return;

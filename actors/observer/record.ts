@@ -13,8 +13,8 @@ export interface NodeRecord {
 
 export function makeRecord(self: NodeId, ports: Ports, standing: () => Standing): NodeRecord {
   const trace = new Trace(self, ports.wallClock);
-  const history = new EventHistory(self, ports, standing, (told, group) => {
-    if (trace.isOn) trace.noteEvent(told, group);
+  const history = new EventHistory(self, ports, standing, (view, group) => {
+    if (trace.isOn) trace.noteEvent(view, group);
   });
   return { history, trace, counts: new ActorCounts(ports.wallClock) };
 }

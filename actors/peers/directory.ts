@@ -78,7 +78,7 @@ export class Directory {
         this.#connected.delete(event.peer);
         return;
       case 'voters.received':
-        return this.#heard(event.frame);
+        return this.#received(event.frame);
     }
   }
 
@@ -86,7 +86,7 @@ export class Directory {
    * From a peer with an older configuration, we take only the addresses that we lack. We cannot ignore it altogether, because our
    * configuration may never be committed, and the peer would then have no reason to tell us again.
    */
-  #heard({ revision, voters }: Voters): void {
+  #received({ revision, voters }: Voters): void {
     const own = this.#configuration;
     if (revision >= own.revision) this.#find(voters);
     else this.#note(voters.filter(({ id }) => own.ids.includes(id) && !this.#addresses.has(id)));

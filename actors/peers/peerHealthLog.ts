@@ -30,7 +30,7 @@ export class PeerHealthLog {
   #isSilent = false;
   #recoveredAt = Number.NEGATIVE_INFINITY;
   #slowInRow = 0;
-  #toldAt = Number.NEGATIVE_INFINITY;
+  #loggedAt = Number.NEGATIVE_INFINITY;
 
   constructor(peer: NodeId, clock: Clock, log: LogLines) {
     this.#peer = peer;
@@ -63,8 +63,8 @@ export class PeerHealthLog {
     this.#answeredAt = now;
     this.#slowInRow = this.#slowness.isSlow(rttMs) ? this.#slowInRow + 1 : 0;
     if (this.#slowInRow < slowPings) return;
-    const isNews = now - this.#toldAt >= againMs;
-    if (isNews) this.#toldAt = now;
+    const isNews = now - this.#loggedAt >= againMs;
+    if (isNews) this.#loggedAt = now;
     this.#tell('peer_slow', 'takes longer than usual to answer:', rttMs, isNews ? 'info' : 'debug');
   }
 

@@ -1,4 +1,4 @@
-/** How much the log can still grow on a majority of the voters, and how much of that is spoken for (R38, database/table/space.ts). */
+/** How much the log can still grow on a majority of the voters, and how much of that is reserved (R38, database/table/space.ts). */
 
 import { lastRoomOf, reserveOf, type TableSize, workingRoomOf } from '../database/table/space.ts';
 import type { NodeId } from '../protocol/epoch.ts';
@@ -37,7 +37,7 @@ export class ClusterRoom {
   get own(): DiskSpace | null {
     const { self } = this.#node;
     const space = this.#reports.get(self)?.space ?? null;
-    return space?.room ? { ...space, room: { ...space.room, bytes: this.#roomAt(self) } } : space;
+    return space?.room ? { ...space, room: { ...space.room, bytes: this.#capacityAt(self) } } : space;
   }
   get segmentBytes(): number {
     return this.#reports.get(this.#node.self)?.space?.room?.segmentBytes ?? 0;
@@ -49,10 +49,10 @@ export class ClusterRoom {
   /** The leader must be among the majority, because it appends nothing while its own disk refuses a write. */
   get bytes(): number {
     const { self, configuration } = this.#node;
-    const atMajority = configuration.reached(({ id }) => this.#roomAt(id));
-    return Math.min(atMajority, this.#roomAt(self));
+    const atMajority = configuration.reached(({ id }) => this.#capacityAt(id));
+    return Math.min(atMajority, this.#capacityAt(self));
   }
-  #roomAt(id: NodeId): number {
+  #capacityAt(id: NodeId): number {
     const report = this.#reports.get(id);
     if (!report) return 0;
     const { space, writtenBytes } = report;
@@ -75,7 +75,7 @@ export class ClusterRoom {
   /** Whether the disk of any voter could fill up before retention has looked twice more. */
   get isShort(): boolean {
     const wanted = this.reserve + 2 * this.segmentBytes + (this.own?.log ?? 0) / 8;
-    return this.#node.configuration.ids.some((id) => this.#reports.has(id) && this.#roomAt(id) < wanted);
+    return this.#node.configuration.ids.some((id) => this.#reports.has(id) && this.#capacityAt(id) < wanted);
   }
 
   /** The free space to add, so that a step of this size fits, and so do all later ones. The log can use only whole segments. */

@@ -63,7 +63,7 @@ export class Core {
    * without `foundersFormat` takes the format that its folder is already bound to, because an older release may have run there.
    */
   maxInitialFormat: number;
-  #toldConfiguration: Configuration;
+  #announcedConfiguration: Configuration;
   damaged: boolean;
   readonly room: ClusterRoom;
   /** Too few voters have disk space to commit a write. */
@@ -78,7 +78,7 @@ export class Core {
   /** The slowest write since the last report, or null if none has finished. */
   #fsyncMsMax: number | null = null;
   #droppedBefore: Index = 1;
-  #heardStart: Index = 1;
+  #knownStart: Index = 1;
   /** When this node learned that the newest committed configuration was committed. */
   #datedAt: number;
   #reported: Position | null = null;
@@ -108,7 +108,7 @@ export class Core {
     this.scope = scope;
     this.room = new ClusterRoom(this);
     this.notedCommit = log.commit;
-    this.#toldConfiguration = log.configurations.newest;
+    this.#announcedConfiguration = log.configurations.newest;
   }
 
   get configuration(): Configuration {
@@ -164,8 +164,8 @@ export class Core {
   /** Announces a new configuration. It takes effect as soon as it is in the log, without waiting for its commit (R26). */
   tellConfiguration(): void {
     const { configuration } = this;
-    if (configuration === this.#toldConfiguration) return;
-    this.#toldConfiguration = configuration;
+    if (configuration === this.#announcedConfiguration) return;
+    this.#announcedConfiguration = configuration;
     for (const name of ['election', 'formation', 'directory'] as const)
       tell(this.scope, name, { type: 'configuration.changed', configuration });
   }
@@ -302,9 +302,9 @@ export class Core {
    * Records the log's start as reported by a leader (R35). That start is committed, so it holds under any later leader. A node
    * with a full disk must learn it this way, because it has no space for the entry that announces it.
    */
-  hearStart(index: Index): void {
-    if (index <= this.#heardStart) return;
-    this.#heardStart = index;
+  noteStart(index: Index): void {
+    if (index <= this.#knownStart) return;
+    this.#knownStart = index;
     tell(this.scope, 'writer', { type: 'start.heard', index });
   }
   /**
@@ -315,7 +315,7 @@ export class Core {
   #dropOld(sendingFrom: Index): void {
     const { commit, last } = this.log;
     const { index: start } = this.start;
-    this.hearStart(start);
+    this.noteStart(start);
     const spared = Math.ceil(start - (last.index - start) * sparedShare);
     const before = Math.min(start, Math.max(sendingFrom, spared));
     if (before <= this.#droppedBefore) return;

@@ -38,7 +38,7 @@ export class Follower extends Role {
   #acknowledged: Index = 0;
   #leaderCommit: Index = 0;
   /** The newest read round seen from this leader. This node confirms it in its pings (PROTOCOL §6). */
-  #heardRound = 0;
+  #receivedRound = 0;
   /** The leader's last index when we first got its ping. A damaged node is repaired once its log matches that far (R-D3). */
   #healsAt: Index | null = null;
   #healing = false;
@@ -79,7 +79,7 @@ export class Follower extends Role {
       // In these two cases a follower confirms its leader's epoch (R6a), which a damaged node must not do.
       case 'ping.fill':
         if (core.damaged) break;
-        return this.sendPing({ ...event.ping, confirmEpoch: epoch, confirmRound: this.#heardRound });
+        return this.sendPing({ ...event.ping, confirmEpoch: epoch, confirmRound: this.#receivedRound });
       case 'readIndex.wanted':
         if (core.damaged || event.leader !== leader) break;
         return core.send(leader, { kind: 'readIndex', nonce: event.nonce, epoch });
@@ -112,8 +112,8 @@ export class Follower extends Role {
       core.send(peer, { kind: 'reject', epoch: this.epoch, hint: log.hintBelow(frame.previous) });
       return;
     }
-    this.#heardRound = Math.max(this.#heardRound, frame.readRound);
-    this.#hearCommit(frame.commit);
+    this.#receivedRound = Math.max(this.#receivedRound, frame.readRound);
+    this.#noteCommit(frame.commit);
     if (frame.batch && !this.#keepOrWrite(frame, peer)) return;
     const match = frame.batch ? frame.batch.endIndex : frame.previous.index;
     if (!frame.quiet) this.#waiting.push({ ticket: core.lastTicket, match, readRound: frame.readRound });
@@ -169,15 +169,15 @@ export class Follower extends Role {
 
   /** A ping from the leader carries the same information as an empty APPEND, but without the log consistency check. */
   pinged(ping: Ping): void {
-    this.#heardRound = Math.max(this.#heardRound, ping.readRound);
-    this.#hearCommit(ping.commit);
+    this.#receivedRound = Math.max(this.#receivedRound, ping.readRound);
+    this.#noteCommit(ping.commit);
     this.#healsAt ??= ping.position.index;
     this.#note(ping.commit > this.core.log.last.index);
     this.#advance();
   }
 
   /** Notes the leader's commit index. What was committed while this node was away is a backlog, not throughput. */
-  #hearCommit(commit: Index): void {
+  #noteCommit(commit: Index): void {
     const { clock, log, scope } = this.core;
     const now = clock.now();
     if (now - this.#heardAt > awayMs) this.#returnedAt = now;

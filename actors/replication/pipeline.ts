@@ -71,7 +71,7 @@ export class Pipeline {
         if (event.hasLeader && role.kind !== 'halted' && !core.diskFull) core.applier.tick(event.intervalMs);
         break;
       case 'ping.noted':
-        core.hearStart(event.ping.start);
+        core.noteStart(event.ping.start);
         core.room.note(event.peer, event.ping.space);
         break;
       case 'peer.connected':

@@ -78,7 +78,7 @@ export class StagedFolder {
     this.#open.clear();
   }
 
-  /** Closes all files. They may be sparse, so the rest of each new one is written first: a node relies on having that room. */
+  /** Closes all files. They may be sparse, so the rest of each new one is written first: a node relies on having that space. */
   *allocateAndClose(): Task {
     yield* this.#settle();
     for (const [file, writtenTo] of this.#open)

@@ -331,9 +331,9 @@ export type CommitAdvanced = {
 // -------------------------------------------------------------------------------------------------- store, writer
 
 export type StoreEvent =
-  /** Room is getting short, so the next measurement should come soon. */
+  /** Free space is getting short, so the next measurement should come soon. */
   | { readonly type: 'room.low' }
-  /** The log has grown since the last measurement, or is waiting for room. */
+  /** The log has grown since the last measurement, or is waiting for free space. */
   | { readonly type: 'room.needed' }
   /** The writer reports that the disk has run out of space, or that it has space again. */
   | { readonly type: 'disk.filled' }

@@ -1,6 +1,6 @@
 /**
- * Wraps the disk port, and times every read and write of the node. The election judges the disk by these times (R100, R110), so it also
- * hears of a read that nobody else is waiting for. It sets no timer.
+ * Wraps the disk port, and times every read and write of the node. The election judges the disk by these times (R100, R110), so it is
+ * also notified of a read that nobody else is waiting for. It sets no timer.
  */
 import type { Clock, Disk, DiskCallback, DiskFile } from '../ports.ts';
 

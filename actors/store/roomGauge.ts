@@ -1,5 +1,5 @@
 /**
- * Tells how much the log can still grow on this disk, and whether that is less than the reserve (R38).
+ * Estimates how much the log can still grow on this disk, and whether that is less than the reserve (R38).
  *
  * The free space is measured only now and then. In between, the gauge subtracts the segments that the log has created since.
  */
@@ -50,7 +50,7 @@ export class RoomGauge {
     const { unusedBytes, createdBytes } = this.#segments;
     return unusedBytes + Math.max(0, this.#maxCreatedBytes - createdBytes);
   }
-  /** This flushes the table's cache, which is too slow for every write on a disk with plenty of room. */
+  /** This flushes the table's cache, which is too slow for every write on a disk with plenty of free space. */
   #updateReserve(): void {
     this.#reserve = Math.ceil(reserveOf(this.table, this.#segments.segmentBytes));
   }

@@ -188,7 +188,7 @@ function recoverLog(
         keys.knownFrom = first;
       },
       onBeginning: () => {
-        // Later segments are still taken from their summaries, so both tables must remember what they are not told.
+        // Later segments are still taken from their summaries, so both tables must remember what is not passed to them.
         keys = new KeyTable(input.keyMemory, seed, keys.floor);
         violations.length = 0;
         keyed.length = 0;

@@ -3,7 +3,7 @@
  *
  *   idle --a request-> busy --done--> the next one, or idle --quiet for a while--> a marker
  *                      |  ^
- *          no room     v  |  some time later
+ *          no space    v  |  some time later
  *                    refusing
  *
  * Group commit: everything that arrives during a write goes into the next one, and batches that a peer sent together are written
@@ -13,10 +13,10 @@
  * - After a failed write or fsync, nothing more is written and the node stops (R-D2). The page cache may have dropped data that
  *   a retry would report as written.
  * - A full disk is not a failure: pending writes are retried, and the store announces the condition. It does so early, while the
- *   last segment still has room for batches in flight and for a new leader's barrier (no-op entry). With streams, it also
- *   leaves a reserve for the trim that makes room again (R38).
- * - Files before the agreed start are deleted as soon as the log says so. A full disk may have no room for the entries that say
- *   so. It then trusts the start in the leader's pings, up to its own commit index (R35). That frees room to continue the log or
+ *   last segment still has space for batches in flight and for a new leader's barrier (no-op entry). With streams, it also
+ *   leaves a reserve for the trim that frees space again (R38).
+ * - Files before the agreed start are deleted as soon as the log says so. A full disk may have no space for the entries that say
+ *   so. It then trusts the start in the leader's pings, up to its own commit index (R35). That frees space to continue the log or
  *   to replace it.
  */
 
@@ -65,12 +65,12 @@ export class Writer {
   #isRefused = false;
   #isFull = false;
   #isFinishing = false;
-  /** Whether the store has heard of a need for room since its last measurement. */
-  #hasToldNeed = false;
+  /** Whether the store has been notified of a need for space since its last measurement. */
+  #hasReportedNeed = false;
   /** The files before this index are waiting to be deleted (R35). 0 if there are none. */
   #dropBefore = 0;
-  /** `#heardStart` is the log start that a leader announced. The files before `#droppedBefore` have been deleted. */
-  #heardStart = 0;
+  /** `#announcedStart` is the log start that a leader announced. The files before `#droppedBefore` have been deleted. */
+  #announcedStart = 0;
   #droppedBefore = 0;
   /** A leader may commit before its own disk has the entries. These reads are waiting for that disk. */
   readonly #earlyReads: StreamRead[] = [];
@@ -138,7 +138,7 @@ export class Writer {
         queue.commit = Math.max(queue.commit, event.commit);
         return this.#dropUpTo(event.before);
       case 'start.heard':
-        this.#heardStart = event.index;
+        this.#announcedStart = event.index;
         return;
       case 'segment.close':
         return queue.segments.closeAfter(event.after, event.freeBytes);
@@ -177,14 +177,14 @@ export class Writer {
         this.#isRefused = false;
         this.#extent.noteWrite(event.ms);
         this.#tellNeed();
-        this.#noteRoom();
+        this.#checkFullness();
         tell(this.#scope, 'pipeline', { type: 'log.persisted', ticket: event.ticket, ms: event.ms });
         tell(this.#scope, 'metrics', { type: 'fsync.measured', ms: event.ms });
         for (const read of this.#earlyReads.splice(0)) this.#readStream(read);
         return this.#goOn();
       case 'group.refused':
         this.#isRefused = true;
-        this.#noteRoom();
+        this.#checkFullness();
         if (this.#isFinishing) return this.#giveUp();
         this.#state = 'refusing';
         return;
@@ -199,12 +199,12 @@ export class Writer {
       case 'end.saved':
         return this.#finish();
       case 'room.changed':
-        return this.#noteRoom();
+        return this.#checkFullness();
       case 'retry.due':
-        this.#dropHeard();
+        this.#dropToAnnouncedStart();
         if (this.#state === 'refusing') this.#write();
         else queue.segments.seekRoom();
-        return this.#noteRoom();
+        return this.#checkFullness();
       case 'group.due':
         return this.#next();
       case 'quiet.due':
@@ -213,17 +213,17 @@ export class Writer {
   }
 
   #noteSpace(free: number): void {
-    this.#hasToldNeed = false;
+    this.#hasReportedNeed = false;
     this.#gauge?.measured(free);
     const room = this.#gauge?.room;
     this.#input.images?.noteSpace(free, room?.reserve ?? 0);
     tell(this.#scope, 'pipeline', { type: 'space.measured', space: { log: this.bytes, free, ...(room && { room }) } });
-    this.#noteRoom();
+    this.#checkFullness();
   }
 
   #tellNeed(): void {
-    if (!this.#hasToldNeed) tell(this.#scope, 'store', { type: 'room.needed' });
-    this.#hasToldNeed = true;
+    if (!this.#hasReportedNeed) tell(this.#scope, 'store', { type: 'room.needed' });
+    this.#hasReportedNeed = true;
   }
 
   #reportTable(report: TableReport): void {
@@ -233,8 +233,8 @@ export class Writer {
     this.#input.images?.report(report, mayWrite ? { clusterId, incarnation, boot } : null);
   }
 
-  /** Tells the store when the disk becomes full or has room again. Keeps retrying while it is full. */
-  #noteRoom(): void {
+  /** Notifies the store when the disk becomes full or has space again. Keeps retrying while it is full. */
+  #checkFullness(): void {
     if (this.#state === 'finished') return;
     const isFull = this.#isRefused || !this.#input.queue.segments.hasRoom || !!this.#gauge?.isFull(this.#isFull);
     if (this.#gauge?.isLow) tell(this.#scope, 'store', { type: 'room.low' });
@@ -330,9 +330,9 @@ export class Writer {
     else this.#next();
   }
   /** On a full disk, deletes files up to the start that the leader announced, as far as this node has committed (R35). */
-  #dropHeard(): void {
+  #dropToAnnouncedStart(): void {
     const { commit, segments } = this.#input.queue;
-    const before = Math.min(this.#heardStart, commit + 1, segments.last.index + 1);
+    const before = Math.min(this.#announcedStart, commit + 1, segments.last.index + 1);
     if (before > this.#droppedBefore) this.#dropUpTo(before);
   }
 

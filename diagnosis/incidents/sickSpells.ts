@@ -3,7 +3,7 @@
  *
  * Every node records the verdict on every node, because a sick node may be unable to. Records that overlap make one spell.
  */
-import { restMsAfter } from '../../actors/protocol/election/fitness.ts';
+import { cooldownMsAfter } from '../../actors/protocol/election/fitness.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { sicknesses } from '../cluster/sickness.ts';
 import { overlap, type Span, votersAt } from './leaderTerms.ts';
@@ -17,7 +17,7 @@ export interface SickSpell extends Span {
 /** The nodes learn of a verdict within this time of each other. */
 const spreadMs = 1000;
 /** A node counts as unsteady for at most this long after a failure. If it stays down, no later verdict records the end. */
-const unsteadyMs = restMsAfter(2, Number.POSITIVE_INFINITY);
+const unsteadyMs = cooldownMsAfter(2, Number.POSITIVE_INFINITY);
 
 const found = new WeakMap<readonly NodePast[], readonly SickSpell[]>();
 

@@ -15,7 +15,7 @@ import { StateReader } from '../../actors/observer/stateReader.ts';
 import type { Disk, FailpointName, LeaseHolders, LogFields, Past } from '../../actors/ports.ts';
 import type { ArchiveSizes } from '../../actors/protocol/archive/sizes.ts';
 import type { KeyMemory } from '../../actors/protocol/dedup/keyTable.ts';
-import { maxRestMs } from '../../actors/protocol/election/fitness.ts';
+import { maxCooldownMs } from '../../actors/protocol/election/fitness.ts';
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
@@ -638,7 +638,7 @@ export class SimulatedCluster {
     if (!this.runUntil(leads, ms) && wanted !== undefined && this.isUp(wanted)) {
       const rests = (): boolean => this.isUp(wanted) && this.node(wanted).facade.status().fitness.state !== 'fit';
       const hadToRest = rests();
-      for (let restedMs = 0; restedMs < maxRestMs && rests() && !leads(); restedMs += 1000) this.run(1000);
+      for (let restedMs = 0; restedMs < maxCooldownMs && rests() && !leads(); restedMs += 1000) this.run(1000);
       if (hadToRest) this.runUntil(leads, ms);
     }
     return this.leader;

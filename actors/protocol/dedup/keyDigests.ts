@@ -8,7 +8,7 @@
  *
  * Until the first lookup, marks are only appended and not hashed into place, so that startup can load millions of them quickly.
  *
- * Marks at or below the floor count as forgotten. They stay until the shard runs out of room and is rehashed, which is quick
+ * Marks at or below the floor count as forgotten. They stay until the shard runs out of capacity and is rehashed, which is quick
  * because a shard is small.
  */
 import type { Index } from '../epoch.ts';
@@ -16,16 +16,16 @@ import type { Index } from '../epoch.ts';
 const words = 4;
 const fewestSlots = 8;
 const halfIndex = 2 ** 32;
-/** The load factor that triggers a rehash. The rehash doubles the table if the live marks exceed `roomy`. */
+/** The load factor that triggers a rehash. The rehash doubles the table if the live marks exceed `growthLoad`. */
 const fullest = 0.75;
-const roomy = 0.72;
+const growthLoad = 0.72;
 
 export class KeyDigests {
   #slots: Uint32Array;
   #taken = 0;
   #isAppendOnly = true;
 
-  /** Reserves room for `expected` marks. */
+  /** Reserves capacity for `expected` marks. */
   constructor(expected = 0) {
     let slots = fewestSlots;
     while (slots * fullest < expected) slots *= 2;
@@ -70,7 +70,7 @@ export class KeyDigests {
       ((old[at + 2] as number) >>> 16) * halfIndex + (old[at + 3] as number) > floor;
     let live = 0;
     for (let at = 0; at < old.length; at += words) if (lives(at)) live++;
-    this.#slots = new Uint32Array(live > (old.length / words) * roomy ? old.length * 2 : old.length);
+    this.#slots = new Uint32Array(live > (old.length / words) * growthLoad ? old.length * 2 : old.length);
     this.#taken = 0;
     this.#isAppendOnly = asRow;
     for (let at = 0; at < old.length; at += words)

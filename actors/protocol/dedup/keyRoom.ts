@@ -5,7 +5,7 @@
  * Whenever a leader accepts a key, at most `burst + t * perMs` marks were added in the last t milliseconds, so the marks of the
  * last `lastMs` always fit into the table. This holds across leader changes and restarts, and relies only on the rate of the
  * leader's own clock. Marks that other leaders appended count from when this node learned of them, and those found at startup
- * count as brand new. A new leader therefore never overestimates the remaining room.
+ * count as brand new. A new leader therefore never overestimates the remaining capacity.
  */
 import type { KeyMemory } from './keyTable.ts';
 
@@ -35,7 +35,7 @@ export class KeyRateLimiter {
     this.#at = now;
   }
 
-  /** Whether there is room for one more mark in addition to the `uncommitted` ones. */
+  /** Whether there is capacity for one more mark in addition to the `uncommitted` ones. */
   isLeft(uncommitted: number, now: number): boolean {
     return this.#levelAt(now) + uncommitted + 1 <= this.#burst;
   }

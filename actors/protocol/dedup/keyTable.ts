@@ -37,7 +37,7 @@ interface Volume {
   end: LogPlace;
 }
 /** Says that the checkpoint at `entry` holds the keys of the batches whose base index is in `from`..`to`. */
-interface Told {
+interface CheckpointedRange {
   readonly from: Index;
   readonly to: Index;
   readonly entry: Index;
@@ -53,7 +53,7 @@ export class KeyTable {
   #volumes: Volume[] = [];
   /** The table has seen every batch from this index on. */
   knownFrom: Index = 1;
-  #told: readonly Told[] = [];
+  #checkpointed: readonly CheckpointedRange[] = [];
   /** A cache, because a leader needs a batch's marks twice: when it appends the batch and when it commits it. */
   readonly #marks = new WeakMap<Batch, BatchMarks>();
   floor: LogPlace;
@@ -63,7 +63,7 @@ export class KeyTable {
 
   /**
    * To rebuild a table, pass its `floor` and then add everything after that floor. `expected` is the number of marks to reserve
-   * room for.
+   * capacity for.
    */
   constructor(memory: KeyMemory, seed: HashSeed = [0, 0], floor: LogPlace = { index: 0, lamport: 0 }, expected = 0) {
     this.floor = floor;
@@ -78,7 +78,7 @@ export class KeyTable {
   }
 
   get isEmpty(): boolean {
-    return this.#volumes.length === 0 && this.#told.length === 0;
+    return this.#volumes.length === 0 && this.#checkpointed.length === 0;
   }
 
   /** The base index of the batch that holds the key's write, or 0 if the key is unknown. */
@@ -99,19 +99,19 @@ export class KeyTable {
 
   /** The index of the checkpoint that holds the keys of this batch, or `batch` itself if no checkpoint does. */
   placeOf(batch: Index): Index {
-    return this.#told.findLast(({ from, to }) => from <= batch && batch <= to)?.entry ?? batch;
+    return this.#checkpointed.findLast(({ from, to }) => from <= batch && batch <= to)?.entry ?? batch;
   }
 
   /** Whether any known key is still looked up through this `keys` entry. */
   needs(entry: Index): boolean {
-    return this.#told.some((told) => told.entry === entry && told.to > this.floor.index);
+    return this.#checkpointed.some((range) => range.entry === entry && range.to > this.floor.index);
   }
 
   /** Clears the table for a log that now starts at index `first`. */
   beginAnew(first: Index): void {
     this.#parts = Array(parts);
     this.#volumes = [];
-    this.#told = [];
+    this.#checkpointed = [];
     this.knownFrom = first;
     this.floor = { index: 0, lamport: 0 };
   }
@@ -161,15 +161,17 @@ export class KeyTable {
     let count = 0;
     const from = batches[0]?.baseIndex ?? 0;
     const to = batches.at(-1)?.baseIndex ?? 0;
-    const earlier = this.#told.filter((told) => told.from <= to && told.to >= from);
+    const earlier = this.#checkpointed.filter((range) => range.from <= to && range.to >= from);
     for (const { baseIndex, words } of batches) {
       const isKnown = baseIndex >= this.knownFrom || baseIndex <= this.floor.index;
-      if (isKnown || earlier.some((told) => told.from <= baseIndex && baseIndex <= told.to)) continue;
+      if (isKnown || earlier.some((range) => range.from <= baseIndex && baseIndex <= range.to)) continue;
       this.#put(words, baseIndex);
       count += words.length / wordsOfMark;
     }
-    const kept = this.#told.filter((told) => told.to > this.floor.index && (told.from < from || told.to > to));
-    this.#told = batches.length > 0 ? [...kept, { from, to, entry }] : kept;
+    const kept = this.#checkpointed.filter(
+      (range) => range.to > this.floor.index && (range.from < from || range.to > to),
+    );
+    this.#checkpointed = batches.length > 0 ? [...kept, { from, to, entry }] : kept;
     if (!memory) return count;
     this.firstEpoch = memory.firstEpoch;
     // During replay, the floor may already be past that of the checkpoint.
@@ -213,13 +215,15 @@ export class KeyTable {
       endLamport,
       count: words.length / wordsOfMark,
       words,
-      ...(told && { told: { memory: told.memory, batches: told.batches.map((one) => this.#wordsToldOf(one)) } }),
+      ...(told && {
+        told: { memory: told.memory, batches: told.batches.map((one) => this.#checkpointedWordsOf(one)) },
+      }),
     };
     this.#marks.set(batch, marks);
     return marks;
   }
 
-  #wordsToldOf({ baseIndex, writes }: CheckpointedBatch): Pick<BatchMarks, 'baseIndex' | 'words'> {
+  #checkpointedWordsOf({ baseIndex, writes }: CheckpointedBatch): Pick<BatchMarks, 'baseIndex' | 'words'> {
     return { baseIndex, words: this.#wordsOf(keysOf(writes)) };
   }
   #wordsOf(keys: readonly Keys[]): Uint32Array {

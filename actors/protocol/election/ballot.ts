@@ -4,7 +4,7 @@
  * this node may run for leader.
  *
  * - `promised` never decreases (R1).
- * - While this voter hears a leader, it votes only for that leader or for the target of its leadership transfer (R12, R17).
+ * - While this voter hears from a leader, it votes only for that leader or for the target of its leadership transfer (R12, R17).
  */
 
 import { type Epoch, type NodeId, nextEpoch, ownerOf, type Position } from '../epoch.ts';
@@ -239,7 +239,7 @@ export class Ballot {
   /**
    * Records that data is arriving from the peer while its pings are queued behind that data. This proves that the link works in
    * both directions, because a stream continues only while its acknowledgements get back. If the peer is the leader and has not
-   * resigned, this also counts as hearing the leader (R12).
+   * resigned, this also counts as hearing from the leader (R12).
    */
   receiving(peer: NodeId, now: number): void {
     this.table.receiving(peer, now);
@@ -289,7 +289,7 @@ export class Ballot {
     return canWin && isDue && this.quorumConnected(now) && this.#isTimed;
   }
 
-  /** Answers a pre-vote: refuses while a leader is heard (R12) or to run instead (R14). Compares no epochs and no logs (R13). */
+  /** Answers a pre-vote: refuses while a leader is alive (R12) or to run instead (R14). Compares no epochs and no logs (R13). */
   judgeProbe(from: NodeId, standing: Standing, now: number): 'ok' | ProbeNo['reason'] {
     if (!this.mayVote) return 'abstain';
     if (standing.leads || (this.leaderAlive(now) && this.leader?.id !== from)) return 'leader';
@@ -372,14 +372,14 @@ export class Ballot {
   }
   /**
    * Runs at a leader's heartbeats, and counts a failure against each follower that has lost its connection (R100). A short silence
-   * is common on a busy machine, so it counts only against a node that is still resting.
+   * is common on a busy machine, so it counts only against a node that is still cooling down.
    */
   noteDropouts(now: number): void {
     if (this.inGrace(now)) return;
     const { table } = this;
     const { lapses } = this.checkup;
     for (const peer of table.takeDropouts(now, this.timing.suspectMs)) {
-      const hasFailed = table.isDisconnected(peer) || lapses.isResting(peer, now);
+      const hasFailed = table.isDisconnected(peer) || lapses.isCoolingDown(peer, now);
       if (hasFailed && !table.isLeaving(peer) && this.quorumConnected(now)) lapses.noteFailure(peer, now);
     }
   }

@@ -167,8 +167,8 @@ export class Checkup {
   /** A voter that reports no write time counts as quick. */
   #othersDisks(now: number): DiskReading[] {
     const table = this.#table;
-    const heard = table.voters.filter((id) => table.up(id, now, reportMs));
-    return heard.map((id) => ({ id, writeMs: this.vitalsOf(id, now)?.writeMs ?? 0 }));
+    const reporting = table.voters.filter((id) => table.up(id, now, reportMs));
+    return reporting.map((id) => ({ id, writeMs: this.vitalsOf(id, now)?.writeMs ?? 0 }));
   }
 
   /** Only a median tells slow disks from one slow write, so a node needs its own as evidence. A disk that hangs is reported as that. */

@@ -19,7 +19,7 @@ export interface SlowDisks {
   readonly writeMs: number;
 }
 
-/** The ordinary timeouts leave room for writes that are quicker than this. */
+/** The ordinary timeouts allow for writes that are quicker than this. */
 const noticedFromMs = 200;
 /** A disk that takes longer than this is not waited for. */
 const paceMsMax = 5000;
@@ -34,7 +34,7 @@ export function reportedWriteMs({ medianMs, lastMs, waitingMs }: WriteTimes): nu
   return newestMs < noticedFromMs ? medianMs : Math.max(newestMs, medianMs ?? 0);
 }
 
-/** It is 0 for quick disks, and if no majority is heard. */
+/** It is 0 for quick disks, and if no majority has been heard from. */
 export function paceOf(disks: readonly DiskReading[], decides: Decides): number {
   const sorted = [...disks].sort((a, b) => a.writeMs - b.writeMs);
   const last = sorted.find(({ writeMs }) =>

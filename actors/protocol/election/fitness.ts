@@ -1,7 +1,7 @@
 /**
  * Decides whether a node is fit to lead (R100). Fitness only orders the candidates, and never decides what is committed. Pure.
  *
- *   fit --a symptom, or repeated failures--> sick --they are over--> recovering --it has rested--> fit
+ *   fit --a symptom, or repeated failures--> sick --they are over--> recovering --it has cooled down--> fit
  *
  * A disk is slow if the median of its writes in the last 5 s exceeds both 100 ms and five times that of the other voters. It hangs
  * if a read or write has waited for 2 s or, if its finished writes were slow, for five times the pace (R110).
@@ -59,8 +59,8 @@ export interface Signs extends WriteTimes {
 const slowFromMs = 100;
 export const hungFromMs = 2000;
 const timesOthers = 5;
-const firstRestMs = 30_000;
-export const maxRestMs = 3_600_000;
+const firstCooldownMs = 30_000;
+export const maxCooldownMs = 3_600_000;
 
 /** A symptom that the node already has ends only at half its threshold, so that it does not come and go. */
 export function symptomIn(signs: Signs, had: Symptom | null): Symptom | null {
@@ -80,18 +80,20 @@ export function symptomIn(signs: Signs, had: Symptom | null): Symptom | null {
   return isSlow ? { cause: 'slowDisk', ms: writeMs, othersMs } : null;
 }
 
-/** One failure costs no rest. The second costs half a minute, or less if `stableMs` is short, and each further one doubles that. */
-export const restMsAfter = (failures: number, stableMs: number): number =>
-  failures < 2 ? 0 : Math.min(maxRestMs, Math.min(firstRestMs, 15 * stableMs) * 2 ** Math.min(failures - 2, 30));
+/** One failure costs no cooldown. The second costs half a minute, or less if `stableMs` is short, and each further one doubles that. */
+export const cooldownMsAfter = (failures: number, stableMs: number): number =>
+  failures < 2
+    ? 0
+    : Math.min(maxCooldownMs, Math.min(firstCooldownMs, 15 * stableMs) * 2 ** Math.min(failures - 2, 30));
 
 /** The one verdict that the election, the clients and all tools use. */
 export function fitnessOf(symptom: Symptom | null, lapse: Lapse | null, stableMs: number): Fitness {
   if (symptom) return { state: 'sick', ...symptom };
   if (!lapse) return fit;
   const { count, cause, agoMs } = lapse;
-  const restMs = restMsAfter(count, stableMs) - agoMs;
+  const restMs = cooldownMsAfter(count, stableMs) - agoMs;
   if (restMs <= 0) return fit;
-  const isFailing = cause === 'unsteady' && agoMs < restMsAfter(2, stableMs);
+  const isFailing = cause === 'unsteady' && agoMs < cooldownMsAfter(2, stableMs);
   return isFailing ? { state: 'sick', cause, failures: count, agoMs } : { state: 'recovering', cause, restMs };
 }
 

@@ -8,7 +8,7 @@
  */
 import type { NodeId } from '../epoch.ts';
 import { maxLapses, type NodeLapse } from '../formats/vitals.ts';
-import { type Cause, type Lapse, restMsAfter } from './fitness.ts';
+import { type Cause, cooldownMsAfter, type Lapse } from './fitness.ts';
 
 /** A node that has been fit for this long begins with a clean record. */
 const forgetMs = 600_000;
@@ -31,9 +31,9 @@ export class Lapses {
     this.#last.delete(id);
     return null;
   }
-  isResting(id: NodeId, now: number): boolean {
+  isCoolingDown(id: NodeId, now: number): boolean {
     const lapse = this.of(id, now);
-    return lapse !== null && lapse.agoMs < restMsAfter(lapse.count, this.#stableMs);
+    return lapse !== null && lapse.agoMs < cooldownMsAfter(lapse.count, this.#stableMs);
   }
   all(now: number): NodeLapse[] {
     const lapses: NodeLapse[] = [];
@@ -50,7 +50,7 @@ export class Lapses {
     if (last && last.agoMs < this.#stableMs) return;
     this.#last.set(id, { count: (last?.count ?? 0) + 1, cause: 'unsteady', at: now });
   }
-  /** The node's symptom is over. Even the first one costs a rest. */
+  /** The node's symptom is over. Even the first one costs a cooldown. */
   noteRecovery(id: NodeId, cause: Cause, now: number): void {
     this.#last.set(id, { count: Math.max(2, (this.of(id, now)?.count ?? 0) + 1), cause, at: now });
   }
@@ -62,6 +62,6 @@ export class Lapses {
   }
 
   #leftMsOf({ count, agoMs }: Lapse): number {
-    return restMsAfter(count, this.#stableMs) + forgetMs - agoMs;
+    return cooldownMsAfter(count, this.#stableMs) + forgetMs - agoMs;
   }
 }

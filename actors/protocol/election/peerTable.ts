@@ -140,7 +140,7 @@ export class PeerTable {
     return this.#peers.get(peer)?.upSince ?? Number.POSITIVE_INFINITY;
   }
 
-  /** The peers that were heard at the last call, and have fallen silent or closed their connections since. */
+  /** The peers that were responsive at the last call, and have fallen silent or closed their connections since. */
   takeDropouts(now: number, withinMs: number): NodeId[] {
     const dropouts: NodeId[] = [];
     for (const [peer, { heardAt }] of this.#peers)
@@ -183,8 +183,8 @@ export class PeerTable {
   lacksRoom(isFull: boolean, now: number, withinMs: number): boolean {
     const isThere = (id: NodeId): boolean =>
       id === this.self || now - (this.#peers.get(id)?.thereAt ?? Number.NEGATIVE_INFINITY) <= withinMs;
-    const hasRoom = (id: NodeId): boolean => (id === this.self ? !isFull : !this.isFull(id));
-    return this.decides(isThere) && !this.decides((id) => isThere(id) && hasRoom(id));
+    const hasSpace = (id: NodeId): boolean => (id === this.self ? !isFull : !this.isFull(id));
+    return this.decides(isThere) && !this.decides((id) => isThere(id) && hasSpace(id));
   }
 
   /** Compares by priority, then by id. */

@@ -40,12 +40,12 @@ export class Schedule {
 
   constructor(voter: VoterState, now: number) {
     this.#voter = voter;
-    // Wait TS after booting: before it crashed, this node may have heard a leader that relies on it not to vote (R21).
+    // Wait TS after booting: before it crashed, this node may have heard from a leader that relies on it not to vote (R21).
     this.noLeaderSince = now + voter.timing.suspectMs;
     this.nextTryAt = this.noLeaderSince;
   }
 
-  /** Restarts the boot grace period when the cluster is formed, or the first node to hear the news would always win. */
+  /** Restarts the boot grace period when the cluster is formed, or the first node to be notified would always win. */
   noteFormed(now: number): void {
     this.#isFirst = true;
     this.noLeaderSince = now + this.#voter.timing.suspectMs;
@@ -96,7 +96,7 @@ export class Schedule {
       ({ position, configuration }) => comparePositions(position, own) > 0 && !configuration.hasVoter(self, disk),
     );
   }
-  /** A voter refused because it still hears a leader (R14). Backs off exponentially, up to TS. */
+  /** A voter refused because it still hears from a leader (R14). Backs off exponentially, up to TS. */
   retryAfterRefusal(now: number, random: number): void {
     const { suspectMs, staggerMs } = this.#voter.timing;
     this.#backoffMs = Math.min(suspectMs, Math.max(staggerMs / 4, this.#backoffMs * 2));

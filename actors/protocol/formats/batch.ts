@@ -37,7 +37,7 @@ function versionOf(content: Configuration | CheckpointEntry): number {
   return hasRuns(content) ? formatOfRuns : extentVersion;
 }
 export const batchHeaderBytes = 52;
-/** A client request is at most 4 MiB. This leaves room for one such request plus the writes that arrived with it. */
+/** A client request is at most 4 MiB. This leaves space for one such request plus the writes that arrived with it. */
 export const maxBatchBytes = 8 * 1024 * 1024;
 
 const batchTypes = ['data', 'barrier', 'config', 'keys', 'streams'] as const;

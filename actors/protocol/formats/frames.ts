@@ -11,7 +11,7 @@ import type { EncodedWrite } from './write.ts';
 export const protocolVersion = 1;
 /** Whether a connection carries only the frames and fields of release 0.1.0 (R39). Its version is 1 then, and 6 otherwise. */
 export const isLegacy = ({ version }: { readonly version: number }): boolean => version === 1;
-/** The largest frame: one batch plus room for the fields before it. */
+/** The largest frame: one batch plus space for the fields before it. */
 export const maxFrameBytes = maxBatchBytes + 4096;
 /** The maximum number of writes in one FORWARD. */
 export const maxForwarded = 20_000;
@@ -118,7 +118,7 @@ export interface DiskSpace {
 export interface Room {
   /** How much the log can grow: the rest of its segments, and the further segments that fit. */
   readonly bytes: number;
-  /** With less room than this, the node refuses new data (R38). */
+  /** With less free space than this, the node refuses new data (R38). */
   readonly reserve: number;
   readonly segmentBytes: number;
 }
@@ -159,7 +159,7 @@ export interface Nack {
   readonly kind: 'nack';
   readonly refused: Epoch;
   readonly seenEpoch: Epoch;
-  /** The epoch of a leader that the sender has heard within TS, otherwise 0. */
+  /** The epoch of a leader that the sender has heard from within TS, otherwise 0. */
   readonly leaderEpoch: Epoch;
 }
 export interface Fetch {

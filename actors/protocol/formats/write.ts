@@ -71,7 +71,7 @@ export function encodeWrite(write: Write): Buffer {
   return out.finish();
 }
 
-/** Encodes all that comes before the contents, and makes room for `count` of those with about this many bytes in all. */
+/** Encodes all that comes before the contents, and reserves space for `count` of those with about this many bytes in all. */
 export function beginWrite(write: Omit<Write, 'contents'>, count: number, bytes: number): ByteWriter {
   const { tag, key, run, producer } = write;
   const ownStream = write.stream !== defaultStream;

@@ -53,9 +53,9 @@ export class Answers {
     else this.#core.send(origin, answer);
   }
   refuseAll(submissions: readonly Submission[], reason: Refusal): void {
-    const heard = submissions.filter(({ origin, write }) => this.isListening(origin, write.tag.boot));
-    for (const origin of originsOf(heard)) {
-      const those = heard.filter((one) => one.origin === origin);
+    const awaited = submissions.filter(({ origin, write }) => this.isListening(origin, write.tag.boot));
+    for (const origin of originsOf(awaited)) {
+      const those = awaited.filter((one) => one.origin === origin);
       this.refuse(origin, those, reason);
     }
   }

@@ -1,7 +1,7 @@
 /**
  * Decides when a running node writes an image of its stream table, and when it deletes one (R79).
  *
- *   due --> take a snapshot --> look at the free space --> measure it --> write it --> delete the previous image --> rest
+ *   due --> take a snapshot --> look at the free space --> measure it --> write it --> delete the previous image --> pause
  *
  * - It encodes one block at a time, so the node never pauses for long. The table goes on changing meanwhile.
  * - It has at most one finished image, and one that is being written.
@@ -35,7 +35,7 @@ export interface ImageKeeperInput {
 const spareSegments = 4;
 /** A new image must also leave this share of the disk free, so that it never causes the warning of a nearly full disk. */
 const minFreeShare = 0.2;
-/** After each image, the keeper rests this many times as long as that took. */
+/** After each image, the keeper pauses this many times as long as that took. */
 const restShare = 3;
 const restAfterFailureMs = 60_000;
 
@@ -129,14 +129,14 @@ export class ImageKeeper {
 
   /**
    * A file's size is fixed when it is created, and keeping the blocks until then would double the table's memory. So they are encoded
-   * twice. Returns the size, or null if the disk has no room for it.
+   * twice. Returns the size, or null if the disk has no space for it.
    */
   *#measure(image: TableImage, attempt: Attempt): Task<number | null> {
     const { disk, clock, sizes, segmentBytes } = this.#input;
     const space = yield* wait<DiskOutcome<{ freeBytes: number; totalBytes: number }>>((done) => disk.space(done));
     if (!space.ok) return null;
     const { freeBytes, totalBytes } = space.value;
-    const room =
+    const availableBytes =
       freeBytes -
       this.#reserve -
       Math.max(2 * spareSegments * segmentBytes, minFreeShare * (Number.isFinite(totalBytes) ? totalBytes : 0));
@@ -144,7 +144,7 @@ export class ImageKeeper {
     for (const block of encodeImage(image, sizes.partBytes)) {
       bytes += blockHeaderBytes + block.length;
       yield* wait((done) => clock.setTimeout(done, 0));
-      if (attempt.isCancelled || bytes > room) return null;
+      if (attempt.isCancelled || bytes > availableBytes) return null;
     }
     return bytes;
   }

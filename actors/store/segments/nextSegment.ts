@@ -10,7 +10,7 @@ export class NextSegment {
   readonly #sizes: SegmentSizes;
   /** Null until the file has been created. */
   file: DiskFile | null = null;
-  /** False while the disk has no room for the file. */
+  /** False while the disk has no space for the file. */
   hasRoom = true;
   /** Called when `hasRoom` changes. */
   onRoomChanged: () => void = () => undefined;
@@ -56,7 +56,7 @@ export class NextSegment {
         this.file = outcome.value;
         this.createdBytes += this.file.bytes;
       }
-      this.#noteRoom(outcome.ok || outcome.error.kind !== 'full');
+      this.#noteSpace(outcome.ok || outcome.error.kind !== 'full');
       waiting?.(outcome.ok ? null : outcome.error);
     };
     const create = (): void =>
@@ -74,7 +74,7 @@ export class NextSegment {
     });
   }
 
-  #noteRoom(hasRoom: boolean): void {
+  #noteSpace(hasRoom: boolean): void {
     if (hasRoom === this.hasRoom) return;
     this.hasRoom = hasRoom;
     this.onRoomChanged();

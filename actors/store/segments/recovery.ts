@@ -123,7 +123,7 @@ export class Recovery {
     this.#replay = replay;
   }
 
-  /** Reads the log and reports the verdict. If the reader does not confirm what it was told, this calls `again` instead. */
+  /** Reads the log and reports the verdict. If the reader does not confirm what it has received, this calls `again` instead. */
   run(done: (outcome: ScanOutcome) => void, again: () => void): void {
     this.#done = done;
     this.#again = again;

@@ -17,7 +17,7 @@ export interface SegmentSizes {
   readonly firstSegmentBytes?: number | undefined;
 }
 
-/** A disk needs room for this many full segments to get a small one. That is more than the reserve of a log that is still small. */
+/** A disk needs space for this many full segments to get a small one. That is more than the reserve of a log that is still small. */
 const minFreeSegments = 8;
 
 /** The size of the smallest segment that holds `bytes`. */

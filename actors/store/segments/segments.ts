@@ -96,7 +96,7 @@ export interface ExtentKeeper {
 const marker: FrameItem = { previous: start, batch: null };
 
 /** The space at the end of a segment that is reserved for markers while the disk is full. */
-const roomForMarkers = 16 * frameBytes(0);
+const spaceForMarkers = 16 * frameBytes(0);
 
 /** A segment is shortened to whole pages, so that the file system need not rewrite one that holds frames. */
 const pageBytes = 4096;
@@ -223,13 +223,13 @@ export class SegmentedLog {
   get unusedBytes(): number {
     return this.#currentFile().bytes - this.#fileEnd + (this.#next.file?.bytes ?? 0);
   }
-  /** False while there is no room for the next segment. */
+  /** False while there is no space for the next segment. */
   get hasRoom(): boolean {
     return this.#next.hasRoom;
   }
   /** Called when `hasRoom` changes. */
-  set onRoomChanged(hear: () => void) {
-    this.#next.onRoomChanged = hear;
+  set onRoomChanged(listener: () => void) {
+    this.#next.onRoomChanged = listener;
   }
   /** The maximum size of one `write` on disk, measured as the sum of `frameBytes(batch.bytes.length)`. */
   get maxGroupBytes(): number {
@@ -364,7 +364,7 @@ export class SegmentedLog {
       const { previous, batch, begins } = item;
       bytes += itemBytes(item);
       if (!batch) continue;
-      if (!this.hasRoom) spare = roomForMarkers;
+      if (!this.hasRoom) spare = spaceForMarkers;
       // A batch may also replace one from the same group. `append` asserts that `previous` is really in the log.
       const lowest = this.#locations.commit + (begins ? 1 : 0);
       invariant(previous.index >= lowest, 'R7', `cannot replace entries after ${previous.index}`);

@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { agreeOnTime } from '../../../actors/protocol/election/agreedTime.ts';
 import { paceOf, reportedWriteMs } from '../../../actors/protocol/election/diskPace.ts';
-import { fit, fitnessOf, restMsAfter, type Signs, symptomIn } from '../../../actors/protocol/election/fitness.ts';
+import { cooldownMsAfter, fit, fitnessOf, type Signs, symptomIn } from '../../../actors/protocol/election/fitness.ts';
 import { Lapses } from '../../../actors/protocol/election/lapses.ts';
 import { RecentWrites } from '../../../actors/protocol/election/recent.ts';
 
@@ -101,7 +101,7 @@ Fitness('writes that take longer than that expiry still make a median (R110)', (
 });
 
 Fitness('one failure costs no rest, and each further one doubles it, up to an hour (R100)', () => {
-  const rests = [1, 2, 3, 9, 2000].map((count) => restMsAfter(count, stableMs));
+  const rests = [1, 2, 3, 9, 2000].map((count) => cooldownMsAfter(count, stableMs));
   assert.equal(rests, [0, 30_000, 60_000, hour, hour]);
   const after = (agoMs: number) => fitnessOf(null, { count: 3, cause: 'unsteady', agoMs }, stableMs);
   assert.equal([after(29_000).state, after(31_000).state, after(60_000)], ['sick', 'recovering', fit]);

@@ -1,7 +1,8 @@
 /**
- * Runs the leader's chores: writing dead letters (R90), measuring them (R74), and sweeping queues (R93). Each has one batch in flight at a time.
+ * Runs the leader's background tasks: writing dead letters (R90), measuring them (R74), and sweeping queues (R93). Each has one batch
+ * in flight at a time.
  *
- * A chore goes on after a write or a pause only when the leader asks for its next entry. So it ends with the leader's term, and the next
+ * A task goes on after a write or a pause only when the leader asks for its next entry. So it ends with the leader's term, and the next
  * leader finds what is left in its table.
  */
 
@@ -31,7 +32,7 @@ export class BackgroundTasks {
   #hasQueues = false;
   readonly #running = new Set<BackgroundTaskName>();
   readonly #writes: Write[] = [];
-  /** The chores that go on once the log is committed up to an index. */
+  /** The tasks that go on once the log is committed up to an index. */
   #waiting: { readonly index: Index; readonly resume: () => void }[] = [];
 
   /** `draft` is the table at the end of the log. */
@@ -62,7 +63,7 @@ export class BackgroundTasks {
     return this.#writes.length > 0 || this.#waiting.some(({ index }) => index <= this.#core.log.commit);
   }
 
-  /** Returns the next write of a chore, which must go into the next batch. */
+  /** Returns the next write of a task, which must go into the next batch. */
   next(): Write | undefined {
     if (!this.#hasQueues && this.#core.configuration.format >= formatOfJobs) this.#declarePairs();
     const { commit } = this.#core.log;
@@ -82,10 +83,10 @@ export class BackgroundTasks {
       if (needsSweep(group)) this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
   }
 
-  #start(name: BackgroundTaskName, chore: () => Task): void {
+  #start(name: BackgroundTaskName, task: () => Task): void {
     if (this.#running.has(name)) return;
     this.#running.add(name);
-    run(chore(), () => void this.#running.delete(name));
+    run(task(), () => void this.#running.delete(name));
   }
 
   #write(write: Write, resume: () => void): void {

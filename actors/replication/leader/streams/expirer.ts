@@ -68,7 +68,7 @@ export class Expirer {
     if (this.#table.expiring === 0) return;
     const job = head.kind === 'append' && head.finish ? this.#table.streams.plainJob(head.id) : undefined;
     if (job) return this.#expiry.ended(job, this.#clocks);
-    // A plain append to an existing stream cannot bring its end closer, so only a leader that remembers uses must hear of it.
+    // A plain append to an existing stream cannot bring its end closer, so only a leader that remembers uses must be notified of it.
     const isUse = head.kind === 'append' || head.kind === 'touch';
     const setsEnd = head.kind === 'change' || (head.kind === 'append' && (head.settings || head.finish));
     // A restored run of a schedule was counted with the other jobs until it got its mark.

@@ -1,5 +1,5 @@
 /**
- * Tells whether copying all kept streams once more could free anything (R51).
+ * Decides whether copying all kept streams once more could free anything (R51).
  *
  * The size of the log cannot tell, because a trim also writes checkpoints of keys, and copies some messages ahead. So this counts what
  * has been written apart from trims, and subtracts what is still kept.

@@ -60,7 +60,7 @@ const maxBurstsInFlight = 2;
 export interface OwnWrite {
   readonly head: (moment: DecisionContext) => Operation;
   readonly messages?: readonly Buffer[];
-  /** Whether the consequences of an earlier write in the same entry have made this one needless. */
+  /** Whether the follow-ups of an earlier write in the same entry have made this one needless. */
   readonly isOutdated?: () => boolean;
 }
 
@@ -74,10 +74,10 @@ export class StreamWriter {
     () => this.#core.wallClock.now(),
     (lease) => this.#core.applier.leaseHolders?.graceMsOf(lease) ?? 0,
   );
-  #chores: BackgroundTasks | undefined;
-  /** The consequences of the last write, which have yet to be logged. */
-  #consequences: FollowUp[] = [];
-  #wasChore = false;
+  #backgroundTasks: BackgroundTasks | undefined;
+  /** The follow-ups of the last write, which have yet to be logged. */
+  #followUps: FollowUp[] = [];
+  #wasTasksTurn = false;
   #wasDiskFull = false;
   /** The streams to which a producer has written since we last checked the number of producers. */
   readonly #produced = new Set<StreamId>();
@@ -117,7 +117,7 @@ export class StreamWriter {
     return this.#expiry.clock;
   }
   /** Its times are 0 while the log format has no place for them. */
-  #momentAt(at: Lamport): DecisionContext {
+  #contextAt(at: Lamport): DecisionContext {
     const { wallClock, configuration } = this.#core;
     const { isLogged, clock } = this.#expiry;
     const start = Math.max(configuration.startLamport, this.plannedStart());
@@ -135,11 +135,11 @@ export class StreamWriter {
    */
   decide({ decoded }: EncodedWrite, at: Lamport): EncodedWrite {
     invariant(decoded !== undefined, 'R43', 'a write to streams was accepted without its requests');
-    invariant(this.#consequences.length === 0, 'R89', 'the consequences of a write were not logged');
+    invariant(this.#followUps.length === 0, 'R89', 'the consequences of a write were not logged');
     const { write } = decoded;
     const count = countBeforeShortcuts(decoded.requests);
     const requests = decoded.requests.slice(0, count);
-    const moment = this.#momentAt(at);
+    const moment = this.#contextAt(at);
     const limits = limitsIn(moment.format, this.#core.applier.streamLimits);
     const { steps, afterwards } =
       moment.format >= formatOfJobs
@@ -147,7 +147,7 @@ export class StreamWriter {
         : { steps: decide(this.table, requests, moment, limits) };
     const request = requests[0]?.head;
     this.#applyWrite(steps, at, request);
-    if (afterwards) this.#consequences.push(afterwards);
+    if (afterwards) this.#followUps.push(afterwards);
     if (request?.kind === 'claim') this.#grantMore(request, steps, moment);
     if (steps[0]?.head.kind === 'refused') return encodedWriteOf(write, undefined, steps, moment);
     for (const { head } of decoded.requests.slice(count))
@@ -157,11 +157,11 @@ export class StreamWriter {
 
   /** Returns the writes that must follow the last one in its batch. The first of them gets the Lamport time `at`. */
   followUps(at: Lamport): readonly EncodedWrite[] {
-    return this.#consequences.length === 0 ? [] : this.#writesOf(this.#consequences.splice(0), at);
+    return this.#followUps.length === 0 ? [] : this.#writesOf(this.#followUps.splice(0), at);
   }
-  #writesOf(consequences: readonly FollowUp[], at: Lamport): EncodedWrite[] {
-    const journal = new FollowUps(this.table, this.#core.applier.streamLimits, this.#momentAt(at), this.#apply);
-    for (const consequence of consequences) consequence(journal);
+  #writesOf(followUps: readonly FollowUp[], at: Lamport): EncodedWrite[] {
+    const journal = new FollowUps(this.table, this.#core.applier.streamLimits, this.#contextAt(at), this.#apply);
+    for (const followUp of followUps) followUp(journal);
     return journal.writes;
   }
 
@@ -190,12 +190,12 @@ export class StreamWriter {
     const step = { head, messages: [] };
     this.#applyWrite([step], moment.at, request);
     steps.push(step);
-    if (afterwards) this.#consequences.push(afterwards);
+    if (afterwards) this.#followUps.push(afterwards);
   }
 
   entryOf(own: readonly OwnWrite[]): InternalEntry {
     const writes = (first: Lamport): EncodedWrite[] => {
-      let moment = this.#momentAt(first);
+      let moment = this.#contextAt(first);
       return own.flatMap(({ head, messages = [], isOutdated }) => {
         if (isOutdated?.()) return [];
         const steps = [{ head: head(moment), messages }];
@@ -211,7 +211,7 @@ export class StreamWriter {
   }
 
   get isDue(): boolean {
-    return this.#chores?.isDue === true || this.#expirer?.isDue === true || this.idleMs <= 0;
+    return this.#backgroundTasks?.isDue === true || this.#expirer?.isDue === true || this.idleMs <= 0;
   }
   /** How long it is until the next timer is due, the next lease or back-off ends, or a sweep takes its next step. */
   get idleMs(): number {
@@ -244,22 +244,22 @@ export class StreamWriter {
     unswept[this.#sweeps++ % unswept.length]?.sweep();
     if (configuration.tableFrom === 0) return null;
     const { table } = this;
-    this.#chores ??= new BackgroundTasks(this.#core, table);
-    // Jobs can be cancelled or discarded only once the chores have marked them or written their letters.
-    if (diskFull) return this.removalRoom.allows('leader') ? (this.#nextExpired() ?? this.#nextChore()) : null;
+    this.#backgroundTasks ??= new BackgroundTasks(this.#core, table);
+    // Jobs can be cancelled or discarded only once background tasks have marked them or written their letters.
+    if (diskFull) return this.removalRoom.allows('leader') ? (this.#nextExpired() ?? this.#nextOfTasks()) : null;
     // Workers could not renew their leases while the disks were full, so they get their time again (R58).
     if (this.#wasDiskFull) this.#deadlines.startAll(table.groups, clock.now());
     this.#wasDiskFull = false;
     // Background tasks take turns with timers and deadlines, because either can have work for a long time.
-    const goesFirst = !this.#wasChore;
-    this.#wasChore = false;
-    return goesFirst ? (this.#nextChore() ?? this.#nextTimed()) : (this.#nextTimed() ?? this.#nextChore());
+    const goesFirst = !this.#wasTasksTurn;
+    this.#wasTasksTurn = false;
+    return goesFirst ? (this.#nextOfTasks() ?? this.#nextTimed()) : (this.#nextTimed() ?? this.#nextOfTasks());
   }
 
-  #nextChore(): InternalEntry | null {
-    const chore = this.#chores?.next();
-    this.#wasChore = chore !== undefined;
-    return chore ? { type: 'streams', count: 1, writes: (at) => this.#writesOf([chore], at) } : null;
+  #nextOfTasks(): InternalEntry | null {
+    const write = this.#backgroundTasks?.next();
+    this.#wasTasksTurn = write !== undefined;
+    return write ? { type: 'streams', count: 1, writes: (at) => this.#writesOf([write], at) } : null;
   }
 
   #nextTimed(): InternalEntry | null {
@@ -339,7 +339,7 @@ export class StreamWriter {
 
   #applyWrite(steps: readonly Step<Operation>[], at: Lamport, request?: StreamRequest): void {
     if (this.version >= formatOfJobs)
-      this.#consequences.push(...consequencesOf({ table: this.table, steps, request }, at));
+      this.#followUps.push(...consequencesOf({ table: this.table, steps, request }, at));
     this.#apply(steps, at);
   }
 

@@ -16,7 +16,7 @@ export class AppendTask {
   #isInTurn = false;
 
   /** The task begins once the log is committed up to its present end. */
-  constructor(core: Core, task: (errand: AppendTask) => Task) {
+  constructor(core: Core, task: (runner: AppendTask) => Task) {
     this.#core = core;
     this.#awaited = core.log.last.index;
     this.#resume = () => run(task(this), () => this.#wake());

@@ -29,7 +29,7 @@ export class Archiving {
   #archivedTo: ArchivedTo | null = null;
   #trustedUntil = 0;
   #expired: Extract<ArchiveReport, { type: 'archive.expired' }> | null = null;
-  /** The target that the archive actor was last told about, so that it is not told for every batch. */
+  /** The target that the archive actor was last notified of, so that it is not notified for every batch. */
   #wanted: string | null = null;
   #wantedAt = 0;
 

@@ -34,14 +34,14 @@ export interface Survey {
 export class Copier {
   readonly #core: Core;
   readonly #writer: StreamWriter;
-  readonly #errand: AppendTask;
+  readonly #task: AppendTask;
   /** The names among which the survey has found streams. */
   #names: NameRange | null = null;
 
-  constructor(core: Core, writer: StreamWriter, errand: AppendTask) {
+  constructor(core: Core, writer: StreamWriter, task: AppendTask) {
     this.#core = core;
     this.#writer = writer;
-    this.#errand = errand;
+    this.#task = task;
   }
 
   /** Call this first, with the latest start that the other methods may get. It stops once it has found over `maxBytes`. */
@@ -57,26 +57,26 @@ export class Copier {
         this.#names ??= { ...everything, low: row.name };
       }
       if (bytes > maxBytes) break;
-      yield* this.#errand.pause();
+      yield* this.#task.pause();
     }
     return { bytes, largest: largest.id };
   }
 
   /** Returns the size of the tight copies, without writing them. */
   measure(start: Lamport): Task<number> {
-    return this.#walk(start, true, () => this.#errand.pause());
+    return this.#walk(start, true, () => this.#task.pause());
   }
 
-  /** Tight copies take less room for now, but have more parts. */
+  /** Tight copies take less space for now, but have more parts. */
   *copy(start: Lamport, isTight: boolean): Task {
     if (!this.#names) return;
     const writer = this.#writer;
     const { erasures } = writer.table;
     // The rows that are read from now on must show those erasures.
-    while (this.#core.applier.table.appliedTo < (erasures.at(-1)?.to ?? 0)) yield* this.#errand.pause(1);
+    while (this.#core.applier.table.appliedTo < (erasures.at(-1)?.to ?? 0)) yield* this.#task.pause(1);
     yield* this.#walk(start, isTight, (writes) =>
       // These copies may hold messages that have been deleted since they were read, so that erasure must count from here.
-      this.#errand.append(() => writer.entryOf(writer.table.erasures === erasures ? writes : [...writes, erasure])),
+      this.#task.append(() => writer.entryOf(writer.table.erasures === erasures ? writes : [...writes, erasure])),
     );
   }
 
@@ -101,7 +101,7 @@ export class Copier {
           deliveredBytes = bytes;
           yield* deliver(entry.splice(0));
         }
-      yield* this.#errand.pause();
+      yield* this.#task.pause();
     }
     if (entry.length > 0) yield* deliver(entry);
     return bytes;

@@ -79,7 +79,7 @@ export class Retention {
     const { log, time, diskFull } = this.#core;
     const { newest, newestIndex } = log.configurations;
     const hasNewEntries = log.last.index > newestIndex;
-    // The little room that full disks have left is reserved for barriers and for the entries that trim the log.
+    // The little space that full disks have left is reserved for barriers and for the entries that trim the log.
     const hasAgeingMessages = (newest.start.firstId < log.nextId || newest.tableFrom > 0) && !diskFull;
     const termSeconds = (now - this.#ledSince) / 1000;
     const everySeconds = Math.min(
@@ -109,7 +109,7 @@ export class Retention {
   fulfilled(isDone: boolean): void {
     // Its copies may have taken the log beyond its size limit again.
     if (isDone) this.#grownAt = 0;
-    // The copies that a slow trim made may be due for the next one already. Without a rest, the leader would never stop copying.
+    // The copies that a slow trim made may be due for the next one already. Without a pause, the leader would never stop copying.
     const now = this.#core.clock.now();
     if (this.#target && now >= this.#lookedAt + checkEveryMs) this.#lookedAt = now;
     this.#target = null;

@@ -1,8 +1,8 @@
 /**
  * Chooses how far the next step of a trim goes, and copies the kept streams for it (R38, R51).
  *
- * With plenty of room, one step reaches the goal. Otherwise a step passes only as many segments as the disks could hold again, and the
- * files that it frees make room for the next one. The smallest step is one segment.
+ * With plenty of free space, one step reaches the goal. Otherwise a step passes only as many segments as the disks could hold again, and the
+ * files that it frees provide the space for the next one. The smallest step is one segment.
  */
 
 import { liveBytesOf, minLogPerKeptByte, steadyLogBytesOf } from '../../../database/table/space.ts';
@@ -19,10 +19,10 @@ import type { StreamWriter } from '../streams/streamWriter.ts';
 import { AppendTask } from './appendTask.ts';
 import { Copier, type Survey } from './copier.ts';
 
-/** A step plans with this share of the spare room. Clients write meanwhile, and the nodes of a local cluster share one disk. */
-const shareOfRoom = 1 / 4;
+/** A step plans with this share of the spare capacity. Clients write meanwhile, and the nodes of a local cluster share one disk. */
+const shareOfCapacity = 1 / 4;
 const bytesPerKey = 100;
-/** The nodes need a moment to delete the previous step's files, and to report their room. */
+/** The nodes need a moment to delete the previous step's files, and to report their free space. */
 const patience = { looks: 30, everyMs: 100, beforeReserveMs: 500 };
 /** Rather than let the disks fill up, retention copies kept streams in a log that is only this many times their size. */
 const minLogPerLiveByte = 1.25;
@@ -36,10 +36,10 @@ export interface Start {
 
 export interface Plan {
   readonly start: Start;
-  /** How much room the idempotency keys of the removed messages may take. */
+  /** How much space the idempotency keys of the removed messages may take. */
   readonly keyBytes: number;
   readonly isTight: boolean;
-  /** If the room falls below this, a smaller step must be planned. */
+  /** If the free space falls below this, a smaller step must be planned. */
   readonly floor: number;
 }
 
@@ -48,7 +48,7 @@ export class TrimStep {
   outcome: Plan | BlockedTrim | undefined;
   readonly #core: Core;
   readonly #goal: Start;
-  readonly #errand: AppendTask;
+  readonly #task: AppendTask;
   readonly #copier: Copier;
   readonly #garbage: Garbage;
   #floor = Number.NEGATIVE_INFINITY;
@@ -58,19 +58,19 @@ export class TrimStep {
     this.#core = core;
     this.#goal = goal;
     this.#garbage = writer.garbage;
-    // An errand first waits for the log's end, where a stream may just have become a kept one.
-    this.#errand = new AppendTask(core, () => this.#run(isOptional));
-    this.#copier = new Copier(core, writer, this.#errand);
+    // An append task first waits for the log's end, where a stream may just have become a kept one.
+    this.#task = new AppendTask(core, () => this.#run(isOptional));
+    this.#copier = new Copier(core, writer, this.#task);
     if (core.configuration.tableFrom === 0) this.outcome = this.#atOnce();
   }
 
-  /** Whether others have used the room that this step has planned with. */
+  /** Whether others have used the space that this step has planned with. */
   get isTooLarge(): boolean {
     return this.#core.room.bytes < this.#floor;
   }
 
   next(): InternalEntry | null {
-    return this.outcome ? null : this.#errand.next();
+    return this.outcome ? null : this.#task.next();
   }
 
   *#run(isOptional: boolean): Task {
@@ -84,7 +84,7 @@ export class TrimStep {
     const plan: Plan | BlockedTrim =
       due.bytes > maxBytes ? { cause: 'smallLog', streamId: due.largest } : yield* this.#plan(due, segments);
     if ('start' in plan) {
-      // Estimates can be wrong, and copies must never take the last room.
+      // Estimates can be wrong, and copies must never take the last free space.
       this.#floor = due.bytes > 0 ? Math.max(plan.floor, this.#core.room.last) : plan.floor;
       yield* this.#copier.copy(plan.start.lamport, plan.isTight);
       this.#floor = plan.floor;
@@ -95,10 +95,10 @@ export class TrimStep {
   *#plan(due: Survey, segments: readonly SegmentStart[]): Task<Plan | BlockedTrim> {
     const { room, keys, applier, configuration } = this.#core;
     if (applier.table.size === 0) return this.#atOnce();
-    while (!room.isKnown) yield* this.#errand.pause(patience.everyMs);
+    while (!room.isKnown) yield* this.#task.pause(patience.everyMs);
 
     const floor = room.bytes > room.reserve ? room.reserve : room.working;
-    const budget = shareOfRoom * (room.bytes - floor);
+    const budget = shareOfCapacity * (room.bytes - floor);
     const keyBytes = this.#keyBytes;
     const bytes = due.bytes + this.#checkpointBytesFor(this.#goal) + Math.min(keyBytes, bytesPerKey * keys.count);
     if (bytes <= budget) return { ...this.#atOnce(), floor };
@@ -114,11 +114,11 @@ export class TrimStep {
     const bytes = (yield* this.#copier.measure(start.lamport)) + this.#checkpointBytesFor(start);
     const needed = bytes + due.bytes > 0 ? bytes + room.last : 0;
     // Without this, quick steps would use up the reserve, and so make the disks full.
-    if (!this.#core.diskFull && room.bytes < room.reserve + bytes) yield* this.#errand.pause(patience.beforeReserveMs);
+    if (!this.#core.diskFull && room.bytes < room.reserve + bytes) yield* this.#task.pause(patience.beforeReserveMs);
     for (let looks = 0; room.bytes < needed; looks++) {
       if (looks >= patience.looks && room.isKnown)
         return { cause: 'noRoom', streamId: due.largest, neededBytes: room.missingFor(needed) };
-      yield* this.#errand.pause(patience.everyMs);
+      yield* this.#task.pause(patience.everyMs);
     }
     const keyBytes = Math.min(this.#keyBytes, Math.max(0, room.bytes - needed) / 2);
     return { start, keyBytes, isTight: true, floor: Number.NEGATIVE_INFINITY };

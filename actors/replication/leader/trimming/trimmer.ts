@@ -1,7 +1,7 @@
 /**
  * Trims the log: the leader moves the log's start forward (R32), after it has copied the idempotency keys of the removed
  * messages into key checkpoints, so that deduplication still works (R33). It first finds its goal, the batch that will be the
- * new start. Where room is short, it gets there in several steps (R38). Each step has these stages:
+ * new start. Where free space is short, it gets there in several steps (R38). Each step has these stages:
  *
  *   1. Choose the step's start, and copy the kept messages that it would pass (trimStep.ts).
  *   2. Read the batches before it, and append their keys as `keys` entries.
