@@ -209,4 +209,15 @@ Batches('the leader keeps the steps that it has encoded, and they are those that
   assert.equal(streamWritesOf(batch), streamWritesOf(batch.copy()));
 });
 
+Batches('the leader logs no write whose Lamport times would change by folding', () => {
+  const context = { at: 10, now: 0, format: 9, clock: 0, start: 0 };
+  const submitted = { tag: { origin: 1, boot: 1, n: 1 }, seen: 0, physicalSeconds: 0 };
+  const deletion = (id: number, messages: Buffer[] = []) =>
+    ({ head: { kind: 'delete', id, removed: [id], time: 5 }, messages }) as const;
+  assert.is(encodedWriteOf(submitted, undefined, [deletion(3), deletion(4)], context).count, 2);
+  // A bulk deletion has no place for a message.
+  const malformed = [deletion(3), deletion(4, [Buffer.from('{}')])];
+  assert.throws(() => encodedWriteOf(submitted, undefined, malformed, context), /^R97/);
+});
+
 Batches.run();

@@ -17,6 +17,7 @@ import {
   type Write,
   type WriteKey,
 } from '../../../protocol/formats/write.ts';
+import { invariant } from '../../../protocol/logicalLog.ts';
 
 const followUp = { tag: followUpTag, seen: 0, physicalSeconds: 0 };
 /** No step has more than a few messages, so this many fit into one write. */
@@ -65,7 +66,14 @@ export class FollowUps implements Journal {
   }
 }
 
-/** The moment is that of the first step. */
+/** A step takes one Lamport time for its head, and one for each message. */
+function timesOf(steps: readonly Step<unknown>[]): number {
+  let times = 0;
+  for (const { messages } of steps) times += 1 + messages.length;
+  return times;
+}
+
+/** The context is that of the first step. */
 export function encodedWriteOf(
   submitted: Pick<Write, 'tag' | 'seen' | 'physicalSeconds'>,
   key: WriteKey | undefined,
@@ -82,6 +90,11 @@ export function encodedWriteOf(
   }
   const out = beginWrite({ tag, stream: streamsMark, seen, physicalSeconds, key, run: undefined }, count, bytes);
   const storedSteps = format >= formatOfBulkOperations ? fold(steps, at) : steps;
+  invariant(
+    timesOf(storedSteps) === count,
+    'R97',
+    'folding has changed the number of Lamport times that a write takes',
+  );
   // A checkpoint may share lists with the draft, which goes on changing them.
   const decided = steps[0]?.head.kind === 'checkpoint' ? undefined : { steps, storedSteps, contentsAt: out.length };
   operationCodec.write(out, storedSteps);
