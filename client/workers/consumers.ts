@@ -5,7 +5,7 @@ import { within } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
 import { Callbacks } from './callbacks.ts';
-import { startWorkerSet } from './crew.ts';
+import { startWorkerSet } from './workerSet.ts';
 import { checkGroupOptions, checkOwnOptions, unknownOptionsIn, workerOptions } from './options.ts';
 import type { StartWorkers, WorkerSource, WorkPlan } from './plan.ts';
 import { Reporter } from './reporter.ts';

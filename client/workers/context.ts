@@ -1,4 +1,5 @@
 /** What the parts of a worker know of each other. */
+import type { LogError } from '../common/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Signal } from '../runtime/waiting.ts';
 import type { Reservation } from '../streams/shortcuts.ts';
@@ -30,6 +31,21 @@ export interface LeaseContext {
   reserveAfter(held: Held): Reservation | undefined;
   /** Waits before an acknowledgement is repeated. */
   pause(): Promise<void>;
+}
+
+/** What a scheduler reports to its worker. */
+export interface SchedulerListener {
+  /** A claim has ended without an error, with or without leases. */
+  claimed(): void;
+  /** A claim has failed, or this lease could not be settled. */
+  failed(error: LogError, lease?: Lease): void;
+}
+
+/** The scheduler, as the two sources of leases see it (claimer.ts, reservations.ts). */
+export interface LeaseReceiver {
+  /** Takes over the leases of one response. `ageMs` is how long ago they may have been granted. */
+  receive(first: Lease, ageMs: number, taking?: Taking): void;
+  advanceSoon(): void;
 }
 
 /** How a lease was taken (R98). */

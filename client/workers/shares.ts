@@ -6,8 +6,8 @@
  */
 import type { Lease } from '../wire.ts';
 
-const restMsMin = 500;
-const restMsMax = 10_000;
+const cooldownMsMin = 500;
+const cooldownMsMax = 10_000;
 
 export const needsShare = ({ crashes = 0, alone }: Lease): boolean => crashes >= 2 && !alone;
 
@@ -32,9 +32,9 @@ export class Shares {
   }
 
   /** How long a suspect without a share should wait. Long jobs make that longer, because each return costs three writes. */
-  restMsFor(lease: Lease, now: number, random: number): number {
+  cooldownMsFor(lease: Lease, now: number, random: number): number {
     const [oldest = now] = this.#rivalsOf(lease);
-    return Math.ceil((1 + random) * Math.min(Math.max((now - oldest) / 2, restMsMin), restMsMax));
+    return Math.ceil((1 + random) * Math.min(Math.max((now - oldest) / 2, cooldownMsMin), cooldownMsMax));
   }
 
   /** When each suspect with as many crashes was admitted, oldest first. */
