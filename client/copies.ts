@@ -18,7 +18,7 @@ export function shareClass(type: abstract new (...args: never) => object, name: 
   });
 }
 
-/** Hears that a client has started workers for these groups. `done` settles when they have stopped. */
+/** Called when a client has started workers for these groups. `done` settles when they have stopped. */
 export type WorkerListener = (groups: readonly string[], done: Promise<unknown>) => void;
 
 /** The test kit puts a listener on `globalThis` under this key, for the workers that other clients start at its node. */

@@ -37,11 +37,11 @@ export { GroupCalls, groupPathOf } from './workers/groupCalls.ts';
 
 export interface RawOptions extends Options {
   readonly timeoutMs: number;
-  /** A node answers reads from what it has, without asking the leader. */
+  /** A node serves reads from what it has, without asking the leader. */
   readonly isStale: boolean;
   /** Whether a read restarts its stream's time to live. */
   readonly touches: boolean;
-  /** Parses an answer in place of `JSON.parse`, which would round large numbers. */
+  /** Parses a response in place of `JSON.parse`, which would round large numbers. */
   parse(text: string): unknown;
 }
 

@@ -117,7 +117,7 @@ export interface Log<T = string> extends Session<T> {
   /**
    * Closes the client and all its sessions. Waits up to `timeoutMs` for pending calls, and rejects those that take longer.
    * `follow()` ends; an unfinished `read()` fails with CLOSED. Consumers are stopped first, and the client stays
-   * open for as long as their handlers run, within the same timeout. Then their signals abort, and giving their work back takes up
+   * open for as long as their handlers run, within the same timeout. Then their signals abort, and releasing their work takes up
    * to one more second.
    */
   close(options?: CallOptions): Promise<void>;

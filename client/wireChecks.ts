@@ -1,4 +1,4 @@
-/** Makes the compiler compare the published interfaces that mirror an answer with its declaration. Nothing imports this file. */
+/** Makes the compiler compare the published interfaces that mirror a response with its declaration. Nothing imports this file. */
 import type { QueueSettings } from './queues/context.ts';
 import type { JobCounts } from './queues/types.ts';
 import type { DeadLetter, GroupStatus, GroupSummary, ListedFolder, ListedStream } from './types.ts';
@@ -13,8 +13,8 @@ import type {
 } from './wire.ts';
 import type { LeasedJob } from './workers/plan.ts';
 
-/** This compiles only if the answer fits the published type, and has all of its members, including the optional ones. */
-type Fits<Answer extends Published & Record<Exclude<keyof Published, keyof Answer>, never>, Published> = Answer;
+/** This compiles only if the response fits the published type, and has all of its members, including the optional ones. */
+type Fits<Body extends Published & Record<Exclude<keyof Published, keyof Body>, never>, Published> = Body;
 
 type ElementOf<List> = NonNullable<List> extends readonly (infer Element)[] ? Element : never;
 /** The library turns these into dates. */

@@ -45,7 +45,7 @@ export class LogError extends Error {
   declare readonly stream?: string;
   /** For OFFSET_CONFLICT, the offset at which the stream ended when the append was refused. */
   declare readonly tail?: string;
-  /** For UNREACHABLE, the HTTP status with which something other than a node answered. */
+  /** For UNREACHABLE, the HTTP status with which something other than a node responded. */
   declare readonly proxyStatus?: number;
   /** For a queue's `retry` and `cancel`, how many jobs are known to have been changed before the failure. */
   declare readonly count?: number;
@@ -64,7 +64,7 @@ shareClass(LogError, 'LogError');
 export const withOutcome = (error: LogError, outcome: Outcome | undefined): LogError =>
   new LogError(error.code, error.message, { ...error, cause: error.cause, outcome });
 
-/** An answer that claims success but is not what a node would send. It counts as a failure of that address. */
+/** A response that claims success but is not what a node would send. It counts as a failure of that address. */
 export class InvalidAnswer extends Error {
   constructor(expected = 'a confirmation of this write') {
     super(`the answer is not ${expected}`);

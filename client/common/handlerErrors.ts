@@ -14,7 +14,7 @@ export const acceptedWait = (ms: number): number => Math.min(Math.max(Math.ceil(
 export class RetryLater extends Error {
   override readonly name: string = 'RetryLater';
   readonly afterMs: number;
-  /** Starts no other message of the whole group, or of this tenant, during the wait. Use it when another server has answered 429. */
+  /** Starts no other message of the whole group, or of this tenant, during the wait. Use it when another server has responded with 429. */
   declare readonly hold?: 'group' | 'tenant';
 
   /** @param options `afterMs` is cut to the range from 0 to 30 days, because it often comes from another server. */

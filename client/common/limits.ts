@@ -12,7 +12,7 @@ export const sleptAfterMs = 1_000;
 export const afterSleepMs = 5_000;
 /** Nodes remember an idempotency key for ten minutes. The client relies on half of that, which leaves the rest for the request's way. */
 export const keyYoungMs = 300_000;
-/** Readers share an answer of /health for this long. */
+/** Readers share a response from /health for this long. */
 export const healthFreshMs = 1_000;
 /** For this long, a node that has failed is tried after the others. */
 export const rememberMs = 60_000;
@@ -107,8 +107,8 @@ export const formatOfShortcuts = 9;
 /** From this one on, a stream can have a tenant. */
 export const formatOfTenants = 7;
 /**
- * While a worker of this process has the work that a `result()` waits for, that call reads nothing for this long. So it may hear this
- * much later of what another process has done, such as a cancellation.
+ * While a worker of this process has the work that a `result()` waits for, that call reads nothing for this long. So it may learn this
+ * much later what another process has done, such as a cancellation.
  */
 export const ownWorkMs = 250;
 

@@ -1,4 +1,4 @@
-/** The public types that both streams and consumer groups use. types.ts exports them. */
+/** The public types that both streams and consumer groups use. ../types.ts exports them. */
 
 /** Options that every call accepts. */
 export interface CallOptions {

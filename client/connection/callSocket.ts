@@ -67,7 +67,7 @@ export class CallSocket {
   /** Returns the function that cancels the call without settling it. */
   call(request: SocketRequest, settle: Settle): () => void {
     const newest = this.#unsent.at(-1);
-    const record = newest?.hasRoomFor(request, this.#maxParts) ? newest : this.#newRecord();
+    const record = newest?.hasCapacityFor(request, this.#maxParts) ? newest : this.#newRecord();
     const cancel = record.add(request, settle);
     return () => {
       cancel();
@@ -102,7 +102,7 @@ export class CallSocket {
     this.takesCalls = false;
     onClose?.();
     this.#cancelTimer();
-    // The node gives back the leases of a claim whose answer has crossed its cancellation.
+    // The node releases the leases of a claim whose response has crossed its cancellation.
     if (this.#cancels.length > 0 && this.#socket?.readyState === 1)
       this.#socket.send(this.#cancels.splice(0).join(separator));
     this.#socket?.close();

@@ -28,8 +28,8 @@ export function objectIn(text: string): ReturnType<typeof JSON.parse> {
 export type LacksRoom = (error: LogError) => boolean;
 export const lacksRoom: LacksRoom = ({ code }) => /^(OVERLOADED|TOO_MANY_(TAILS|CONNECTIONS))$/.test(code);
 
-/** An error answer from a node or a proxy. `now` is the wall time. */
-export async function failureOfAnswer(response: Reply, now: number): Promise<Failure> {
+/** An error response from a node or a proxy. `now` is the wall time. */
+export async function failureOfResponse(response: Reply, now: number): Promise<Failure> {
   const { status, statusText, headers } = response;
   const said: Record<string, unknown> = objectIn(await response.text());
   const { code, outcome, hint, detail, stream, tail, retry_after_ms: retryAfterMs, first_id: firstId } = said;

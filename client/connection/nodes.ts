@@ -35,7 +35,7 @@ import {
 } from '../runtime/waiting.ts';
 import type { Options } from '../types.ts';
 import type { Attempts } from './attempts.ts';
-import { type Failure, failureOfAnswer, failureOfThrow, type LacksRoom, objectIn } from './failure.ts';
+import { type Failure, failureOfResponse, failureOfThrow, type LacksRoom, objectIn } from './failure.ts';
 import type { Call, Reply, Transport } from './request.ts';
 import { SessionPosition } from './sessionPosition.ts';
 import { SickNodes } from './sickNodes.ts';
@@ -47,7 +47,7 @@ export interface RetriedCall<R, Res = Response> {
   /** Builds the request for an attempt that may take `tryMs`. */
   call(tryMs: number): Call;
   /** Extracts the result from a successful response. If this throws, it counts as a failure of the node. */
-  read(answer: Answer<Res>): Promise<R>;
+  read(received: NodeResponse<Res>): Promise<R>;
   /** Runs while an attempt waits for its response. If this rejects, it counts as a failure of the node. */
   watch?(url: string, ready: Promise<true>): unknown;
   readonly memory: SessionPosition;
@@ -58,9 +58,9 @@ export interface RetriedCall<R, Res = Response> {
   readonly signal?: Signal | undefined;
   readonly tries: Attempts;
   readonly firstTryMs?: number | undefined;
-  /** The answer to a claim holds leases. If there are none, it is a 204 without the Lamport-Time that tells nodes from proxies. */
+  /** The response to a claim holds leases. If there are none, it is a 204 without the Lamport-Time that tells nodes from proxies. */
   readonly isClaim?: boolean;
-  /** Makes this a surplus call, which the caller can do without. If a node lacks room for it and no other takes it, it is not retried. */
+  /** Makes this a surplus call, which the caller can do without. If a node has no capacity for it and no other takes it, it is not retried. */
   readonly lacksRoom?: LacksRoom | undefined;
   /** An error code that says nothing about the node, and that the caller handles itself. It is not retried. */
   readonly finalCode?: string;
@@ -70,7 +70,7 @@ export interface RetriedCall<R, Res = Response> {
   readonly firstUrl?: string | undefined;
 }
 
-export interface Answer<Res = Response> {
+export interface NodeResponse<Res = Response> {
   readonly url: string;
   readonly response: Res;
   /** Aborts the request, even while its body is being read. */
@@ -78,7 +78,7 @@ export interface Answer<Res = Response> {
 }
 
 export interface Health {
-  /** The status of /health, or 0 if no answer came. */
+  /** The status of /health, or 0 if no response came. */
   readonly status: number;
   /** The Lamport time of the node's newest message, or 0 if it does not say. */
   readonly lamport: number;
@@ -100,7 +100,7 @@ export interface Reach {
   readonly transport: Transport;
   /**
    * Returns the current address of a node that can move. It throws a LogError if the node is gone for good. With `mustAnswer`, it also
-   * throws while the node is known not to answer, which fails that attempt.
+   * throws while the node is known not to respond, which fails that attempt.
    */
   readonly locate?: (url: string, mustAnswer?: true) => string;
   /** The node has no peers, and no network or proxy lies on the way to it. So a quiet connection needs no checks. */
@@ -173,7 +173,7 @@ export class Nodes {
     const { signal, deadline = noDeadline, tries } = question;
     const tried = new Set<string>();
     let refusing: Set<string> | undefined;
-    let noRoom: LogError | undefined;
+    let overload: LogError | undefined;
     let round = 0;
     let waitMs = 0;
     let isTokenNew = false;
@@ -212,9 +212,9 @@ export class Nodes {
       this.failed(node.url, error);
       tried.add(node.url);
       waitMs = Math.max(waitMs, result.waitMs);
-      if (question.lacksRoom?.(error)) noRoom = error;
+      if (question.lacksRoom?.(error)) overload = error;
       if (tried.size < this.#nodes.length) continue;
-      if (noRoom) throw noRoom;
+      if (overload) throw overload;
       const pauseMs = Math.max(this.#backoffMs(round++), waitMs);
       await sleep(this.runtime, Math.min(pauseMs, deadline.leftMs), signal);
       tried.clear();
@@ -250,7 +250,7 @@ export class Nodes {
       .then(async (response) => {
         const { is_leader: isLeader } = objectIn(await response.text());
         const { status, headers } = response;
-        this.#noteAnswer(url, response);
+        this.#noteResponse(url, response);
         return { status, lamport: Number(headers.get('lamport-time')), isLeader, sickness: headers.get('node-sick') };
       })
       .catch(() => ({ status: 0, lamport: 0 }))
@@ -275,8 +275,8 @@ export class Nodes {
     this.#checkedAt = now;
     for (const url of this.urls) void this.health(url);
   }
-  #noteAnswer(url: string, reply: Reply): void {
-    const why = this.#sick.noteAnswer(url, reply);
+  #noteResponse(url: string, reply: Reply): void {
+    const why = this.#sick.noteResponse(url, reply);
     if (why) this.notice(`${url}: ${why}; switching to another node`, new LogError('NODE_SICK', why));
   }
 
@@ -320,13 +320,13 @@ export class Nodes {
     return this.#nodes.reduce((best, node) => (order(node, best) < 0 ? node : best));
   }
 
-  /** Waits until one node is healthy, or all have answered. If that is a follower, the leader gets a moment to answer too. */
+  /** Waits until one node is healthy, or all have responded. If that is a follower, the leader gets a moment to respond too. */
   async #meet(): Promise<void> {
     const beganAt = this.runtime.monotonicNow();
     const met = new Stop();
     const meet = async (node: Node): Promise<void> => {
       const { status, isLeader, sickness } = await this.health(node.url);
-      // An address that redirects or refuses is the quickest to answer, but must not become the favourite.
+      // An address that redirects or refuses is the quickest to respond, but must not become the favourite.
       if (status === 200 || status >= 500) node.distanceMs = this.runtime.monotonicNow() - beganAt;
       if (status !== 200) {
         node.failedAt.push(this.runtime.now());
@@ -391,12 +391,12 @@ export class Nodes {
       const ready = (): true => true;
       if (question.watch) await question.watch(url, coming.then(ready, ready));
       const response = await coming;
-      this.#noteAnswer(node.url, response);
-      if (response.status >= 300) return await failureOfAnswer(response, this.runtime.now());
+      this.#noteResponse(node.url, response);
+      if (response.status >= 300) return await failureOfResponse(response, this.runtime.now());
       if (!(isClaim && response.status === 204) && !/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
         throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
-      memory.noteAnswer(response.headers);
+      memory.noteResponse(response.headers);
       if (key) memory.wroteAt = key.triedAt;
       this.format = Number(response.headers.get('log-format')) || this.format;
       return { value: await question.read({ url, response: response as never, stop }) };

@@ -27,7 +27,7 @@ export interface Outgoing {
   readonly signal: AbortSignal;
 }
 
-/** What the answers over HTTP and over a socket have in common. */
+/** What the responses over HTTP and over a socket have in common. */
 export interface Reply extends Pick<Response, 'status' | 'statusText' | 'text' | 'json'> {
   readonly redirected?: boolean;
   readonly headers: ReplyHeaders;

@@ -43,7 +43,7 @@ export class SessionPosition {
     return headers;
   }
 
-  noteAnswer(headers: ReplyHeaders): void {
+  noteResponse(headers: ReplyHeaders): void {
     const logId = headers.get('log-id');
     if (logId !== null && this.#logId !== undefined && logId !== this.#logId)
       throw new LogError('LOG_REPLACED', 'the log was replaced', {

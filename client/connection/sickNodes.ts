@@ -1,6 +1,6 @@
 /**
  * Which nodes a client stays away from. A node whose disk is slow or hangs, or that keeps crashing, says so in the header `Node-Sick` of
- * every answer. It is avoided only while another address works, because a sick node is better than none.
+ * every response. It is avoided only while another address works, because a sick node is better than none.
  */
 import { rememberMs } from '../common/limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
@@ -9,7 +9,7 @@ import type { Reply } from './request.ts';
 export class SickNodes {
   readonly #runtime: Runtime;
   readonly #urls: readonly string[];
-  /** What a node has said counts only for a while, because a proxy may hide the /health that would tell of its recovery. */
+  /** What a node has said counts only for a while, because a proxy may hide the /health that would show its recovery. */
   readonly #sickUntil = new Map<string, number>();
   /** The addresses that have failed, and have not succeeded since. */
   readonly #failing = new Set<string>();
@@ -19,8 +19,8 @@ export class SickNodes {
     this.#urls = urls;
   }
 
-  /** Returns the node's reason if the client leaves it because of this answer. */
-  noteAnswer(url: string, { status, headers }: Reply): string | null {
+  /** Returns the node's reason if the client leaves it because of this response. */
+  noteResponse(url: string, { status, headers }: Reply): string | null {
     const sickness = headers.get('node-sick');
     const wasSick = this.isSick(url);
     if (status < 300) {

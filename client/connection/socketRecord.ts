@@ -17,7 +17,7 @@ export interface SocketRequest {
   readonly canJoin: boolean | undefined;
 }
 
-/** Gets the answer, an error if the call may have been made, or undefined if it was not sent and should go over HTTP. */
+/** Gets the response, an error if the call may have been made, or undefined if it was not sent and should go over HTTP. */
 export type Settle = (outcome: Reply | Error | undefined) => void;
 
 interface Part {
@@ -48,12 +48,12 @@ export class SocketRecord {
     this.id = id;
   }
 
-  /** Whether no call waits for its answer any more. */
+  /** Whether no call waits for its response any more. */
   get isCancelled(): boolean {
     return this.#parts.every(({ settle }) => !settle);
   }
 
-  hasRoomFor(request: SocketRequest, maxParts: number): boolean {
+  hasCapacityFor(request: SocketRequest, maxParts: number): boolean {
     const { canJoin, path, headers } = (this.#parts[0] as Part).request;
     if (!canJoin || request.path !== path || this.#parts.length >= maxParts) return false;
     for (const name in { ...headers, ...request.headers })
@@ -85,7 +85,7 @@ export class SocketRecord {
     return [JSON.stringify(head), ...requests.map(({ body }) => body)].join('\n');
   }
 
-  /** Any status but 207 is the answer to the whole record. With 207, each line has the status and the body for one part. */
+  /** Any status but 207 is the response to the whole record. With 207, each line has the status and the body for one part. */
   answer(status: number, headers: Readonly<Record<string, string>>, body: string): void {
     if (status !== 207) return this.settle(new SocketReply(status, headers, body));
     const replies = body.split('\n').map((line) => new SocketReply(Number(line.slice(0, 3)), headers, line.slice(4)));

@@ -5,7 +5,7 @@
  * - A gateway may close every socket that carries a large message. So the same goes for a socket that breaks while it is new, as it
  *   does when such a call is repeated, and for one that breaks during a claim, whose leases may be lost. Any other is just replaced.
  * - A call that times out ends alone. If nothing at all has arrived since it was sent, the socket may be dead, but it may also be busy
- *   with a large answer. So it gets no further calls, and keeps those that it has.
+ *   with a large response. So it gets no further calls, and keeps those that it has.
  * - The same goes for a socket that has been silent for a long time. A power cut or a router may have ended it without a reset.
  */
 
@@ -57,7 +57,7 @@ export class Sockets {
     this.#runtime = runtime;
   }
 
-  /** Tries the socket, and otherwise `overHttp`. Returns the answer, and the function that makes it reject. */
+  /** Tries the socket, and otherwise `overHttp`. Returns the response, and the function that makes it reject. */
   send(url: string, call: SocketCall, overHttp: () => Promise<Reply>): [Promise<Reply>, Cancel] {
     const socket = lengthOf(call) < maxRecordLength ? this.#socketTo(url, call) : undefined;
     let isCancelled = false;

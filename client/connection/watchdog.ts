@@ -1,8 +1,8 @@
 /**
- * Tells a quiet log from a node that has stopped delivering.
+ * Distinguishes a quiet log from a node that has stopped delivering.
  *
- * A node that is paused, or cut off from the majority, keeps its connections open and sends nothing. So while a reader hears
- * nothing, it asks for /health, which nodes of every release answer. It moves only when there is a better place to read: a healthy
+ * A node that is paused, or cut off from the majority, keeps its connections open and sends nothing. So while a reader receives
+ * nothing, it asks for /health, which nodes of every release serve. It moves only when there is a better place to read: a healthy
  * node that has newer messages, or any healthy node if its own is not, or a node that is well if its own is sick. Otherwise it stays, and reports an unhealthy node once.
  * An embedded node is not asked, because there is no other place.
  */
@@ -10,7 +10,7 @@ import { askAllEvery, graceMs, maxSilenceMs, readerCheckMs } from '../common/lim
 import { blockedAfterMs, within } from '../runtime/waiting.ts';
 import type { Health, Nodes } from './nodes.ts';
 
-/** What a reader is waiting for: the next lines of a response, or the answer to a long poll. */
+/** What a reader is waiting for: the next lines of a response, or the result of a long poll. */
 interface Pending {
   readonly url: string;
   readonly ready: Promise<true>;

@@ -6,7 +6,7 @@
  * - Frame n has the idempotency key `<session>:<n>`, so it is one write no matter who sends it, how often, or by which transport.
  * - Frames are buffered until they are acknowledged. A new connection resumes at the first unacknowledged frame.
  * - Frames that may have been sent before go with a time, so that nodes refuse them if they have forgotten the keys since (R10d).
- * - The source is read only while there is room for more frames in flight (backpressure), however slow the log is.
+ * - The source is read only while there is capacity for more frames in flight (backpressure), however slow the log is.
  */
 
 import { LogError } from '../common/errors.ts';

@@ -1,11 +1,11 @@
 /** Splits a streamed response body into lines as it arrives. */
-import type { Answer } from '../connection/nodes.ts';
+import type { NodeResponse } from '../connection/nodes.ts';
 
 const newline = 0x0a;
 
 export class Lines {
   declare readonly url: string;
-  /** The Lamport-Time of the answer. */
+  /** The Lamport-Time of the response. */
   declare readonly lamport: number;
   readonly #stop: AbortController;
   readonly #pieces: ReadableStreamDefaultReader<Uint8Array> | undefined;
@@ -14,7 +14,7 @@ export class Lines {
   #rest: Uint8Array[] = [];
   #next: Promise<string | undefined> | undefined;
 
-  constructor({ url, response, stop }: Answer) {
+  constructor({ url, response, stop }: NodeResponse) {
     this.url = url;
     this.lamport = Number(response.headers.get('lamport-time'));
     this.#stop = stop;

@@ -3,7 +3,7 @@
  *
  * - A reader accepts only the next id. It skips duplicates, and leaves a node that omits a message.
  * - A reader fetches only as fast as the caller's loop consumes (backpressure). If the node hangs up meanwhile, it reconnects.
- * - A reader leaves a node that has stopped delivering (watchdog.ts). If a proxy buffers a live tail, it reads a list instead.
+ * - A reader leaves a node that has stopped delivering (../connection/watchdog.ts). If a proxy buffers a live tail, it reads a list instead.
  * - The end of a connection does not prove that a list is complete: proxies and Node 20's fetch can report a broken connection
  *   as a normal end. `read()` takes its end from the headers of its first list, and asks again until it has arrived there.
  */
@@ -11,7 +11,7 @@
 import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { firstLineMs, firstReadTryMs } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
-import type { Answer, Nodes } from '../connection/nodes.ts';
+import type { NodeResponse, Nodes } from '../connection/nodes.ts';
 import type { SessionPosition } from '../connection/sessionPosition.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { Deadline } from '../runtime/deadline.ts';
@@ -191,15 +191,15 @@ export class Reader<T> {
     const query = `${place}${isLimited ? `&limit=${this.#left}` : ''}`;
     let isHeldBack = false;
     const type = isTail ? 'text/event-stream' : 'application/x-ndjson';
-    const lines = await this.#ask(deadline, tries, query, type, async (answer) => {
-      const opened = new Lines(answer);
+    const lines = await this.#ask(deadline, tries, query, type, async (received) => {
+      const opened = new Lines(received);
       isHeldBack = isTail && !(await within(this.#source.runtime, firstLineMs, opened.ready, this.#ended.signal));
       // A reader that has no position yet starts over, so it takes the new end too.
       if (!this.#follows && (this.#end === undefined || this.#at === undefined))
-        this.#end = { id: Number(answer.response.headers.get('last-id') || Infinity), lamport: opened.lamport };
+        this.#end = { id: Number(received.response.headers.get('last-id') || Infinity), lamport: opened.lamport };
       return opened;
     });
-    this.#isLinearizable = false; // The session's Lamport time now covers what the first answer had to show.
+    this.#isLinearizable = false; // The session's Lamport time now covers what the first response had to show.
     if (!isHeldBack || this.#ended.signal.aborted) return lines;
     lines.stop();
     const why = new Error('a proxy buffers live messages; reading a list instead');
@@ -217,7 +217,7 @@ export class Reader<T> {
     tries: Attempts,
     query: string,
     type: string,
-    read: (answer: Answer) => Promise<R>,
+    read: (received: NodeResponse) => Promise<R>,
   ): Promise<R> {
     const { nodes, memory } = this.#source;
     const consistency = this.#isLinearizable ? '&consistency=linearizable' : '';

@@ -45,9 +45,9 @@ function requestOf(texts: readonly string[], jsons: readonly string[], query: st
 export const withBomIfAmbiguous = (text: string): string =>
   /[^\t-\ufefe]/.test(text.slice(0, 4)) ? `\ufeff${text}` : text;
 
-/** The answer must give a position for each of the `count` messages that were sent. */
-function positionsIn(answer: unknown, count: number): readonly Position[] {
-  const messages: unknown[] = Object(answer).messages ?? [answer];
+/** The response must give a position for each of the `count` messages that were sent. */
+function positionsIn(body: unknown, count: number): readonly Position[] {
+  const messages: unknown[] = Object(body).messages ?? [body];
   const positions = Array.from(
     messages,
     (one): Position => ({ id: Object(one).id, lamport: Object(one).lamport_timestamp }),

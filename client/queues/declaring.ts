@@ -18,7 +18,7 @@ const maxRemembered = 1_000;
 /** For each client and queue, the time from which a producer declares it again. */
 const nextTimes = /* @__PURE__ */ new WeakMap<Nodes, Map<string, number>>();
 
-/** The declaration that each client's producers have begun last. Its answer tells a new client the log format. It never rejects. */
+/** The declaration that each client's producers have begun last. Its response tells a new client the log format. It never rejects. */
 export const lastDeclarations = /* @__PURE__ */ new WeakMap<Nodes, Promise<unknown>>();
 
 export const declareQueue = (
@@ -63,7 +63,7 @@ export function whileDeclaring<R>(
       // The write goes ahead, because its jobs can still run once the name or a group is free.
       if (error.code !== 'GROUP_DIFFERS' && error.code !== 'GROUP_LIMIT') return;
       times.set(name, Infinity);
-      // A worker may have room for a queue that a producer has none for.
+      // A worker may have capacity for a queue that a producer has none for.
       const warning =
         error.code === 'GROUP_LIMIT'
           ? `the jobs of the queue ${name} must wait: ${error.message}. ${error.hint}`

@@ -8,29 +8,29 @@ import { sleep } from '../runtime/waiting.ts';
 import { keyFor } from '../streams/calls.ts';
 import type { CallOptions } from '../types.ts';
 import type { CountedQueue, JobCount, JobFilterBody, JobPage } from '../wire.ts';
-import { listedJobOf } from './answers.ts';
 import { callOptions, checkOptions } from './checks.ts';
 import type { QueueContext } from './context.ts';
 import { declareIfUsed } from './declaring.ts';
 import { checkFilter } from './filters.ts';
 import { askQueue, maxIds, type QueueRequest } from './requests.ts';
+import { listedJobOf } from './responses.ts';
 import type { JobCounts, JobFilter, JobSelection, JobState, ListedJob } from './types.ts';
 
 const pauseMs = 200;
 
 /** Repeats a request until the queue can take it, within one timeout. Resolves with undefined if there is no such queue. */
-async function askPatiently<Answer>(
+async function askPatiently<Body>(
   context: QueueContext,
   request: QueueRequest,
   options: CallOptions,
-): Promise<Answer | undefined> {
+): Promise<Body | undefined> {
   const source = context.source();
   const bounds = withOneDeadline(source, options);
   const tries = new Attempts(request.body ? 'write' : 'read');
   const key = keyFor(source);
   for (let hasDeclared = false; ; ) {
     try {
-      return await askQueue<Answer>(context, { ...request, key, tries }, bounds);
+      return await askQueue<Body>(context, { ...request, key, tries }, bounds);
     } catch (error) {
       const { code } = error as LogError;
       if (code === 'QUEUE_NOT_FOUND' && !hasDeclared) {
@@ -39,7 +39,7 @@ async function askPatiently<Answer>(
         if (hasDeclared) continue;
         return undefined;
       }
-      // Workers make room for more letters by running those that wait.
+      // Workers free up space for more letters by running those that wait.
       const willPass = code === 'QUEUE_NOT_READY' || code === 'LETTER_LIMIT';
       if (!willPass || bounds.timeoutMs < 2 * pauseMs) throw error;
       await sleep(source.runtime, pauseMs, options.signal);
@@ -49,8 +49,8 @@ async function askPatiently<Answer>(
 
 export async function countJobs(context: QueueContext, options: CallOptions): Promise<JobCounts> {
   checkOptions('counts', options, callOptions);
-  const answer = await askPatiently<CountedQueue>(context, { route: '', expects: 'counts' }, options);
-  return answer?.counts ?? (Object.fromEntries(jobStates.map((state) => [state, 0])) as JobCounts);
+  const response = await askPatiently<CountedQueue>(context, { route: '', expects: 'counts' }, options);
+  return response?.counts ?? (Object.fromEntries(jobStates.map((state) => [state, 0])) as JobCounts);
 }
 
 export async function* listJobs<Value, Result>(

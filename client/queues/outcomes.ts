@@ -3,12 +3,12 @@ import { Attempts } from '../connection/attempts.ts';
 import { byteLength } from '../messages/write.ts';
 import { onAbort } from '../runtime/waiting.ts';
 import type { CallOptions } from '../types.ts';
-import { closedBefore } from './answers.ts';
 import type { QueueContext } from './context.ts';
 import type { Ending } from './ending.ts';
 import { format7Job } from './format7/index.ts';
 import { type Consistency, Polls, type Wait } from './polls.ts';
 import { needsLegacyPath } from './requests.ts';
+import { closedBefore } from './responses.ts';
 
 const maxNameBytes = 255;
 

@@ -24,9 +24,9 @@ const maxUnmergedPolls = 8;
 /** With more waits than this, it is better to wait for the queue than to let each of them follow its job's stream. */
 const maxFollowers = 100;
 const maxRefusals = 30;
-/** If their answers bring few outcomes, all polls together repeat at most this many ids in a millisecond. */
+/** If their responses bring few outcomes, all polls together repeat at most this many ids in a millisecond. */
 const repeatedIdsPerMs = 100;
-/** A node may answer only when the timeout is over, so that is shorter than the attempt. */
+/** A node may respond only when the timeout is over, so that is shorter than the attempt. */
 const pollMs = 20_000;
 
 export type Consistency = 'linearizable' | 'session';
@@ -43,7 +43,7 @@ interface Poll {
   readonly waits: Set<Wait>;
   readonly stop: Stop;
 }
-interface Answer extends JobOutcomes {
+interface PollResponse extends JobOutcomes {
   readonly headers: ReplyHeaders;
 }
 
@@ -68,7 +68,7 @@ export class Polls {
   }
 
   add(wait: Wait): void {
-    // The answer must be at least as new as what any of the sessions has seen.
+    // The response must be at least as new as what any of the sessions has seen.
     this.#source.memory.noteTime(wait.memory.lamport);
     if (!this.#unsent || this.#unsent.waits.size === maxIds) {
       const poll = { waits: new Set<Wait>(), stop: new Stop() };
@@ -114,8 +114,8 @@ export class Polls {
       } catch (error) {
         if (++refusals > maxRefusals || !(await this.#becomesReady(error))) throw error;
       }
-      const restMs = Math.floor(this.#pollOf.size / repeatedIdsPerMs);
-      if (restMs > 0 && waits.size > 0.9 * asked) await sleep(this.#source.runtime, restMs, stop);
+      const pauseMs = Math.floor(this.#pollOf.size / repeatedIdsPerMs);
+      if (pauseMs > 0 && waits.size > 0.9 * asked) await sleep(this.#source.runtime, pauseMs, stop);
     }
   }
 
@@ -126,7 +126,7 @@ export class Polls {
     return declareIfUsed(this.#context, {}).catch(() => false);
   }
 
-  #ask({ waits, stop }: Poll): Promise<Answer> {
+  #ask({ waits, stop }: Poll): Promise<PollResponse> {
     const watchdog = new Watchdog(this.#source.nodes);
     const body = JSON.stringify({ ids: [...new Set([...waits].map(({ id }) => id))] } satisfies JobIdsBody);
     return ask(this.#source, {
@@ -145,13 +145,13 @@ export class Polls {
   }
 }
 
-function settle(waits: ReadonlySet<Wait>, { outcomes, headers }: Answer): void {
+function settle(waits: ReadonlySet<Wait>, { outcomes, headers }: PollResponse): void {
   const endings = new Map(outcomes.map((outcome) => [outcome.id, outcome]));
   const given = new Set<Ending>();
   for (const wait of waits) {
     const ending = endings.get(wait.id);
     if (!ending) continue;
-    wait.memory.noteAnswer(headers);
+    wait.memory.noteResponse(headers);
     // Each caller may change its result.
     wait.resolve(given.has(ending) ? JSON.parse(JSON.stringify(ending)) : ending);
     given.add(ending);

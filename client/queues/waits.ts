@@ -1,4 +1,4 @@
-/** Waits for a job's result in a process that may have workers, which must hear of that (deadlocks.ts). Only the full client has this. */
+/** Waits for a job's result in a process that may have workers, which must be notified (working/deadlocks.ts). Only the full client has this. */
 import type { Runtime } from '../runtime/runtime.ts';
 import { waitUntilFinished } from '../streams/waits.ts';
 import type { CallOptions } from '../types.ts';
@@ -12,7 +12,7 @@ export type WaitWatcher = (queue: string, job: Job<unknown>) => (() => void) | u
 
 export const waitWatchers = /* @__PURE__ */ new WeakMap<Runtime, Set<WaitWatcher>>();
 
-/** Waits for a job's outcome. The watchers hear of the wait, and a job that has just been added may get its outcome from a worker here. */
+/** Waits for a job's outcome. The watchers are notified of the wait, and a job that has just been added may get its outcome from a worker here. */
 export function waitAmongWorkers(
   context: QueueContext,
   job: Job<unknown>,

@@ -23,9 +23,9 @@ export interface Runtime {
   readonly openSocket: OpenSocket;
   /** Prints a problem for the application's author, on stderr where there is one. */
   warn(text: string): void;
-  /** Hears that the workers with this title start. Returns a warning if a hot reload has left older ones running (reloads.ts). */
+  /** Called when the workers with this title start. Returns a warning if a hot reload has left older ones running (reloads.ts). */
   noteWorkerStart?(title: string, now: number, stopping: AbortSignal): string | undefined;
-  /** Is told what a workflow's code throws. The test kit needs this, because such an error becomes an event and fails no handler. */
+  /** Receives what a workflow's code throws. The test kit needs this, because such an error becomes an event and fails no handler. */
   workflowThrew?(failure: { readonly group: string; readonly stream: string; readonly error: unknown }): void;
 }
 

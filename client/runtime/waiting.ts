@@ -128,7 +128,7 @@ export const noDeadline: { readonly leftMs: number } = { leftMs: Infinity };
 export const blockedAfterMs = 250;
 
 /**
- * A timer for giving up on an answer. After the event loop was blocked, timers fire before anything is read, although the answer may
+ * A timer for giving up on a response. After the event loop was blocked, timers fire before anything is read, although the response may
  * have arrived long ago. So this one then waits a little longer, but never beyond the deadline.
  */
 export function setPatientTimer(runtime: Runtime, ms: number, giveUp: () => void, deadline = noDeadline): () => void {

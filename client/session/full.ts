@@ -41,7 +41,7 @@ const sendingWith = (send: Runtime['fetch']): Transport => ({
   request: (_, url, outgoing) => serverTransport.request(send, url, outgoing),
 });
 
-/** `workerName` gives the default name of this process in consumer groups. Only hosts pass the last two (host.ts). */
+/** `workerName` gives the default name of this process in consumer groups. Only hosts pass the last two (../host.ts). */
 export const connectIn = (
   runtime: Runtime,
   workerName: () => string,

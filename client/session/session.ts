@@ -216,8 +216,8 @@ class ClientSession<T> implements Session<T> {
 
   async get(id: number, options?: CallOptions): Promise<Message<T> | undefined> {
     try {
-      return await this.#ask(`/messages/${id}`, options, (answer) => {
-        const message = checkedMessage(answer);
+      return await this.#ask(`/messages/${id}`, options, (body) => {
+        const message = checkedMessage(body);
         if (message.id !== Number(id)) throw new InvalidAnswer(`message ${id}`);
         return new Received(message, this.#shared.codec);
       });
@@ -227,14 +227,14 @@ class ClientSession<T> implements Session<T> {
     }
   }
   async relation(a: number, b: number, options?: CallOptions): Promise<Relation> {
-    return this.#ask(`/messages/${a}/relation/${b}`, options, (answer) => {
-      const { relation } = Object(answer);
+    return this.#ask(`/messages/${a}/relation/${b}`, options, (body) => {
+      const { relation } = Object(body);
       if (!['before', 'after', 'concurrent', 'same'].includes(relation)) throw new InvalidAnswer('a relation');
       return relation as Relation;
     });
   }
 
-  async #ask<R>(path: string, options: CallOptions | undefined, resultOf: (answer: unknown) => R): Promise<R> {
+  async #ask<R>(path: string, options: CallOptions | undefined, resultOf: (body: unknown) => R): Promise<R> {
     const source = this.#source();
     return tracked(source, options ?? {}, (bounds) =>
       source.nodes.ask({

@@ -140,13 +140,13 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     const repeated = async (): Promise<S[] | undefined> => {
       const probe = replicas.map((each) => ({ stream: each.#stream, values: [null], expected: unreachedOffset }));
       for (const isLast of [false, true]) {
-        const answer = (await append(probe)) as LogError;
-        if (/^(OFFSET|STREAM)_/.test(answer.code)) break;
-        if (answer.code !== 'KEY_REUSED') throw answer;
+        const refusal = (await append(probe)) as LogError;
+        if (/^(OFFSET|STREAM)_/.test(refusal.code)) break;
+        if (refusal.code !== 'KEY_REUSED') throw refusal;
         await catchUp(replicas, 'unknown');
         if (!isLast) continue;
         for (const [i, each] of replicas.entries())
-          if (!(await each.#hasRecently(commands[i] as Command<S, E>, bounds))) throw answer;
+          if (!(await each.#hasRecently(commands[i] as Command<S, E>, bounds))) throw refusal;
         return replicas.map(({ state }) => state);
       }
       return undefined;

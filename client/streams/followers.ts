@@ -1,7 +1,7 @@
 /**
- * Bounds what a client's waits for workflow results ask of the nodes, so that they leave room for writes and claims. Each follows a stream.
+ * Bounds what a client's waits for workflow results ask of the nodes, so that they leave capacity for writes and claims. Each follows a stream.
  *
- * All followers long-poll for as long as some node has room, because nothing else is as quick and sees a stream that is about to expire.
+ * All followers long-poll for as long as some node has capacity, because nothing else is as quick and sees a stream that is about to expire.
  * Those beyond `maxLongPolls` are *surplus*, and use a second socket. Once the nodes refuse one, the client is *crowded* until none is parked:
  *
  * - Only a limited number of followers long-poll. The others are *parked*: they have no call open, and read when they are woken.
@@ -113,7 +113,7 @@ class Followers implements Pacer {
     read: () => Promise<R>,
   ): () => Promise<R> {
     const { runtime } = this.#source;
-    const hasRoom = (): boolean => this.#longPolls < maxLongPolls;
+    const hasCapacity = (): boolean => this.#longPolls < maxLongPolls;
     /** Exists while the follower is parked. It is replaced before the news is read, so that a message during that read is not missed. */
     let woken: Stop | undefined;
     let unwatch: (() => void) | undefined;
@@ -133,16 +133,16 @@ class Followers implements Pacer {
     };
     onAbort(ended, () => {
       unpark();
-      if (hasRoom()) this.#sleepers.values().next().value?.();
+      if (hasCapacity()) this.#sleepers.values().next().value?.();
     });
     return async () => {
-      if (woken && !hasRoom()) {
+      if (woken && !hasCapacity()) {
         this.#sleepers.add(wake);
         await sleep(runtime, parkedMs * (0.5 + runtime.random()), woken);
         this.#sleepers.delete(wake);
       }
       ended.throwIfAborted();
-      if (hasRoom()) {
+      if (hasCapacity()) {
         unpark();
         this.#longPolls++;
         return longPoll().finally(() => this.#longPolls--);

@@ -5,7 +5,7 @@ import { Attempts } from '../connection/attempts.ts';
 import type { CallOptions } from '../types.ts';
 import { ask, type StreamSource, tracked } from './calls.ts';
 
-/** Reads an answer with one JSON object per line. Each must have a text in one of the `names` fields. */
+/** Reads a response with one JSON object per line. Each must have a text in one of the `names` fields. */
 export function askLines<T>(
   source: StreamSource,
   path: string,

@@ -1,5 +1,5 @@
 /**
- * Finds the outcome of an append that was refused after an earlier attempt got no answer.
+ * Finds the outcome of an append that was refused after an earlier attempt got no response.
  *
  * A node checks the key before the conditions, so the lost attempt has not been committed. But it may still be on its way, and a
  * refusal does not use up the key (R45). That matters if the condition can become true again: a stream can be deleted, and a timer can

@@ -1,4 +1,4 @@
-/** Tells `notice` of streams that a write wanted to keep, but that exist without that setting. */
+/** Reports to `notice` the streams that a write wanted to keep, but that exist without that setting. */
 import type { Nodes } from '../connection/nodes.ts';
 
 /** How many streams a client remembers, so that it does not name them again. */

@@ -4,7 +4,7 @@
  * - Each request fetches one page, a JSON array, which does not parse when it is cut off. It is checked as a whole before any of
  *   it is delivered, and the next page is fetched only when the caller's loop has consumed it (backpressure).
  * - A follower that is up to date long-polls, which also works through proxies that buffer.
- * - While a reader waits, it leaves a node that is paused or cut off (watchdog.ts).
+ * - While a reader waits, it leaves a node that is paused or cut off (../connection/watchdog.ts).
  */
 
 import { InvalidAnswer, LogError } from '../common/errors.ts';
@@ -122,7 +122,7 @@ function read<V, Item>(
     const { next, headers } = page;
     after = next;
     isLive = headers.has('stream-up-to-date');
-    // `read()` ends at the time of its first answer, so that it does not chase a fast writer for ever.
+    // `read()` ends at the time of its first response, so that it does not chase a fast writer for ever.
     const isAtEnd = isLive || Number.parseInt(next, 10) >= Number(first?.get('lamport-time'));
     isComplete = follows ? headers.has('stream-closed') : isAtEnd;
     // A follower may have been given a time that has not come yet.

@@ -5,9 +5,9 @@ import type { Append, AppendOptions } from '../types.ts';
 export interface Reservation {
   /** The member `take` of the append. */
   readonly terms: { readonly group: string; readonly worker: string; readonly out_of_turn?: true };
-  /** The lease, once an answer has brought it. */
+  /** The lease, once a response has brought it. */
   lease?: object | undefined;
-  /** Hears that the lease is settled. It gets a job's outcome, if that has been stored. */
+  /** Called when the lease is settled. It gets a job's outcome, if that has been stored. */
   onSettled?: ((outcomeJson: string | undefined) => void) | undefined;
   /** Hands the lease, if there is one, to the worker. Call it once, whatever becomes of the write. */
   end(): void;
@@ -53,7 +53,7 @@ export const withTake = <A extends Append>(append: A, take: Reservation): A & Ow
   shortcut: { json: `,"take":${JSON.stringify(take.terms)}`, take },
 });
 
-/** Gives each lease in an answer's `taken` to the reservation of its append. */
+/** Gives each lease in a response's `taken` to the reservation of its append. */
 export function noteTaken(appends: readonly OwnAppend[], taken: unknown): void {
   for (const lease of Array.isArray(taken) ? taken : []) {
     const reservation = appends.find(({ stream }) => stream === lease.messages[0].stream)?.shortcut?.take;

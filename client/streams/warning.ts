@@ -1,6 +1,6 @@
 import type { StreamSource } from './calls.ts';
 
-/** Tells the application of a likely mistake, through its `notice` or else on stderr. */
+/** Warns the application of a likely mistake, through its `notice` or else on stderr. */
 export function warnUser(
   { nodes, runtime }: Pick<StreamSource, 'nodes' | 'runtime'>,
   text: string,

@@ -1,4 +1,4 @@
-/** Tells from the lateness of a worker's timer when its event loop is blocked. It can only tell while that timer runs. Pure. */
+/** Detects from the lateness of a worker's timer when its event loop is blocked. It works only while that timer runs. Pure. */
 import { blockedAfterMs } from '../runtime/waiting.ts';
 
 /** What arrived during a block is read within this time after it. */
@@ -22,7 +22,7 @@ export class Blocking {
   isBlocked(now: number): boolean {
     return now > (this.#tickedAt ?? now) + blockedAfterMs;
   }
-  /** How long an answer that is read now may have been waiting for that. */
+  /** How long a response that is read now may have been waiting for that. */
   unreadMs(now: number): number {
     const current = this.isBlocked(now) ? now - (this.#tickedAt as number) : 0;
     return Math.max(current, now < this.#last.endedAt + catchUpMs ? this.#last.ms : 0);

@@ -1,6 +1,6 @@
 /**
- * The answer to one claim, or the lease that a write has taken, for as long as the worker holds any of its leases. They were granted together, so they share one deadline.
- * Most claims are settled long before that, and none of their leases is ever renewed.
+ * The response to one claim, or the lease that a write has taken, for as long as the worker holds any of its leases. They were granted
+ * together, so they share one deadline. Most claims are settled long before that, and none of their leases is ever renewed.
  *
  *   fresh --a third of the lease time passes--> renewing
  *     '--------------- the last lease is settled ---'--> settled
@@ -46,7 +46,7 @@ export class Claim implements LeaseClaim {
     for (const held of this.leases) held.keepRenewing();
   }
 
-  /** While handlers block the event loop, no timer fires and no answer is read. So these renewals wait for neither. */
+  /** While handlers block the event loop, no timer fires and no response is read. So these renewals wait for neither. */
   hurry(now: number): void {
     if (now < this.#hurriedAt + this.leaseMs / 6) return;
     this.#hurriedAt = now;

@@ -12,7 +12,7 @@ import { refusalOf } from './refusals.ts';
 interface Completed extends Member {
   readonly receipt: string;
   readonly outcomeJson: string;
-  readonly resolve: (answer?: Promise<unknown>) => void;
+  readonly resolve: (response?: Promise<unknown>) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -45,9 +45,9 @@ export class Completions {
     try {
       const leftOut = isWorthIt ? await this.#sendTogether(members) : members;
       const alone = leftOut.map((member) => {
-        const answer = this.#sendAlone(member);
-        member.resolve(answer);
-        return answer;
+        const response = this.#sendAlone(member);
+        member.resolve(response);
+        return response;
       });
       for (const { resolve } of members) resolve(); // This has no effect on those that were left out.
       await Promise.allSettled(alone);

@@ -5,11 +5,11 @@ import { within } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
 import { Callbacks } from './callbacks.ts';
-import { startWorkerSet } from './workerSet.ts';
 import { checkGroupOptions, checkOwnOptions, unknownOptionsIn, workerOptions } from './options.ts';
 import type { StartWorkers, WorkerSource, WorkPlan } from './plan.ts';
 import { Reporter } from './reporter.ts';
 import { Worker } from './worker.ts';
+import { startWorkerSet } from './workerSet.ts';
 
 export function consume<V>(source: WorkerSource, group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
   if (typeof handle !== 'function') throw new TypeError('consume needs a handler');

@@ -175,7 +175,7 @@ export class LeaseRun implements LeaseControl {
     this.#moveTo({ name: 'leftBehind', slotEndsAt });
   }
 
-  /** If the handler was left behind, this returns a promise that resolves when it ends, or a lease time after it was told to. */
+  /** If the handler was left behind, this returns a promise that resolves when it ends, or a lease time after it was asked to stop. */
   overrun(): Promise<void> | undefined {
     const state = this.#state;
     if (state.name !== 'leftBehind') return undefined;
@@ -235,7 +235,7 @@ export class LeaseRun implements LeaseControl {
   async confirm(): Promise<boolean> {
     const held = this.#held;
     const holds = await held.context.calls.renew(held.lease).catch((error) => held.lose(error));
-    if (!holds) this.giveBack();
+    if (!holds) this.release();
     return holds === true;
   }
   isHeld(): Promise<boolean> {
@@ -244,7 +244,7 @@ export class LeaseRun implements LeaseControl {
       .renew(this.lease, closing)
       .catch((error) => (error.code === 'LEASE_LOST' ? false : Promise.reject(error)));
   }
-  giveBack(): void {
+  release(): void {
     this.#held.settlement.returnsTo = 'back';
     this.interrupt(new Error('the work was given back'), 0);
   }

@@ -1,4 +1,4 @@
-/** Tells how long a worker's call has been failing. */
+/** Measures how long a worker's call has been failing. */
 
 import type { LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
@@ -14,7 +14,7 @@ function isBrokenConnection(error: LogError): boolean {
   return error instanceof SocketBroken || code === 'ECONNRESET' || code === 'UND_ERR_SOCKET';
 }
 
-/** An idle worker's claim can outlast several nodes without any answer. Each of their ends begins a new outage. */
+/** An idle worker's claim can outlast several nodes without any response. Each of their ends begins a new outage. */
 export class TimedAttempts extends Attempts {
   readonly #runtime: Runtime;
   #beganAt = 0;

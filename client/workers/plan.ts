@@ -18,7 +18,7 @@ export interface WorkPlan {
   readonly groups: readonly GroupWork[];
   /** Mistakes in the options that do not keep the workers from starting. */
   readonly warnings?: readonly string[];
-  /** The test kit shows the errors of handlers itself. And its node ends with the client, so no lease needs to be given back. */
+  /** The test kit shows the errors of handlers itself. And its node ends with the client, so no lease needs to be released. */
   readonly isInTestKit?: boolean;
   readonly host?: LeaseHost | undefined;
 }
@@ -42,8 +42,8 @@ export interface GroupWork {
   readonly isSingle?: boolean;
   /** Whether two handlers for this stream must not run at once (R88). Default: true. */
   keepsOrder?(stream: string): boolean;
-  /** Hears the log format once the group exists, and again after each claim. The first claim waits for it. It must not reject. */
-  noteFormat?(format: number, crew: WorkerSet): Promise<unknown> | undefined;
+  /** Receives the log format once the group exists, and again after each claim. The first claim waits for it. It must not reject. */
+  noteFormat?(format: number, workerSet: WorkerSet): Promise<unknown> | undefined;
   /** The worker is in this set for as long as it claims, so that writes of the same process can take leases for it. */
   readonly takers?: Set<Taker>;
   /** The result is checked, because it may come straight from the application. A valid one is `Handled`, a boolean or nothing. */
@@ -101,18 +101,18 @@ export interface LeaseControl {
   /** Asks the nodes whether the lease still holds. Unlike `confirm`, it leaves the run alone, and also works after that. */
   isHeld(): Promise<boolean>;
   /** Ends the run without using a try. Whatever the handler returns is dropped. */
-  giveBack(): void;
+  release(): void;
   /** Stops waiting for a handler that has ignored its signal. The test kit calls this instead of letting `leaseMs` pass. */
   leaveHandler(): void;
   /** This is for a lease with one message. */
   observe(observer: Observer): void;
   /** Lets a write of the handler go before its outcome, without keeping its slot. The promise must not reject. */
   settleAfter(write: Promise<unknown>): void;
-  /** Tells the application's author about a problem with this message. */
+  /** Warns the application's author about a problem with this message. */
   warn(text: string, cause?: unknown): void;
 }
 
-/** Hears how a try has ended, once the nodes have stored that. A try that is given back, or holds its group, has no end. */
+/** Receives the end of a try, once the nodes have stored that. A try that is released, or holds its group, has no end. */
 export interface Observer {
   readonly done?: (() => unknown) | undefined;
   /** If this is given, the failure is not printed. */
@@ -120,13 +120,13 @@ export interface Observer {
 }
 
 export interface SettlingHooks {
-  /** Whether `refused` also hears of an append with `ifNew` whose stream exists. Otherwise the worker leaves that out itself. */
+  /** Whether `refused` is also called for an append with `ifNew` whose stream exists. Otherwise the worker leaves that out itself. */
   readonly handlesKnownStreams?: true;
   /** Gets the new tail of each stream. By then, the reservations of the results have their leases. */
   written?(offsets: readonly string[]): void;
   /**
    * Returns other results, if the node refuses these. So the message does not fail, and the handler need not run again.
-   * Null gives the message back.
+   * Null releases the message.
    */
   refused(refusal: LogError): Handled | null;
 }

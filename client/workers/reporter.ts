@@ -48,7 +48,7 @@ export class Reporter {
 
   /** The error of one of the worker's own calls, in the words that the application knows. */
   reworded(error: LogError): LogError {
-    // The crew explains a clash of names, because it knows all the groups.
+    // The worker set explains a clash of names, because it knows all the groups.
     return (Object(error).code !== 'GROUP_DIFFERS' && this.#plan.reword?.(error)) || error;
   }
 
@@ -68,7 +68,7 @@ export class Reporter {
     );
   }
 
-  /** Says once that the handler gets another number than its producer has sent. `json` is the answer to a claim. */
+  /** Says once that the handler gets another number than its producer has sent. `json` is the response to a claim. */
   warnOfRounding(json: string): void {
     const digits = this.#hasWarnedOfRounding ? undefined : roundedIntegerIn(json);
     if (digits === undefined) return;
@@ -91,7 +91,7 @@ export class Reporter {
     if (!this.#plan.isInTestKit) this.print(text, stream, cause);
   }
 
-  /** Like `warn`, for what `notice` hears in another way. */
+  /** Like `warn`, for what `notice` receives in another way. */
   print(text: string, stream?: string, cause?: unknown): void {
     if (this.#source.nodes.options.notice) return;
     const whole = stream === undefined ? text : `${stream} ${text}`;
@@ -111,7 +111,7 @@ export class Reporter {
     if (!this.#isInOutage) this.print(`the worker cannot get work, and keeps trying: ${error.message}`);
     this.#isInOutage = true;
   }
-  noteAnswer(): void {
+  noteResponse(): void {
     if (this.#isInOutage) this.print('the nodes answer again');
     this.#isInOutage = false;
   }

@@ -6,7 +6,7 @@ import { type EncodedAppend, encodeAppend } from '../streams/calls.ts';
 import { flatten, isConditional } from '../streams/conditional.ts';
 import type { Append } from '../types.ts';
 
-/** A write has at most 4 MiB. This leaves room for the receipt and for an error text, whose characters can take six bytes each. */
+/** A write has at most 4 MiB. This leaves space for the receipt and for an error text, whose characters can take six bytes each. */
 const maxBytes = 4 * 1024 * 1024 - 2_048;
 export const maxStreams = 100;
 /** A write has at most 10,000 messages and operations. Each stream is an operation, and so is the acknowledgement. */
@@ -51,7 +51,7 @@ export class Results {
     return this.#appends.length === 0;
   }
 
-  /** Leaves room for other JSON in the same write. */
+  /** Leaves space for other JSON in the same write. */
   reserve(json: string): void {
     this.#bytes += byteLength(json);
   }

@@ -1,4 +1,4 @@
-/** Writes a lease's settlement. If a node refuses the results, it waits for room, or revises them and tries again. */
+/** Writes a lease's settlement. If a node refuses the results, it waits for free space, or revises them and tries again. */
 import type { LogError } from '../common/errors.ts';
 import { noteTaken } from '../streams/shortcuts.ts';
 import type { Held } from './context.ts';
@@ -18,18 +18,18 @@ export async function writeSettlement(held: Held, starts: Starts | undefined, li
       const settled = settlement.handled + (settlement.failure && !lingers ? 1 : 0);
       const reporting = starts?.reportBeyond(settled);
       if (reporting) await reporting;
-      const answer = await send(held, settled, starts?.msAgo, lingers);
-      if (settlement.reservations.length > 0) noteTaken(settlement.results.returned, Object(answer).taken);
-      if (!settlement.failure) settlement.hooks?.written?.(Object(answer).offsets);
+      const response = await send(held, settled, starts?.msAgo, lingers);
+      if (settlement.reservations.length > 0) noteTaken(settlement.results.returned, Object(response).taken);
+      if (!settlement.failure) settlement.hooks?.written?.(Object(response).offsets);
       return;
     } catch (thrown) {
       const error = held.context.reporter.reworded(thrown as LogError);
       const refusal = refusalOf(error);
       if (refusal === 'over') throw error;
-      if (refusal === 'noRoom' && !stopping.aborted) {
-        reportNoRoom(held, error);
+      if (refusal === 'noSpace' && !stopping.aborted) {
+        reportNoSpace(held, error);
         await pause();
-      } else if (refusal === 'noRoom' || refusal === 'other' || settlement.isEmpty) {
+      } else if (refusal === 'noSpace' || refusal === 'other' || settlement.isEmpty) {
         await starts?.reportBeyond(0);
         await calls.settle(lease.receipt, []);
         throw error;
@@ -45,7 +45,7 @@ function send(held: Held, settled: number, startedMsAgo: number | undefined, lin
   const { results, failure, outcomeJson, returnsTo } = held.settlement;
   const last = lease.messages[settled - 1];
   if (lingers) return calls.linger((last ?? lease).receipt, results.joined());
-  if (!last) return calls.giveBack(lease, returnsTo);
+  if (!last) return calls.release(lease, returnsTo);
   if (outcomeJson && !failure && results.isEmpty && isPlainJob(held)) return completions.add(last.receipt, outcomeJson);
   const fields = failure && fieldsOf(held, failure);
   return calls.settle(last.receipt, results.joined(), fields, startedMsAgo, outcomeJson);
@@ -57,13 +57,13 @@ const isPlainJob = (held: Held): boolean =>
 
 function fieldsOf(held: Held, failure: Failure): FailureFields {
   const fields = { ...failure.fields, thrown: held.lease.messages[0]?.job && storedErrorOf(failure.cause) };
-  // `onFailed` will hear that the job is dead, and that must hold even if the group has got more tries since.
+  // `onFailed` will be notified that the job is dead, and that must hold even if the group has got more tries since.
   return held.settlement.observer?.failed && isLastTry(held, failure)
     ? { ...fields, permanent: true, retry_after_ms: undefined }
     : fields;
 }
 
-function reportNoRoom(held: Held, cause: LogError): void {
+function reportNoSpace(held: Held, cause: LogError): void {
   const { reporter, work } = held.context;
   const stream = subjectOf(held);
   reporter.notice(work.group, new Error(`the results of ${stream} wait for room: ${cause.message}`, { cause }));

@@ -1,4 +1,4 @@
-/** Tells the application how a try has gone: in reports (reporter.ts), and through the callbacks of its observer. */
+/** Notifies the application of how a try has gone: in reports (reporter.ts), and through the callbacks of its observer. */
 import { streamOf } from '../../actors/database/schema/jobNames.ts';
 import { cutWaitWarning, isRetryLater } from '../common/handlerErrors.ts';
 import type { Held } from './context.ts';
@@ -53,7 +53,7 @@ export function reportFailure(held: Held): void {
 }
 
 /** `isStored` says whether the nodes have stored the end of the try. */
-export function tellObserver(held: Held, isStored: boolean): void {
+export function notifyObserver(held: Held, isStored: boolean): void {
   const { observer, failure, handled } = held.settlement;
   if (!observer) return;
   const { done, failed } = observer;

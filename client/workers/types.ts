@@ -66,7 +66,7 @@ export interface Consumer {
    */
   readonly done: Promise<void>;
   /**
-   * Finishes and acknowledges the current messages, gives the others back, and returns `done`, so a handler must not await it.
+   * Finishes and acknowledges the current messages, releases the others, and returns `done`, so a handler must not await it.
    * Rejects with TIMEOUT if an acknowledgement takes longer than the client's `timeoutMs`.
    */
   stop(): Promise<void>;
@@ -110,7 +110,7 @@ export interface TenantStatus {
   readonly waits_for?: LimitKind;
 }
 export interface GroupStall {
-  /** How long the answering node has seen no progress. */
+  /** How long the responding node has seen no progress. */
   readonly seconds: number;
   /** The oldest waiting message is at least this old. */
   readonly oldest_seconds: number;

@@ -26,7 +26,7 @@ export function startWorkerSet(
     const name = work.options.worker ?? nameOf();
     // The nodes refuse a name that is no string.
     const options = { ...work.options, worker: plan.host && typeof name === 'string' ? plan.host.nameOf(name) : name };
-    const worker = new Worker(source, { ...work, options }, reporter, crew, plan);
+    const worker = new Worker(source, { ...work, options }, reporter, workerSet, plan);
     const unsubscribe = onAbort(worker.stopping, drain);
     workers.set(work.group, worker);
     worker.idle.catch(drain);
@@ -35,7 +35,7 @@ export function startWorkerSet(
       worker.drain();
     };
   };
-  const crew: WorkerSet = {
+  const workerSet: WorkerSet = {
     signal: stopping.signal,
     add,
     warn: (text) => reporter.warn(text),

@@ -51,10 +51,10 @@ export function hasFannedOut(instance: Instance | null): boolean {
 const maxTenantBytes = 128;
 
 /**
- * An instance that has fanned out is the tenant of its tasks, so it takes turns with the others (R83). Those share one lane, because the
- * nodes keep each lane in memory.
+ * An instance that has fanned out is the tenant of its tasks, so it takes turns with the others (R83). Those share one tenant queue,
+ * because the nodes keep each such queue in memory.
  */
-export function inOwnLane(stream: string, appends: readonly Append[]): Append[] {
+export function asOwnTenant(stream: string, appends: readonly Append[]): Append[] {
   const tenant = byteLength(stream) <= maxTenantBytes ? stream : `${hashOf(stream)}`;
   return appends.map((append) => (append.stream === stream ? append : { ...append, tenant }));
 }

@@ -203,7 +203,7 @@ function withSetback(instance: Instance, { cause, kind, error }: Setback): Insta
   const { retries = 0, crashes = 0, timeouts = 0 } = found.effect.setbacks ?? {};
   const setbacks = {
     retries: retries + Number(kind === 'retry'),
-    // A worker first hears of a task's crashes after the second one (R70).
+    // A worker first learns of a task's crashes after the second one (R70).
     crashes: kind === 'crash' ? Math.max(crashes + 1, 2) : crashes,
     timeouts: timeouts + Number(kind === 'timeout'),
     error,

@@ -36,7 +36,7 @@ export class Operator {
   readonly #instances: Instances;
   readonly #check: ((instance: Instance) => void) | undefined;
 
-  /** @param check Throws if today's machine cannot continue the instance. */
+  /** @param check Throws if the deployed machine cannot continue the instance. */
   constructor(instances: Instances, check?: (instance: Instance) => void) {
     this.#instances = instances;
     this.#check = check;

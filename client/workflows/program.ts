@@ -8,6 +8,6 @@ export type MachineOf = (version: string) => AnyStateMachine;
 export interface Program {
   readonly machineOf: MachineOf;
   readonly classes?: Classes | undefined;
-  /** Tells the application's author of a problem with the machine. A repeated text is left out. */
+  /** Warns the application's author of a problem with the machine. A repeated text is left out. */
   readonly warn?: ((text: string) => void) | undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * Completes a record that lacks values, with those of a *replay*: the instance as today's machine computes it from the same events. The
+ * Completes a record that lacks values, with those of a *replay*: the instance as the deployed machine computes it from the same events. The
  * record decides all that it holds. If the replay does not prove a missing value, the instance waits. Pure.
  */
 import { holeOf, isService } from './holes.ts';
@@ -21,7 +21,7 @@ export interface Replay {
   /** The instance at the previous record, and after the events since then. */
   readonly before: Instance | null;
   readonly after: Instance | null;
-  /** Whether some function of today's machine contains the text of this hole. */
+  /** Whether some function of the deployed machine contains the text of this hole. */
   hasText(hole: Hole): boolean;
 }
 

@@ -73,7 +73,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
     if (!(await deadlineOf(instances.source, bounds()).wait(turn, signal)))
       throw signal?.aborted ? tries.aborted(signal.reason) : tries.late;
     this.#ended.signal.throwIfAborted();
-    // A send has its own history, so that the replica's sees each message, and tells the subscribers.
+    // A send has its own history, so that the replica's sees each message, and notifies the subscribers.
     const history = await beforeWriting(instances.read(stream, bounds), key);
     this.#ended.signal.throwIfAborted();
     const state = await send({ instances, program: this.#program, stream, command, bounds, key }, history);
@@ -114,7 +114,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
       this.#take(message);
   }
 
-  /** The record of an earlier event tells the subscribers again only if it differs from what we had computed. */
+  /** The record of an earlier event notifies the subscribers again only if it differs from what we had computed. */
   #take(message: Envelope<Message>): void {
     if (message.offset <= this.offset || this.#ended.signal.aborted) return;
     try {

@@ -84,15 +84,15 @@ async function wasSent(
 ): Promise<boolean> {
   for (const isLast of [false, true]) {
     const probe = [{ stream, values: [null], expected: unreachedOffset }];
-    const answer = await appendAll(instances.source, probe, keyed()).catch((error) => error);
-    if (/^(OFFSET|STREAM)_/.test(answer.code)) return false;
-    if (answer.code !== 'KEY_REUSED') throw answer;
+    const refusal = await appendAll(instances.source, probe, keyed()).catch((error) => error);
+    if (/^(OFFSET|STREAM)_/.test(refusal.code)) return false;
+    if (refusal.code !== 'KEY_REUSED') throw refusal;
     const recent = await messagesOf(instances.source, stream, { ...bounds(), last: isLast ? repeatWindow : 1 });
     // There is no telling what a function made then.
     if (!isLast || typeof command === 'function') continue;
     const event = eventOf(messageOf(withoutRecord(command, program), program), program);
     const events = recent.map(({ value }) => Object(value)).filter(isEvent);
-    if (events.every((message) => differenceOf(eventOf(message, program), event))) throw answer;
+    if (events.every((message) => differenceOf(eventOf(message, program), event))) throw refusal;
   }
   return true;
 }

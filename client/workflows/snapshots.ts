@@ -1,9 +1,9 @@
-/** What the application sees of an instance in today's machine. Pure. */
+/** What the application sees of an instance in the deployed machine. Pure. */
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { frozen } from '../state/states.ts';
 import { Actors } from './actors.ts';
 import { type Instance, machineStatusOf, rootId } from './instance.ts';
-import { renameForToday } from './matching/renaming.ts';
+import { renameAsDeployed } from './matching/renaming.ts';
 import { actionOf, logicOf } from './matching/sources.ts';
 import { patched } from './patches.ts';
 import type { Classes } from './types.ts';
@@ -36,6 +36,6 @@ export function checkContinues(machine: AnyStateMachine, instance: Instance, cla
       if (effect.kind === 'action') values.push(effect.params, patched(context, effect.context));
       for (const value of values) restore(value, actors);
     }
-    if (status === 'active') renameForToday(actors, id);
+    if (status === 'active') renameAsDeployed(actors, id);
   }
 }

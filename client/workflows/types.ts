@@ -69,7 +69,7 @@ export interface Workflows<M extends AnyStateMachine> {
   list(options?: ListInstancesOptions): AsyncIterable<InstanceSummary>;
   /** Says where an instance is, and what it waits for. */
   describe(id: string, options?: CallOptions): Promise<InstanceDescription>;
-  /** Continues a failed instance from the step that failed, with today's code. Resolves with false if it has not failed. */
+  /** Continues a failed instance from the step that failed, with the deployed code. Resolves with false if it has not failed. */
   retry(id: string, options?: CallOptions): Promise<boolean>;
   /** Ends an active or failed instance, with its timers, tasks and children. Resolves with false if it has finished already. */
   cancel(id: string, options?: CallOptions): Promise<boolean>;

@@ -38,7 +38,7 @@ interface Add extends Member {
 }
 
 /** What a node has said about a batch. */
-interface Answer extends AddedJobs {
+interface BatchResponse extends AddedJobs {
   readonly headers: ReplyHeaders;
   readonly wroteAt: number;
 }
@@ -47,10 +47,10 @@ interface ClientBatches {
   /** By queue, timeout and log. */
   readonly batchers: Map<string, Batcher<Add>>;
   refusedUntil: number;
-  /** It is set while a new client's batches wait to hear the log format. */
+  /** It is set while a new client's batches wait to learn the log format. */
   learning?: Promise<unknown> | undefined;
 }
-/** A new client that gets this many jobs at once waits to hear the log format. Fewer are better off going alone. */
+/** A new client that gets this many jobs at once waits to learn the log format. Fewer are better off going alone. */
 const minFirstBatch = 16;
 
 const ofClient = /* @__PURE__ */ new WeakMap<Nodes, ClientBatches>();
@@ -212,7 +212,7 @@ class AddBatch {
     }
   }
 
-  #ask(adds: readonly Add[]): Promise<Answer> {
+  #ask(adds: readonly Add[]): Promise<BatchResponse> {
     // The write must come after all that any of the sessions has seen.
     const memory = new SessionPosition(this.#source.memory.bookmark);
     for (const { source } of adds) {
@@ -239,14 +239,14 @@ class AddBatch {
 }
 
 /** Returns the jobs that were left out. */
-function settle(adds: readonly Add[], answer: Answer): Add[] {
-  const known = new Set(answer.known);
-  const leftOut = new Set(answer.left_out);
+function settle(adds: readonly Add[], response: BatchResponse): Add[] {
+  const known = new Set(response.known);
+  const leftOut = new Set(response.left_out);
   let memory: SessionPosition | undefined;
   for (const [place, { source, resolve }] of adds.entries()) {
-    if (memory !== source.memory) source.memory.noteAnswer(answer.headers);
+    if (memory !== source.memory) source.memory.noteResponse(response.headers);
     memory = source.memory;
-    memory.wroteAt = answer.wroteAt;
+    memory.wroteAt = response.wroteAt;
     if (!leftOut.has(place)) resolve(!known.has(place));
   }
   return adds.filter((_, place) => leftOut.has(place));

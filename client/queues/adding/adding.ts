@@ -64,7 +64,7 @@ export async function appendJobs(
     const writes = batches
       .slice(i, i + width)
       .map((batch) => addBatch(source, batch, added, options, duplicates).catch(rethrow));
-    // Nothing is still being written when the caller hears of a failure.
+    // Nothing is still being written when the caller learns of a failure.
     const failure = (await Promise.allSettled(writes)).find((result) => result.status === 'rejected');
     if (failure)
       throw batches.length > 1 || added.size > 0 ? partly(failure.reason, added.size, jobs.length) : failure.reason;

@@ -3,9 +3,9 @@
 import { isMissing } from '../../streams/calls.ts';
 import { readPages } from '../../streams/reader.ts';
 import type { CallOptions } from '../../types.ts';
-import { closedBefore } from '../answers.ts';
 import type { QueueContext } from '../context.ts';
 import { isOutcome, type Outcome } from '../layout.ts';
+import { closedBefore } from '../responses.ts';
 import type { JobStatus } from '../types.ts';
 import { cancel } from './cancelling.ts';
 import { JobLookup } from './lookup.ts';

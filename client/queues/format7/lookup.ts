@@ -5,8 +5,8 @@ import { askLines } from '../../streams/lines.ts';
 import { readPages } from '../../streams/reader.ts';
 import type { CallOptions, DeadLetter } from '../../types.ts';
 import type { GroupJson } from '../../wire.ts';
-import { jobNotFound } from '../answers.ts';
 import type { QueueContext } from '../context.ts';
+import { jobNotFound } from '../responses.ts';
 import { isRecordOf, type JobRecord, readRecord } from './records.ts';
 
 /** The queue's group with its position in the stream from which the job is delivered, and whether no other job is before it there. */

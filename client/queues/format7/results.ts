@@ -3,8 +3,8 @@ import type { Append } from '../../types.ts';
 import { Settling } from '../../workers/plan.ts';
 
 /**
- * `appends` may begin with a conditional outcome. If that is refused, the record has changed since it was read, so the message is given
- * back, and its next delivery reads the record again. If `end` is refused, the sequence goes on, and the rest is written without it.
+ * `appends` may begin with a conditional outcome. If that is refused, the record has changed since it was read, so the message is
+ * released, and its next delivery reads the record again. If `end` is refused, the sequence goes on, and the rest is written without it.
  */
 export function resultsOf(appends: readonly Append[], record: string | undefined, end?: Append): Settling {
   // The end would pass a job that the handler has added to its own sequence.

@@ -151,14 +151,14 @@ export class MessageRunner {
     return this.#postpone(lease);
   }
 
-  /** Gives the message back after a short pause, which uses no try. */
+  /** Releases the message after a short pause, which uses no try. */
   async #postpone(lease: LeaseControl): Promise<[]> {
     await sleep(this.#context.source().runtime, pauseMs);
-    lease.giveBack();
+    lease.release();
     return [];
   }
 
-  /** Calls the handler. Resolves with undefined if the job was cancelled meanwhile, or has been given back. */
+  /** Calls the handler. Resolves with undefined if the job was cancelled meanwhile, or has been released. */
   async #run(turn: Turn, id: string, record: string | undefined, addedAt = turn.message.time) {
     const { message } = turn;
     const stored = jobIn(message);

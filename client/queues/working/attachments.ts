@@ -1,4 +1,4 @@
-/** Tells a handler at once if its attachments cannot fit in the write that stores its result. Pure. */
+/** Notifies a handler at once if its attachments cannot fit in the write that stores its result. Pure. */
 import { PermanentFailure } from '../../common/handlerErrors.ts';
 import type { Append } from '../../types.ts';
 import { changesNothing, maxStreams } from '../../workers/results.ts';

@@ -25,27 +25,27 @@ export class Handover {
     this.#deaths = deaths;
   }
 
-  noteFormat(format: number, crew: WorkerSet): Promise<unknown> | undefined {
+  noteFormat(format: number, workerSet: WorkerSet): Promise<unknown> | undefined {
     if (this.isDone) return undefined;
-    if (format < formatOfQueues) this.#stopDeaths ??= crew.add(this.#deaths);
+    if (format < formatOfQueues) this.#stopDeaths ??= workerSet.add(this.#deaths);
     else
-      this.pending ??= this.#declare(crew).finally(() => {
+      this.pending ??= this.#declare(workerSet).finally(() => {
         this.pending = undefined;
       });
     return this.pending;
   }
 
-  async #declare(crew: WorkerSet): Promise<void> {
+  async #declare(workerSet: WorkerSet): Promise<void> {
     const context = this.#context;
-    const { signal, warn, fail } = crew;
+    const { signal, warn, fail } = workerSet;
     try {
-      const { ready } = await declareWithLimits(context, crew);
+      const { ready } = await declareWithLimits(context, workerSet);
       await this.#putDeathsGroup(signal);
       // This read waits a moment for the nodes to classify the existing jobs. A try that begins before that stores no stack.
       if (!ready) await askQueue(context, { route: '' }, { signal }).catch(() => {});
     } catch (error) {
-      // This node may not have heard of the upgrade yet. The next claim brings another try.
-      if (Object(error).code === 'FORMAT_TOO_OLD') this.#stopDeaths ??= crew.add(this.#deaths);
+      // This node may not have learned of the upgrade yet. The next claim brings another try.
+      if (Object(error).code === 'FORMAT_TOO_OLD') this.#stopDeaths ??= workerSet.add(this.#deaths);
       else fail(error);
       return;
     }

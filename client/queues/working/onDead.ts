@@ -1,6 +1,6 @@
 /**
  * Calls `onDead` for each of a queue's dead letters. The nodes write those, also after a crash. The workers that have the callback share
- * a consumer group on them, so one of those workers hears of each death, even if it starts much later.
+ * a consumer group on them, so one of those workers is notified of each death, even if it starts much later.
  */
 import { deathsGroupOf, folderOf, keyOf } from '../../../actors/database/schema/jobNames.ts';
 import type { DeadLetter, Delivery } from '../../types.ts';
@@ -71,7 +71,7 @@ function jobIn({ value: stored, time, failures = 0, job }: Letter, stream: strin
   };
 }
 
-/** A letter has no attempts if the queue's letters take much room. */
+/** A letter has no attempts if the queue's letters take up much space. */
 function errorIn({ error, job }: Letter): Error {
   const message = error ?? 'no reason was given';
   const thrown = job?.attempts?.at(-1)?.error ?? {

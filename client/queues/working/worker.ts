@@ -46,7 +46,7 @@ export function workOnQueue(...[context, handle, options]: Parameters<Work>): Co
         takers: context.ownJobs.takers,
         // Any other job is the only one in its stream.
         keepsOrder: (stream) => folderOf(stream) !== undefined,
-        noteFormat: (format, crew) => handover.noteFormat(format, crew),
+        noteFormat: (format, workerSet) => handover.noteFormat(format, workerSet),
         handle: (message, lease) => {
           const { job } = lease;
           if (!job) return format7.handle(message, lease);

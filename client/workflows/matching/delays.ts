@@ -1,5 +1,5 @@
 /**
- * XState names a delay's timer by the delay and the state's id, so a deploy can rename it. This finds today's name. Pure.
+ * XState names a delay's timer by the delay and the state's id, so a deploy can rename it. This finds the deployed name. Pure.
  *
  * A timer is *foreign* if its state has no such delay. Either a deploy has removed that, or this process is older than the one that set
  * the timer. So it is kept for as long as its state is active, in case another process has the delay.
@@ -43,8 +43,8 @@ export function recordedDelay(timer: Timer, states: readonly AnyStateNode[]): Ti
   return undefined;
 }
 
-/** The timer under today's name. It keeps its time. `others` are the names of the actor's other timers. */
-export function todaysDelay(
+/** The timer under its deployed name. It keeps its time. `others` are the names of the actor's other timers. */
+export function deployedDelay(
   timer: Timer,
   states: readonly AnyStateNode[],
   others: ReadonlySet<string>,

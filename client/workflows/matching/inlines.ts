@@ -159,11 +159,11 @@ const isInSameList = (a: InlineSource, b: InlineSource): boolean => a.state === 
 function inOwnList(all: readonly Inline[], { state, index, hash, among }: InlineSource): Inline | undefined {
   const { family, branches, branch, delays = [], tokens } = among as Inline['source']['among'];
   const inFamily = all.filter(({ source }) => source.state === state && source.among.family === family);
-  const { branches: todaysBranches = [], delays: todaysDelays = [] } = inFamily[0]?.source.among ?? {};
+  const { branches: deployedBranches = [], delays: deployedDelays = [] } = inFamily[0]?.source.among ?? {};
   const ownBranch =
-    bySoleToken(branches, todaysBranches, branch) ??
-    byElimination(delays, todaysDelays, branch) ??
-    byName(branches, todaysBranches, branch);
+    bySoleToken(branches, deployedBranches, branch) ??
+    byElimination(delays, deployedDelays, branch) ??
+    byName(branches, deployedBranches, branch);
   const inList = inFamily.filter(({ source }) => source.among.branch === ownBranch);
   const now = inList[0]?.source.among.tokens ?? [];
   const isInline = (token: number): boolean => token > 0;

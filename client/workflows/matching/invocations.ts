@@ -1,6 +1,6 @@
 /**
- * Unless it has an `id`, XState names an invocation by its position and its state's id, so a deploy can rename it. This finds today's
- * name, to which the outcome must go. Pure.
+ * Unless it has an `id`, XState names an invocation by its position and its state's id, so a deploy can rename it. This finds the
+ * deployed name, to which the outcome must go. Pure.
  */
 import type { AnyActorLogic, AnyStateNode } from 'xstate';
 import type { Child } from '../instance.ts';
@@ -44,7 +44,7 @@ export function invocationsOf(node: AnyStateNode): readonly Invocation[] {
   return found;
 }
 
-/** A pending child, with the name or the logic by which an invocation would start it today. */
+/** A pending child, with the name or the logic by which the deployed machine would start it. */
 export interface Pending {
   readonly child: Child;
   readonly src: Invocation['src'];
@@ -52,7 +52,7 @@ export interface Pending {
 }
 
 /** Returns the invocation of each child. No two get the same. `ended` are the invoked machines that are no longer pending. */
-export function todaysInvocations(
+export function deployedInvocations(
   pending: readonly Pending[],
   ended: readonly Child[],
   states: readonly AnyStateNode[],
@@ -90,8 +90,8 @@ function byRecord({ child, src }: Pending, all: readonly Invocation[]): Invocati
   const { state, tokens, outcomes, index } = child.invoked as Invocation['place'];
   const inState = all.filter(({ place, isNamed }) => place.state === state && !isNamed);
   // An inline actor may have got a name in `setup()`.
-  const todaysSrc = (inState.find((each) => each.src === src) ?? inState.find(({ logic }) => logic === src))?.src;
-  const alike = inState.filter((each) => each.src === todaysSrc);
+  const deployedSrc = (inState.find((each) => each.src === src) ?? inState.find(({ logic }) => logic === src))?.src;
+  const alike = inState.filter((each) => each.src === deployedSrc);
   const found = byName(tokens, alike[0]?.place.tokens ?? [], index);
   // A minifier changes the texts of all inputs, but the transitions may still show that the invocations have changed places.
   const byOutcomes = bySoleToken(outcomes, alike[0]?.place.outcomes ?? [], index) ?? found;

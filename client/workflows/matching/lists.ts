@@ -1,5 +1,5 @@
 /**
- * Finds an item of a recorded list in today's list. Both are lists of tokens, which stand for the items' texts. Pure.
+ * Finds an item of a recorded list in the deployed machine's list. Both are lists of tokens, which stand for the items' texts. Pure.
  *
  * Each function returns the item's new index, or undefined if the two lists do not prove one.
  */

@@ -1,18 +1,18 @@
 /**
- * Keeps the pending work of an actor in agreement with its machine. Before a step, it gets today's names, or the instance waits. After
+ * Keeps the pending work of an actor in agreement with its machine. Before a step, it gets the deployed names, or the instance waits. After
  * the step, it records what the next deploy will need for that. Pure.
  */
 import type { AnyStateNode } from 'xstate';
 import type { Actors } from '../actors.ts';
 import type { Actor, Child, Effect } from '../instance.ts';
 import { isMismatch } from '../mismatch.ts';
-import { isDelay, recordedDelay, todaysDelay } from './delays.ts';
-import { type Invocation, invocationsOf, todaysInvocations } from './invocations.ts';
+import { deployedDelay, isDelay, recordedDelay } from './delays.ts';
+import { deployedInvocations, type Invocation, invocationsOf } from './invocations.ts';
 import { actionOf, logicOf, skipped, sourceOf } from './sources.ts';
 import { activeStatesOf, crowdedIn, lacksRegion, statesToEnter } from './states.ts';
 
 /** Returns the new states that an operator has chosen to enter. */
-export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
+export function renameAsDeployed(actors: Actors, id: string): AnyStateNode[] {
   const { state, effects } = actors.get(id);
   const { answers } = actors;
   const machine = actors.machineOf(id);
@@ -28,19 +28,19 @@ export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
       const logic = logicOf(machine, child.src, isMachine, actors);
       return { child, isMachine, src: typeof child.src === 'string' ? child.src : logic };
     });
-  const invocations = todaysInvocations(pending, invoked.filter(hasEnded), states, answers);
+  const invocations = deployedInvocations(pending, invoked.filter(hasEnded), states, answers);
   // A child machine that has ended has no outcome left to deliver. If its name is gone or taken, its state would never stop it.
   const free = states.flatMap(invocationsOf).filter((each) => ![...invocations.values()].includes(each));
   for (const child of invoked.filter(hasEnded))
     if (!free.some(({ name }) => name === child.name)) actors.update(child.id, { isDetached: true });
-  const todaysFields = (child: Child, invocation: Invocation): Partial<Child> => {
+  const deployedFields = (child: Child, invocation: Invocation): Partial<Child> => {
     const { node, name, place, isNamed, src, logic, systemId } = invocation;
     const fields = { name, systemId, invoked: place, endedBeside: undefined };
     const agrees = pending.some((each) => each.child === child && each.src === src);
     // Unless it has an id, the next deploy finds the invocation through the child's code, so the two must agree.
     if (!agrees && !isNamed) return { ...fields, src: sourceOf(machine, 'actors', src, logic, actors) };
     if (!agrees || typeof src === 'string' || !actors.has(child.id)) return fields;
-    // An inline machine may outlast many deploys. It gets today's place, or else their changes would add up until it is in doubt.
+    // An inline machine may outlast many deploys. It gets its place in the deployed machine, or else their changes would add up until it is in doubt.
     const inlineName = node.invoke[invocationsOf(node).indexOf(invocation)]?.src;
     return { ...fields, src: sourceOf(machine, 'actors', inlineName, logic, actors) };
   };
@@ -48,14 +48,14 @@ export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
   const renamed = (effect: Effect): Effect => {
     if (isDelay(effect)) {
       const others = new Set(delays.map(({ name }) => name).filter((name) => name !== effect.name));
-      return todaysDelay(effect, states, others, answers);
+      return deployedDelay(effect, states, others, answers);
     }
     const invocation = effect.kind === 'actor' && invocations.get(effect);
-    return invocation ? { ...effect, ...todaysFields(effect, invocation) } : effect;
+    return invocation ? { ...effect, ...deployedFields(effect, invocation) } : effect;
   };
   actors.update(id, { effects: effects.map(renamed) });
   for (const [child, invocation] of invocations)
-    if (actors.has(child.id)) actors.update(child.id, todaysFields(child, invocation));
+    if (actors.has(child.id)) actors.update(child.id, deployedFields(child, invocation));
   return statesToEnter(machine.root, state, actors.snapshotOf(id).value, answers);
 }
 

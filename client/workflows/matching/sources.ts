@@ -1,5 +1,5 @@
 /**
- * Names the code of a pending task or a child machine, and finds it again in today's machine, which a deploy may have changed. Pure.
+ * Names the code of a pending task or a child machine, and finds it again in the deployed machine, which a deploy may have changed. Pure.
  *
  * Code in `setup()` has a name. An inline function has a place (inlines.ts). One that was made during a step, as in `enqueueActions`,
  * has neither, and can be found only by taking that step again (../holes.ts).

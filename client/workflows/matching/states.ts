@@ -1,4 +1,4 @@
-/** Finds the active and the remembered states of a record in today's machine. Pure. */
+/** Finds the active and the remembered states of a record in the deployed machine. Pure. */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import type { Actor } from '../instance.ts';
 import { type Answers, chosen, mismatch } from '../mismatch.ts';
@@ -74,7 +74,7 @@ export function stateWithId(machine: AnyStateMachine, id: string): AnyStateNode 
   return states.find((node) => node.id === id) ?? states.find((node) => pathOf(node) === path);
 }
 
-/** What each history state remembers, under today's ids. */
+/** What each history state remembers, under the deployed ids. */
 export function historyOf(
   machine: AnyStateMachine,
   history: NonNullable<Actor['history']>,

@@ -1,4 +1,4 @@
-/** Tells which headers and which parts of a URL may hold a credential. In doubt, they do. Pure. */
+/** Decides which headers and which parts of a URL may hold a credential. In doubt, they do. Pure. */
 
 const secretNames = /auth|cookie|token|key|secret|session|signature|credential|passw|jwt|[cx]srf/i;
 /** As in the header `location`, which may hold a signed URL. */

@@ -2,9 +2,9 @@
  * The stored forms of a workflow's values. Pure.
  *
  * What is JSON already stays as it is, so that people can read it in the log. Anything else becomes an object with a `$` field. We walk
- * the containers ourselves, because a patch (patches.ts) must be able to reach into them. devalue handles the values that have no parts.
+ * the containers ourselves, because a patch (../patches.ts) must be able to reach into them. devalue handles the values that have no parts.
  *
- * 0.10.0 ignores a field that it does not know. So a form that it would misread needs a new tag, which makes it stop (seal.ts).
+ * 0.10.0 ignores a field that it does not know. So a form that it would misread needs a new tag, which makes it stop (../seal.ts).
  */
 import { hashOf } from '../../streams/calls.ts';
 import type { Classes } from '../types.ts';
@@ -50,7 +50,7 @@ export const isHole = (stored: Stored): boolean => (stored as Tagged | null | un
 export const hasHole = (stored: Stored): boolean =>
   isUnstored(stored) || `${JSON.stringify(stored)}`.includes('"$":"hole"');
 
-/** Holds the parts that cannot be stored (holes.ts). */
+/** Holds the parts that cannot be stored (../holes.ts). */
 export interface HoleStore {
   /** `where` is for people, such as `context.price`. */
   idOf(value: unknown, where: string): string;

@@ -1,4 +1,4 @@
-/** A caller who aborts hears that its job was not added, although the batch is on its way. */
+/** A caller who aborts is notified that its job was not added, although the batch is on its way. */
 import * as real from '../../../../client/common/errors.ts';
 
 export * from '../../../../client/common/errors.ts';

@@ -1,4 +1,4 @@
-/** Each attempt of a batch has a new key. If an answer is lost, the repeat finds its own jobs known, or their leases ended. */
+/** Each attempt of a batch has a new key. If a response is lost, the repeat finds its own jobs known, or their leases ended. */
 import * as real from '../../../../client/streams/calls.ts';
 
 export * from '../../../../client/streams/calls.ts';

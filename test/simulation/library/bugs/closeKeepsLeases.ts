@@ -1,4 +1,4 @@
-/** When the time of `close()` is up, the worker drops its leases instead of giving them back. So a deploy counts as a crash. */
+/** When the time of `close()` is up, the worker drops its leases instead of releasing them. So a deploy counts as a crash. */
 import * as real from '../../../../client/workers/heldLease.ts';
 
 export class HeldLease extends real.HeldLease {

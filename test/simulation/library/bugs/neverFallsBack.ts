@@ -1,4 +1,4 @@
-/** A socket that breaks is always replaced by another. Behind a gateway that limits messages, a large answer never arrives. */
+/** A socket that breaks is always replaced by another. Behind a gateway that limits messages, a large response never arrives. */
 import * as real from '../../../../client/connection/sockets.ts';
 import type { Runtime } from '../../../../client/runtime/runtime.ts';
 
