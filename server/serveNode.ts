@@ -1,4 +1,4 @@
-/** The part of `serve()` that contains the node. The build bundles it as `dist/library/serveNode.cjs`. */
+/** The part of `serve()` that contains the node. The build puts it into `dist/library/serveNode.cjs`. */
 import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
 import type { Logger } from './logging/logger.ts';

@@ -1,5 +1,5 @@
-/**
- * The file that the kit's thread loads. The build replaces the compiled file with a bundle of the same code (scripts/build/bundle.ts),
- * which loads in a third of the time.
- */
-import './threadMain.ts';
+/** The file that the kit's thread loads. It runs threadMain.ts from the node's bundle (scripts/build/bundle.ts). */
+import { createRequire } from 'node:module';
+
+const require = createRequire(import.meta.url);
+require('../library/serveNode.cjs').runKitThread();

@@ -48,11 +48,13 @@ const calls = {
 };
 export type KitCalls = typeof calls;
 
-answerCalls(calls);
+export function runKitThread(): void {
+  answerCalls(calls);
 
-// A bug in one node must fail its test, but not end the nodes and timers of the others.
-process.on('uncaughtException', notify);
+  // A bug in one node must fail its test, but not end the nodes and timers of the others.
+  process.on('uncaughtException', notify);
 
-const loaded: Int32Array = workerData;
-Atomics.store(loaded, 0, 1);
-Atomics.notify(loaded, 0);
+  const loaded: Int32Array = workerData;
+  Atomics.store(loaded, 0, 1);
+  Atomics.notify(loaded, 0);
+}

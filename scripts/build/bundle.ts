@@ -1,19 +1,22 @@
 /**
- * The last step of the build: replaces the compiled `dist/scripts/serve.js` with a bundle of all the node's modules, and
- * does the same for the nodes of `openLog()`, `serve()` and the test kit. It also builds the package's exports (library.ts).
+ * The last step of the build. It bundles the node twice, builds the package's exports (library.ts), and selects the files that the
+ * package ships (contents.ts).
  *
- * Node.js spends about a millisecond on each ES module that it loads, and a node has several hundred. The bundle halves the time
+ * Node.js spends about a millisecond on each ES module that it loads, and a node has several hundred. A bundle halves the time
  * that a restarted node is away.
  *
- * - The dependencies of the node's own program stay outside, so that updating one in an installation takes effect.
- * - The nodes of `openLog()` and `serve()` contain theirs, because an application's build may copy these files without reading them
- *   (server/packageFile.ts).
- * - Nothing is minified, so stack traces are readable without the source map.
+ * - `dist/scripts/serve.js` is the node's own program. Its dependencies stay outside, so that updating one in an installation
+ *   takes effect.
+ * - `dist/library/serveNode.cjs` is the node of `serve()`, `openLog()` and the test kit. It contains its dependencies, because an
+ *   application's build may copy the file without reading it (server/packageFile.ts).
+ *
+ * Nothing is minified, so stack traces are readable without the source map.
  */
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { selectContents } from './contents.ts';
 import { buildLibrary, ownUrlInCommonJs, withoutAddons } from './library.ts';
 import { writeLicences } from './licences.ts';
 
@@ -51,32 +54,45 @@ const asModule: BuildOptions = {
 };
 const asCommonJs: BuildOptions = { format: 'cjs', ...ownUrlInCommonJs };
 
+/**
+ * Loading the bundle starts none of these. They are plain exports, because esbuild would wrap each module that a lazy `import()`
+ * reaches in a function, which makes the start of `openLog` about 6% slower.
+ */
+const libraryNode = `
+  export { serveNode } from '../server/serveNode.js';
+  export { runEmbeddedThread } from '../server/embedded/threadMain.js';
+  export { runKitThread } from '../testing/threadMain.js';`;
+
+/** One typographic quote in a dependency's comment makes V8 keep the whole source in two bytes per character, and load it more slowly. */
+const withAsciiComments = (code: string): string =>
+  code.replace(/^ *(?:\/\/|\/?\*).*/gm, (comment) => comment.replace(/\P{ASCII}/gu, '?'));
+
 /** Resolves with the files that the bundle contains. */
-async function bundle(entry: string, outfile: string, packages: 'bundle' | 'external'): Promise<string[]> {
-  const format = outfile.endsWith('.cjs') ? asCommonJs : asModule;
+async function bundle(outfile: string, options: BuildOptions): Promise<string[]> {
   const { metafile } = await build({
-    entryPoints: [entry],
+    ...options,
     outfile,
     absWorkingDir: built('..'),
     bundle: true,
-    packages,
     platform: 'node',
-    ...format,
-    define: { ...format.define, ...withoutAddons },
+    define: { ...options.define, ...withoutAddons },
     sourcemap: true,
     sourcesContent: false,
     metafile: true,
     plugins: [requiredPackages, ownUrls(outfile)],
     logLevel: 'warning',
   });
+  await writeFile(outfile, withAsciiComments(await readFile(outfile, 'utf8')));
   return Object.keys(metafile.inputs).map((path) => posix.join('dist', path));
 }
 
 const inLibrary = await buildLibrary();
 const inNodes = await Promise.all([
-  bundle(built('../server/serveNode.js'), built('../library/serveNode.cjs'), 'bundle'),
-  bundle(built('../server/embedded/threadMain.js'), built('../server/embedded/threadEntry.js'), 'bundle'),
-  bundle(built('../server/main.js'), built('serve.js'), 'external'),
-  bundle(built('../testing/threadMain.js'), built('../testing/threadEntry.js'), 'external'),
+  bundle(built('serve.js'), { ...asModule, entryPoints: [built('../server/main.js')], packages: 'external' }),
+  bundle(built('../library/serveNode.cjs'), {
+    ...asCommonJs,
+    stdin: { contents: libraryNode, resolveDir: built('../library') },
+  }),
 ]);
 await writeLicences(built('../..'), [...inLibrary, ...inNodes.flat()]);
+await selectContents(built('../..'));

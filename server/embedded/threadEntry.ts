@@ -1,2 +1,5 @@
-/** The file that an embedded node's thread loads. The build replaces the compiled file with a bundle (scripts/build/bundle.ts). */
-import './threadMain.ts';
+/** The file that an embedded node's thread loads. It runs threadMain.ts from the node's bundle (scripts/build/bundle.ts). */
+import { createRequire } from 'node:module';
+
+const require = createRequire(import.meta.url);
+require('../../library/serveNode.cjs').runEmbeddedThread();

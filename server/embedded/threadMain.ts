@@ -60,4 +60,6 @@ const calls = {
 };
 export type NodeCalls = typeof calls;
 
-answerCalls(calls);
+export function runEmbeddedThread(): void {
+  answerCalls(calls);
+}

@@ -8,8 +8,7 @@ const read = (file: string): string => readFileSync(new URL(`../../../${file}`, 
 const Context = suite("the image's build context");
 
 Context('has the source of everything that the package ships', () => {
-  const { files }: { files: string[] } = JSON.parse(read('package.json'));
-  const shipped = new Set(files.flatMap((path) => /^dist\/(\w+)/.exec(path)?.[1] ?? []));
+  const shipped = new Set(read('dist/.npmignore').match(/(?<=^!\/).+/gm)); // scripts/build/contents.ts writes it.
   shipped.delete('library'); // The build bundles it from the other folders.
   const included = read('.dockerignore').split(/\r?\n/);
   assert.ok(shipped.has('actors'));

@@ -7,16 +7,15 @@ import * as assert from 'uvu/assert';
 import { isSoak } from '../support/seeds.ts';
 import { emptyFolder, installTools, root, runProgram } from './project.ts';
 
-/** Tracing these two takes seconds. They must need no other file, so CI hides their contents, as Turbopack does too. */
-const nodeBundle = /(?:threadEntry\.js|serveNode\.cjs)$/;
+/** Tracing the bundle takes seconds. It must be found without reading these two, so CI hides their contents, as Turbopack does too. */
+const nodeFiles = /(?:threadEntry\.js|serveNode\.cjs)$/;
 
 export function testBuildTools(test: Test, folder: string): void {
   test('runs a job and both kinds of node from only the files that a tracer finds', async () => {
     const program = "import { run } from './deployed.mjs'; console.log(await run(process.env.FREE_PORTS.split(' ')));";
     writeFileSync(join(folder, 'traced.mjs'), program);
     const { nodeFileTrace } = createRequire(installTools()('nft'))('@vercel/nft');
-    const readFile = async (path: string) =>
-      nodeBundle.test(path) ? '' : existsSync(path) ? readFileSync(path) : null;
+    const readFile = async (path: string) => (nodeFiles.test(path) ? '' : existsSync(path) ? readFileSync(path) : null);
     const options = { base: folder, processCwd: folder, ...(!isSoak && { readFile }) };
     const files: string[] = [...(await nodeFileTrace([join(folder, 'traced.mjs')], options)).fileList];
     const ownFiles = files.filter((file) => !/^(?:node_modules\/|package\.json)/.test(file));

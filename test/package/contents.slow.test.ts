@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
@@ -26,8 +26,15 @@ function packed(): ReadonlySet<string> {
   return listed;
 }
 
-/** Files that are started by path: the entry points, the cluster's child processes, and those used by units and images. */
-const begun = ['command/main', 'server/main', 'scripts/serve', 'scripts/health'].map((name) => `dist/${name}.js`);
+/** Files that are loaded by their paths. The build has a list of its own, so that a path cannot vanish by one edit. */
+const loadedByPath = [
+  'dist/command/main.js', // The command imports it.
+  'dist/scripts/serve.js', // Service units and images start these two.
+  'dist/scripts/health.js',
+  'dist/library/serveNode.cjs', // `serve()` and the threads load it.
+  'dist/testing/threadEntry.js', // The test kit starts it as a worker thread.
+  'dist/server/embedded/threadEntry.js', // So does openLog.
+];
 
 const manifest = JSON.parse(textOf('package.json')) as Readonly<Record<string, unknown>>;
 const pathsIn = (value: unknown): string[] =>
@@ -39,13 +46,7 @@ const named = [
 
 async function reachedByCode(): Promise<{ readonly code: readonly string[]; readonly packages: readonly string[] }> {
   const { metafile } = await build({
-    entryPoints: [
-      ...named.filter((path) => /\.[cm]?js$/.test(path)),
-      'dist/library/serveNode.cjs', // `serve()` loads it.
-      'dist/testing/threadEntry.js', // The test kit starts it as a worker thread.
-      'dist/server/embedded/threadEntry.js', // So does openLog.
-      ...begun,
-    ],
+    entryPoints: [...named.filter((path) => /\.[cm]?js$/.test(path)), ...loadedByPath],
     absWorkingDir: root,
     bundle: true,
     packages: 'external',
@@ -62,7 +63,9 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
     // The bundled package `debug` tries to load supports-color, and does without it.
     .filter(({ path, external }) => external && !isBuiltin(path) && path !== 'supports-color')
     .map(({ path }) => path);
-  return { code: Object.keys(metafile.inputs), packages: [...new Set(packages)] };
+  // The node's own program makes its `require` itself, so esbuild does not follow those calls.
+  const required = textOf('dist/scripts/serve.js').match(/(?<=require\(")[^"]+/g) ?? [];
+  return { code: Object.keys(metafile.inputs), packages: [...new Set([...packages, ...required])] };
 }
 
 function reachedByTypes(): readonly string[] {
@@ -75,33 +78,52 @@ function reachedByTypes(): readonly string[] {
   return [...reached];
 }
 
+/** The dashboard's page names its first files, and they name the others. */
+function reachedByPage(): readonly string[] {
+  const assets = readdirSync(join(root, 'dist/ui/assets')).map((name) => `dist/ui/assets/${name}`);
+  const candidates = ['dist/ui/icon.svg', ...assets];
+  const reached = new Set(['dist/ui/index.html']);
+  for (const file of reached) {
+    const text = textOf(file);
+    for (const path of candidates) if (text.includes(basename(path))) reached.add(path);
+  }
+  return [...reached];
+}
+
 const Package = suite('package');
 
-Package('contains all code that its entry points reach, and no other', async () => {
+Package('contains every file that its entry points reach, and no other', async () => {
   const files = packed();
   const { code, packages } = await reachedByCode();
   const types = reachedByTypes();
   assert.ok(code.length > 150 && types.length > 15, `${code.length} and ${types.length} files`);
+  const needed = new Set([...code, ...types, ...reachedByPage(), 'dist/library/LICENSES.txt', 'README.md', 'LICENSE']);
   assert.equal(
-    [...code, ...types].filter((path) => !files.has(path)),
+    [...needed].filter((path) => !files.has(path)),
     [],
-    'package.json does not name them in `files`',
+    'the package lacks these files: see scripts/build/contents.ts, and `files` in package.json',
   );
-  const isOfPage = (path: string): boolean => path.startsWith('dist/ui/');
-  const isEmpty = (path: string): boolean => /^(?:\/\*[\s\S]*?\*\/\s*)?export \{\};/.test(textOf(path)); // Only types.
+  const isForReaders = (path: string): boolean => /\.(?:md|py)$|^package\.json$/.test(path);
   assert.equal(
-    [...files].filter((path) => /\.[cm]?js$/.test(path) && !code.includes(path) && !isOfPage(path) && !isEmpty(path)),
+    [...files].filter((path) => !needed.has(path) && !isForReaders(path)),
     [],
-    'package.json names them in `files`, and nothing needs them',
-  );
-  assert.equal(
-    [...files].filter((path) => /\.map$|^dist\/test\/|\.ts$(?<!\.d\.ts)/.test(path)),
-    [],
+    'the package has these files, but nothing loads them',
   );
   const { dependencies, peerDependencies } = manifest as Readonly<Record<string, object>>;
   assert.equal([...packages].sort(), Object.keys({ ...dependencies, ...peerDependencies }).sort());
-  for (const path of ['dist/ui/index.html', 'dist/ui/icon.svg', 'README.md', 'LICENSE', 'dist/library/LICENSES.txt'])
-    assert.ok(files.has(path), path);
+});
+
+Package('has the licence of each package that it bundles', () => {
+  const bundles = [...packed()].filter((path) => /^dist\/library\/.*\.[cm]js$/.test(path));
+  const sourceComment = /(?<=^\/\/ .*node_modules\/)(?:@[^/]+\/)?[^/]+(?=\/)/gm;
+  const bundled = new Set(bundles.flatMap((path) => textOf(path).match(sourceComment) ?? []));
+  assert.ok(bundled.has('koa') && bundled.has('devalue'));
+  const licences = textOf('dist/library/LICENSES.txt');
+  const published = (folder: string): string => (folder === 'xstate-pinned' ? 'xstate' : folder);
+  assert.equal(
+    [...bundled].filter((folder) => !licences.includes(`contain the package ${published(folder)} `)),
+    [],
+  );
 });
 
 Package('contains the guides, and everything that they link to', () => {

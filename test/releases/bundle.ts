@@ -100,7 +100,7 @@ export async function bundleLibrary(checkout: string, folder: string): Promise<s
  */
 export async function keepEmbedded(checkout: string, folder: string): Promise<string> {
   const modules = readdirSync(join(checkout, 'dist', 'library')).filter((name) =>
-    /^(?:index|client|chunk-.*)\.mjs$/.test(name),
+    /^(?:(?:index|client|chunk-.*)\.mjs|serveNode\.cjs)$/.test(name),
   );
   const paths = [
     'package.json',
