@@ -246,7 +246,7 @@ const sleep = (delayMs) => new Promise((resolve) => setTimeout(resolve, delayMs)
 
 /** Runs `work` under a lock. The holder keeps touching the file, so a stale lock is detected by its age, even in containers. */
 async function locked(work) {
-  for (let told = false; ; ) {
+  for (let hasReported = false; ; ) {
     try {
       closeSync(openSync(lockFile, 'wx'));
       break;
@@ -258,8 +258,8 @@ async function locked(work) {
     } catch {
       continue; // Just released.
     }
-    if (!told) say('another process is installing or building: waiting for it …');
-    told = true;
+    if (!hasReported) say('another process is installing or building: waiting for it …');
+    hasReported = true;
     await sleep(200);
   }
   const renew = setInterval(() => {

@@ -2,7 +2,7 @@
  * Executes a node's fault injection requests. If the cluster script started this node, it forwards them to that script. Otherwise
  * it can only inject faults into this node.
  *
- * A request that the cluster script does not answer within `answerMs` is reported as refused, although it may have taken effect.
+ * A request that the cluster script does not answer within `replyTimeoutMs` is reported as refused, although it may have taken effect.
  */
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { Chaos, ChaosOrder } from '../http/chaos.ts';
@@ -12,7 +12,7 @@ import { Faults } from './cluster/faults.ts';
 import type { CuttableLinks } from './cuttableLinks.ts';
 import type { Logger } from './logging/logger.ts';
 
-const answerMs = 5_000;
+const replyTimeoutMs = 5_000;
 /** The delay before a node kills or pauses itself, so that the response can still be sent. */
 const beforeItMs = 50;
 
@@ -38,7 +38,7 @@ export class NodeChaos implements Chaos {
     this.#options = options;
     this.#own = this.#makeOwn();
     process.on('message', (message: unknown) => {
-      if (isToNode(message)) this.#heard(message);
+      if (isToNode(message)) this.#receive(message);
     });
   }
 
@@ -63,7 +63,7 @@ export class NodeChaos implements Chaos {
         this.#asked.delete(ask);
         resolve(why);
       };
-      const late = setTimeout(() => done('the cluster script did not answer'), answerMs);
+      const late = setTimeout(() => done('the cluster script did not answer'), replyTimeoutMs);
       this.#asked.set(ask, done);
       process.send?.(message, undefined, undefined, (error) => {
         if (error) done('the cluster script has exited');
@@ -71,14 +71,14 @@ export class NodeChaos implements Chaos {
     });
   }
 
-  #heard(message: ToNode): void {
+  #receive(message: ToNode): void {
     const { links, logger } = this.#options;
     switch (message.type) {
       case 'chaos.answer':
         return this.#asked.get(message.ask)?.(message.why ?? undefined);
       case 'chaos.active':
         this.supervised = true;
-        return this.#tell(message.active);
+        return this.#setActive(message.active);
       case 'chaos.cut': {
         const { peer, cut } = message;
         logger.write('warn', 'chaos_cut', `the link to ${peer} is cut, ${cut}`, { peer });
@@ -92,7 +92,7 @@ export class NodeChaos implements Chaos {
     }
   }
 
-  #tell(active: readonly ActiveFault[]): void {
+  #setActive(active: readonly ActiveFault[]): void {
     this.#active = active;
     for (const listener of this.#listeners) listener();
   }
@@ -115,7 +115,7 @@ export class NodeChaos implements Chaos {
         return undefined;
       },
       mend: (node, peer) => links.mend(node === nodeId ? peer : node),
-      changed: (active) => this.#tell(active),
+      changed: (active) => this.#setActive(active),
       say: (line) => logger.write('warn', 'chaos', line),
     });
   }

@@ -44,7 +44,7 @@ function reportChanges(facade: NodeFacade): void {
   timer.unref();
 }
 
-const tell = (line: string): void => {
+const printError = (line: string): void => {
   process.stderr.write(`${line}\n`);
 };
 
@@ -71,7 +71,7 @@ async function main(): Promise<void> {
   if (failed) {
     const lines = faultLines(outcome.faults);
     logger.fatal('config_refused', 'the configuration is not valid', { faults: lines });
-    tell(`the configuration is not valid:\n  ${lines.join('\n  ')}`);
+    printError(`the configuration is not valid:\n  ${lines.join('\n  ')}`);
     return exit(2);
   }
   const config = outcome.ok;
@@ -79,7 +79,7 @@ async function main(): Promise<void> {
   const crash = (error: unknown): void => {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     logger.fatal('crashed', messageOf(error), { stack: text });
-    tell(`node ${config.nodeId} is exiting: ${text}`);
+    printError(`node ${config.nodeId} is exiting: ${text}`);
     exit(1);
   };
   process.on('uncaughtException', crash); // The node's state is in doubt, so it must stop.
@@ -131,7 +131,7 @@ async function main(): Promise<void> {
     const advice =
       error.event === 'client_port_refused' ? portAdvice(error.cause, config.host, config.port) : undefined;
     logger.fatal(error.event, advice ?? error.message);
-    tell(`node ${config.nodeId} cannot start: ${advice ?? error.message}`);
+    printError(`node ${config.nodeId} cannot start: ${advice ?? error.message}`);
     return exit(1);
   }
   logger.write(

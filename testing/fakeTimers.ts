@@ -46,7 +46,7 @@ export class FakeTimerWatcher {
     this.#check();
   }
 
-  /** Tells the node about a new faked date at once, rather than at the next check. */
+  /** Notifies the node of a new faked date at once, rather than at the next check. */
   shareDate(): void {
     const faked = fakedDateNow();
     this.fakedDate[0] = areTimersFaked() ? Number.NaN : faked;

@@ -13,7 +13,7 @@ import type { TestLog, TestLogOptions } from './types.ts';
 export type * from '../client/types.ts';
 export type * from './types.ts';
 
-/** An idle consumer would otherwise hold up each test for a second, waiting for the answer to its claim. */
+/** An idle consumer would otherwise hold up each test for a second, waiting for the response to its claim. */
 const closeTimeoutMs = 100;
 /** It is counted here, so that a closed log cannot reach another log's node in a later thread. */
 let lastNodeId = 0;

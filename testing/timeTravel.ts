@@ -37,13 +37,13 @@ export function checkHandlerWait(ms: number | undefined): void {
     throw new TypeError(`handlerWaitMs must be a number of milliseconds, at least 0, not the ${typeof ms} ${ms}`);
 }
 
-/** A queue's worker declares it when it first hears the log format. This wraps that call in place. */
+/** A queue's worker declares it when it first receives the log format. This wraps that call in place. */
 function untilDeclared(work: { noteFormat?: GroupWork['noteFormat'] }): Promise<unknown> | undefined {
   const { noteFormat } = work;
   if (!noteFormat) return undefined;
   return new Promise((resolve) => {
-    work.noteFormat = (format, crew) => {
-      const declaring = noteFormat(format, crew);
+    work.noteFormat = (format, workers) => {
+      const declaring = noteFormat(format, workers);
       resolve(declaring);
       return declaring;
     };
@@ -189,22 +189,24 @@ export class TimeTravel {
     this.#skipped.add(keyOf(work));
     this.#everSkipped.add(keyOf(work));
     const { group, lease, stream } = work;
-    const opening = `advance() waited ${Math.round(waitedMs)} ms, and now goes on without`;
+    const preamble = `advance() waited ${Math.round(waitedMs)} ms, and now goes on without`;
     if (this.#isRunning(work)) {
       warn(
-        `${opening} the handler of the group "${group}" on the stream "${stream}", so later timers fire before it returns. ` +
+        `${preamble} the handler of the group "${group}" on the stream "${stream}", so later timers fire before it returns. ` +
           'If it is slow, pass a higher handlerWaitMs to testLog() or advance(). If it waits for a fake timer, run that first.',
       );
     } else if (work.isOfNode) {
-      warn(`${opening} the node's own work for the group "${group}". Check that dead/${group} can take more messages.`);
+      warn(
+        `${preamble} the node's own work for the group "${group}". Check that dead/${group} can take more messages.`,
+      );
     } else if (lease === undefined) {
       warn(
-        `${opening} the waiting messages of the group "${group}", which no consumer has taken. ` +
+        `${preamble} the waiting messages of the group "${group}", which no consumer has taken. ` +
           'If its handlers are all busy, raise concurrency or handlerWaitMs.',
       );
     } else {
       warn(
-        `${opening} the lease of the group "${group}" on the stream "${stream}", which may run out. ` +
+        `${preamble} the lease of the group "${group}" on the stream "${stream}", which may run out. ` +
           'It is held by another client, or waits to be started or acknowledged. Pass a higher handlerWaitMs to wait for it.',
       );
     }

@@ -119,7 +119,7 @@ async function waitForHealth(world: World, project: string, wanted: number): Pro
   }
 }
 
-/** Google answers 404 or 502 until the address works. A redirect to HTTPS, or a 403 due to --allow-cidr, shows that it does. */
+/** Google responds with 404 or 502 until the address works. A redirect to HTTPS, or a 403 due to --allow-cidr, shows that it does. */
 async function waitForAddress(world: World, address: string): Promise<void> {
   const begun = world.now();
   world.say(`waiting until http://${address} answers …`);

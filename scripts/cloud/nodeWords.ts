@@ -7,7 +7,7 @@
  *   cluster {"revision":3, …}
  *   # HELP dlog_… and the other metrics
  *
- * If the node does not answer or does not start, its most recent output replaces the last three:
+ * If the node does not respond or does not start, its most recent output replaces the last three:
  *
  *   said the data disk /dev/disk/by-id/google-data is not attached
  */
@@ -33,7 +33,7 @@ export interface ReportedStatus {
 
 const line = /^([a-z_]+)(?:\{([^}]*)\})? (\S+)/;
 
-/** Returns undefined if the text has no status, which means that the node did not answer. */
+/** Returns undefined if the text has no status, which means that the node did not respond. */
 export function parseReportedStatus(text: string): ReportedStatus | undefined {
   const lines = text.split('\n');
   const after = (word: string): string =>

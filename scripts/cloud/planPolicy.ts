@@ -81,7 +81,7 @@ function admissionOf(found: unknown): Admission {
   };
 }
 
-/** Each rule keeps the ranges that are still wanted, so they never lose access, and takes new ones while it has room. */
+/** Each rule keeps the ranges that are still wanted, so they never lose access, and takes new ones while it has capacity. */
 function changesOf(project: string, found: Admission, wanted: readonly string[]): readonly Command[] {
   const { allowed, refusesOthers, allowing, taken } = found;
   const change = (verb: 'create' | 'update' | 'delete', priority: number, ...flags: readonly string[]): Command =>

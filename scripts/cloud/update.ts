@@ -167,8 +167,8 @@ function dryRunLines(
     ...machines.flatMap((machine) => {
       const { name } = machine.place;
       const lines = renewalLines(world, project, machine, imageForDryRun(options), outdated.has(name));
-      const told = (part: 0 | 1): string => shellLine(requestsTo(project, machine.place, part));
-      return [`# ${name}; ${about}`, ...(machines.length > 1 ? [told(0), ...lines, told(1)] : lines)];
+      const requestLine = (part: 0 | 1): string => shellLine(requestsTo(project, machine.place, part));
+      return [`# ${name}; ${about}`, ...(machines.length > 1 ? [requestLine(0), ...lines, requestLine(1)] : lines)];
     }),
   ];
 }

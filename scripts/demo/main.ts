@@ -86,11 +86,11 @@ async function encodeVideos(
   ] as const) {
     const path = join(out, name);
     const shown = cut(pictures, stretches);
-    let told = -1;
+    let shownTenths = -1;
     const encoding = encode(ffmpeg, folder, shown, argumentsOf, path, (share) => {
       const tenths = Math.floor(10 * share);
-      if (tenths > told) say.progress(`${name}: ${10 * tenths} %`);
-      told = tenths;
+      if (tenths > shownTenths) say.progress(`${name}: ${10 * tenths} %`);
+      shownTenths = tenths;
     });
     atEnd(() => encoding.end());
     await encoding.done;
@@ -127,8 +127,8 @@ if (isMain(import.meta.url)) {
   try {
     process.exitCode = await main(sayOn(process.stdout));
   } catch (error) {
-    const isTold = error instanceof Unusable || error instanceof Missed;
-    process.stderr.write(`npm run demo: ${isTold ? error.message : ((error as Error).stack ?? error)}\n`);
+    const isExpected = error instanceof Unusable || error instanceof Missed;
+    process.stderr.write(`npm run demo: ${isExpected ? error.message : ((error as Error).stack ?? error)}\n`);
     process.exitCode = error instanceof Unusable ? 2 : 1;
   }
 }

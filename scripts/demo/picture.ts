@@ -207,7 +207,7 @@ async function take(folder: string, say: (line: string) => void): Promise<void> 
     save('incidents', await shootIncident(cluster, incidents));
     await incidents.close();
 
-    // After its second crash, the node rests for half a minute before it leads again.
+    // After its second crash, the node cools down for half a minute before it leads again.
     await pollUntil(async () => (await leaderOf(cluster)) === killed || undefined, 60_000);
     await actors.getByRole('img', { name: 'Statechart of election' }).waitFor();
     save('actors', await actors.screenshot());

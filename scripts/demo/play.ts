@@ -60,7 +60,7 @@ const isAcknowledged = ({ outcome }: { readonly outcome: string }): boolean => o
 export async function play({ cluster, stage, standings, words, numbers, speed, say }: DemoContext): Promise<Played> {
   const ids = cluster.nodes.map(({ id }) => id);
   const now = (): number => Date.now();
-  const tell = async (caption: string, leastMs = 0): Promise<void> => {
+  const narrate = async (caption: string, leastMs = 0): Promise<void> => {
     await stage.caption(caption);
     await pause(holdMs(caption, leastMs, speed));
   };
@@ -83,37 +83,40 @@ export async function play({ cluster, stage, standings, words, numbers, speed, s
   await stage.card([]);
 
   say('three nodes');
-  await tell(words.three(leader), 5_000);
+  await narrate(words.three(leader), 5_000);
 
   say('one message');
   await everywhere((dashboard) => scrollTo(dashboard, sendBox));
   const field = stage.dashboardOf(follower).locator('#message');
-  await Promise.all([tell(words.typing(follower)), field.pressSequentially(words.typed, { delay: letterMs / speed })]);
+  await Promise.all([
+    narrate(words.typing(follower)),
+    field.pressSequentially(words.typed, { delay: letterMs / speed }),
+  ]);
   await field.press('Enter');
   await everywhere((dashboard) => dashboard.getByText(words.typed).first().waitFor());
   await everywhere((dashboard) => scrollTo(dashboard, sendBox)); // The list has grown.
-  await tell(words.everywhere(numbers.count(1)), 4_500);
+  await narrate(words.everywhere(numbers.count(1)), 4_500);
 
   say('three clients');
   const load = new Load(cluster, now, { name: words.text, homes: ids, moves: true, timeoutMs, thinkMs });
-  const answeredAt = (): readonly number[] => load.records.filter(isAcknowledged).map(({ atMs, ms }) => atMs + ms);
+  const acknowledgedAt = (): readonly number[] => load.records.filter(isAcknowledged).map(({ atMs, ms }) => atMs + ms);
   const confirmed = (): number => 1 + load.records.filter(isAcknowledged).length;
   const count = (): Promise<void> => stage.count(words.confirmed(numbers.count(confirmed())));
   const counting = setInterval(() => void count().catch(() => {}), countEveryMs);
   try {
     load.start();
-    await tell(words.streaming, 5_500);
+    await narrate(words.streaming, 5_500);
 
     say('space-time diagram');
     await scrollTo(stage.wide, '.trace-page .keyed');
     await stage.showWide(true);
-    await tell(words.spaceTime, 6_000);
+    await narrate(words.spaceTime, 6_000);
     await stage.showWide(false);
 
     say(`${leader} is killed`);
     await everywhere((dashboard) => scrollTo(dashboard));
-    await tell(words.before(leader), 3_000);
-    await wait('a write is acknowledged', electWithinMs, () => answeredAt().at(0));
+    await narrate(words.before(leader), 3_000);
+    await wait('a write is acknowledged', electWithinMs, () => acknowledgedAt().at(0));
     const killed = now();
     const refused = await nodeOf(cluster, follower).chaos('kill', { node: leader, ms: deadMs });
     if (refused !== undefined) throw new Missed(`${leader} cannot be killed: ${refused}`);
@@ -122,11 +125,11 @@ export async function play({ cluster, stage, standings, words, numbers, speed, s
       standings.leader === leader ? null : standings.leader,
     );
     const agreed = now();
-    await wait('a write is acknowledged again', electWithinMs, () => answeredAt().find((at) => at > agreed));
+    await wait('a write is acknowledged again', electWithinMs, () => acknowledgedAt().find((at) => at > agreed));
     const recovered = now();
     await pause(holdMs(words.killed(leader), 0, speed) / 2);
-    const gap = gapAround(answeredAt(), (killed + agreed) / 2, killed, recovered).ms;
-    await tell(words.recovered(successor, numbers.seconds(gap)), 6_000);
+    const gap = gapAround(acknowledgedAt(), (killed + agreed) / 2, killed, recovered).ms;
+    await narrate(words.recovered(successor, numbers.seconds(gap)), 6_000);
 
     say('the failover in the diagram');
     await stage.showWide(true);
@@ -152,7 +155,7 @@ export async function play({ cluster, stage, standings, words, numbers, speed, s
     await reconnect(stage.dashboardOf(leader));
     const back = now();
     await shortest;
-    await tell(words.back(leader, successor), 5_000);
+    await narrate(words.back(leader, successor), 5_000);
 
     say('the actors');
     await stage.wide.locator('.actors-page .stage .chart').first().waitFor();

@@ -88,15 +88,16 @@ export class Stage {
     return stage;
   }
 
-  async #tell(call: string, ...given: readonly unknown[]): Promise<void> {
+  async #invoke(call: string, ...given: readonly unknown[]): Promise<void> {
     await this.page.evaluate(`stage.${call}(${given.map((each) => JSON.stringify(each)).join(', ')})`);
   }
-  caption = (text: string): Promise<void> => this.#tell('caption', text);
-  count = (text: string): Promise<void> => this.#tell('count', text);
+  caption = (text: string): Promise<void> => this.#invoke('caption', text);
+  count = (text: string): Promise<void> => this.#invoke('count', text);
   /** Shows a full-screen card with these lines. An empty list hides it. */
-  card = (lines: readonly string[]): Promise<void> => this.#tell('card', lines);
-  standing = (node: number, kind: Standing, words: string): Promise<void> => this.#tell('standing', node, kind, words);
-  showWide = (isShown: boolean): Promise<void> => this.#tell('wide', isShown);
+  card = (lines: readonly string[]): Promise<void> => this.#invoke('card', lines);
+  standing = (node: number, kind: Standing, words: string): Promise<void> =>
+    this.#invoke('standing', node, kind, words);
+  showWide = (isShown: boolean): Promise<void> => this.#invoke('wide', isShown);
 
   dashboardOf(node: number): Frame {
     return this.#frame(`node-${node}`);
@@ -114,7 +115,7 @@ export class Stage {
 export const goTo = (dashboard: Frame, route: Route): Promise<void> =>
   dashboard.evaluate(`location.hash = '${route}'`).then(() => {});
 
-/** A dashboard may wait ten seconds before it tries its node again. It tries at once if it hears that the network is back. */
+/** A dashboard may wait ten seconds before it tries its node again. It tries at once if it is notified that the network is back. */
 export async function reconnect(dashboard: Frame): Promise<void> {
   await dashboard.evaluate(`dispatchEvent(new Event('online'))`);
   await dashboard.locator('header .connection.live').waitFor();

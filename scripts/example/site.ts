@@ -24,7 +24,7 @@ export async function serveSite(name: string): Promise<Site> {
     write: false,
   });
 
-  /** On one machine, the node that a client asks first usually answers first. So rotating the list spreads the visitors. */
+  /** On one machine, the node that a client asks first usually responds first. So rotating the list spreads the visitors. */
   const nextUrls = (): string => {
     site.urls = [...site.urls.slice(1), ...site.urls.slice(0, 1)];
     return JSON.stringify(site.urls);

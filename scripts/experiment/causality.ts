@@ -44,9 +44,10 @@ class Client {
   async read(message: CausalMessage): Promise<void> {
     const node = nodeOf(this.#context.cluster, this.#node);
     const token = Math.max(this.#token, message.lamport);
-    const answer = await node.ask(`/messages/${message.id}`, { headers: { 'Lamport-Time': `${token}` } });
-    if (answer?.status !== 200) throw new Unusable(`${node.url} does not show message ${message.id}: ${answer?.body}`);
-    this.#token = Math.max(token, Number(answer.headers['lamport-time'] ?? 0));
+    const response = await node.ask(`/messages/${message.id}`, { headers: { 'Lamport-Time': `${token}` } });
+    if (response?.status !== 200)
+      throw new Unusable(`${node.url} does not show message ${message.id}: ${response?.body}`);
+    this.#token = Math.max(token, Number(response.headers['lamport-time'] ?? 0));
     for (const known of [message.name, ...message.after]) this.#knows.add(known);
   }
 
@@ -82,7 +83,7 @@ const turned: Readonly<Record<Relation, Relation>> = {
   same: 'same',
 };
 
-/** Asks every node for the relation in both directions, and counts the answers that disagree. */
+/** Asks every node for the relation in both directions, and counts the responses that disagree. */
 async function relationOf(
   { cluster }: Context,
   a: CausalMessage,
@@ -92,18 +93,18 @@ async function relationOf(
   const ask = async (url: string, isTurned: boolean): Promise<readonly Relation[]> =>
     Promise.all(
       cluster.nodes.map(async (node) => {
-        const answer = await node.ask(url, { headers });
-        if (answer?.status !== 200) throw new Unusable(`${node.url}${url}: ${answer?.body ?? 'no answer'}`);
-        const said = String(jsonIn(answer.body).relation) as Relation;
+        const response = await node.ask(url, { headers });
+        if (response?.status !== 200) throw new Unusable(`${node.url}${url}: ${response?.body ?? 'no answer'}`);
+        const said = String(jsonIn(response.body).relation) as Relation;
         return isTurned ? turned[said] : said;
       }),
     );
-  const told = [
+  const reported = [
     ...(await ask(`/messages/${a.id}/relation/${b.id}`, false)),
     ...(await ask(`/messages/${b.id}/relation/${a.id}`, true)),
   ];
-  const relation = told[0] ?? 'same';
-  return { relation, contradictions: told.filter((each) => each !== relation).length };
+  const relation = reported[0] ?? 'same';
+  return { relation, contradictions: reported.filter((each) => each !== relation).length };
 }
 
 async function conversation(
@@ -131,9 +132,9 @@ async function conversation(
     ['a1', 'c1'],
     ['a2', 'b2'],
   ])) {
-    const told = await relationOf(context, named(pair.a), named(pair.b));
-    relations.push({ ...pair, relation: told.relation });
-    contradictions += told.contradictions;
+    const found = await relationOf(context, named(pair.a), named(pair.b));
+    relations.push({ ...pair, relation: found.relation });
+    contradictions += found.contradictions;
   }
   return { round: { messages, relations }, contradictions };
 }

@@ -48,7 +48,7 @@ export function leaderNamed(named: readonly (number | null | undefined)[], major
   return [...counts].find(([, count]) => count >= majority)?.[0] ?? null;
 }
 
-/** The leader that all nodes report, or null if they disagree, or if one is unhealthy or does not answer. */
+/** The leader that all nodes report, or null if they disagree, or if one is unhealthy or does not respond. */
 export function leaderOfAll(healths: readonly (Health | undefined)[]): number | null {
   const leader = healths[0]?.leader ?? null;
   return healths.every((health) => health?.healthy && health.leader === leader) ? leader : null;
@@ -114,10 +114,10 @@ export async function clusterAt(urls: readonly string[], label: Label, token?: s
 
 /** Checks up front that we may inject faults. Nodes must enable this, and accept it only locally or through a tunnel. */
 export async function checkChaos({ nodes }: Cluster): Promise<void> {
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     nodes.map((node) => node.ask('/chaos/heal', { body: JSON.stringify({ id: 'none' }), withinMs: 5_000 })),
   );
-  const off = nodes.filter((_, i) => answers[i]?.status !== 409); // 409 means: allowed, but no such fault.
+  const off = nodes.filter((_, i) => responses[i]?.status !== 409); // 409 means: allowed, but no such fault.
   if (off.length === 0) return;
   throw new Unusable(
     `${off.map(({ url }) => url).join(', ')}: chaos is off, or this machine may not order it. Start the cluster with npm start -- --chaos, or the nodes with CHAOS=1; for nodes in the cloud see gcp/README.md, Experiments`,

@@ -15,10 +15,10 @@ const loadMs = 2_000;
 const afterMs = 1_500;
 const backWithinMs = 120_000;
 
-const answeredAt = ({ atMs, ms: took }: WriteSample): number => atMs + took;
+const respondedAt = ({ atMs, ms: took }: WriteSample): number => atMs + took;
 
 /**
- * The nodes that did not answer after the kill. We cannot use the start of a silence for this: it is the node's last answer, and
+ * The nodes that did not respond after the kill. We cannot use the start of a silence for this: it is the node's last response, and
  * a busy node may have given that well before the kill.
  */
 export const diedOf = (spells: readonly LeaderSpell[], killedAt: number): ReadonlySet<number> =>
@@ -53,8 +53,8 @@ export async function durability(context: Context): Promise<Measured<'durability
   const died = diedOf(spells, killedAt);
   const acknowledged = writes.filter(({ outcome }) => outcome === 'acknowledged');
   // A response sent just before the node died may be read after the kill request. A new one needs a restart and a leader.
-  const afterIt = acknowledged.filter((write) => answeredAt(write) > downMs);
-  const firstMs = afterIt.length === 0 ? null : ms(Math.min(...afterIt.map(answeredAt)));
+  const afterIt = acknowledged.filter((write) => respondedAt(write) > downMs);
+  const firstMs = afterIt.length === 0 ? null : ms(Math.min(...afterIt.map(respondedAt)));
   const figures = {
     allBackMs: back === undefined ? null : ms(back - killedAt),
     firstWriteMs: firstMs,

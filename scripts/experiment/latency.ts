@@ -14,7 +14,7 @@ import { lightRoundTripMs } from './regions.ts';
 import type { PairSample } from './results.ts';
 import { ms, spreadOf } from './statistics.ts';
 
-type Told = Awaited<ReturnType<Cluster['nodes'][number]['scrape']>>;
+type Metrics = Awaited<ReturnType<Cluster['nodes'][number]['scrape']>>;
 
 export interface Pair {
   readonly source: number;
@@ -38,13 +38,13 @@ export class PairPings {
   }
 
   /** Takes a sample from the source's metrics if they show a new ping. The first reading may predate the experiment. */
-  look(told: Told, atMs: number): void {
+  look(metrics: Metrics, atMs: number): void {
     const { source, target } = this.#pair;
-    const ping = told?.get(`dlog_peer_pings_answered_total{peer="${target}"}`);
+    const ping = metrics?.get(`dlog_peer_pings_answered_total{peer="${target}"}`);
     if (ping === undefined || ping === this.#seen) return;
     const isFirst = this.#seen === undefined;
     this.#seen = ping;
-    const seconds = told?.get(`dlog_peer_last_rtt_seconds{peer="${target}"}`);
+    const seconds = metrics?.get(`dlog_peer_last_rtt_seconds{peer="${target}"}`);
     if (isFirst || this.isDone || seconds === undefined) return;
     this.samples.push({ source, target, ping, atMs, ms: ms(seconds * 1000) });
   }
@@ -67,9 +67,9 @@ async function pingsOf(
   const isDone = (): boolean => pairs.every(({ pings }) => pings.isDone);
   const until = now() + count * everyMs + patienceMs;
   while (!isDone() && now() < until) {
-    const told = new Map(await Promise.all(nodes.map(async (node) => [node.id, await node.scrape()] as const)));
+    const metrics = new Map(await Promise.all(nodes.map(async (node) => [node.id, await node.scrape()] as const)));
     const atMs = ms(now());
-    for (const { source, pings } of pairs) pings.look(told.get(source), atMs);
+    for (const { source, pings } of pairs) pings.look(metrics.get(source), atMs);
     say.progress(`${Math.min(...pairs.map(({ pings }) => pings.samples.length))} of ${count} pings of each pair`);
     if (!isDone()) await pause(everyMs);
   }

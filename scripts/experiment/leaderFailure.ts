@@ -19,7 +19,7 @@ const beforeMs = 1_000;
 const afterMs = 1_500;
 const agreeWithinMs = 30_000;
 const backWithinMs = 60_000;
-/** A node that keeps failing rests ever longer (R100). If that takes more than this, the round kills the node that leads instead. */
+/** A node that keeps failing cools down for longer each time (R100). If that takes more than this, the round kills the node that leads instead. */
 const usualWithinMs = 45_000;
 /** The first leader of a new cluster may not be the one that stays. */
 const steadyMs = 3_000;

@@ -55,16 +55,16 @@ async function heal(cluster: Cluster, sides: Sides): Promise<void> {
 async function readsOf(cluster: Cluster, ids: readonly number[], isOver: () => boolean): Promise<number> {
   let count = 0;
   while (!isOver()) {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       ids.map((id) => nodeOf(cluster, id).ask('/messages?limit=1', { withinMs: 2_000 })),
     );
-    count += answers.filter((answer) => answer?.status === 200).length;
+    count += responses.filter((response) => response?.status === 200).length;
     await pause(readEveryMs);
   }
   return count;
 }
 
-/** The writes at these nodes that were sent after the cut and answered before the healing began. */
+/** The writes at these nodes that were sent after the cut and got a response before the healing began. */
 const whileApart = (writes: readonly WriteSample[], ids: readonly number[], apartMs: number): WriteSample[] =>
   writes.filter(({ node, atMs, ms: took }) => ids.includes(node) && atMs >= 0 && atMs + took <= apartMs);
 const isAcknowledged = ({ outcome }: WriteSample): boolean => outcome === 'acknowledged';

@@ -94,7 +94,7 @@ export interface StoryMark {
   readonly words: string;
 }
 
-/** A period in which a node reported the same leader. Null means no leader, and 'silent' that the node did not answer. */
+/** A period in which a node reported the same leader. Null means no leader, and 'silent' that the node did not respond. */
 export interface LeaderSpell {
   readonly node: number;
   readonly fromMs: number;
@@ -164,7 +164,7 @@ export interface LeaderFailure {
     readonly gapMs: Spread;
     readonly backMs: Spread;
     readonly acknowledged: number;
-    /** Writes that a survivor answered, but not with an acknowledgement. */
+    /** Writes that a survivor responded to, but not with an acknowledgement. */
     readonly refused: number;
     readonly lost: number;
   };
@@ -214,7 +214,7 @@ export interface Partition {
     readonly minorityResumedMs: number | null;
     readonly acknowledgedByMajority: number;
     readonly acknowledgedByMinority: number;
-    /** The writes that the minority answered with "not done", and with "unknown". */
+    /** The writes that the minority responded to with "not done", and with "unknown". */
     readonly refusedByMinority: number;
     readonly unknownByMinority: number;
     readonly refusals: Readonly<Record<string, number>>;
@@ -275,7 +275,7 @@ export interface Causality {
     readonly dependentFound: number;
     readonly sideBySide: number;
     readonly concurrentFound: number;
-    /** Answers that disagree between nodes, or between the two directions of the same question. */
+    /** Responses that disagree between nodes, or between the two directions of the same question. */
     readonly contradictions: number;
   };
 }

@@ -8,7 +8,7 @@ export interface Say {
 }
 
 export function sayOn(output: NodeJS.WriteStream): Say {
-  let told = 0;
+  let printedAt = 0;
   let isOpen = false;
   const clear = (): void => {
     if (isOpen) output.write('\r\u001b[K');
@@ -24,8 +24,8 @@ export function sayOn(output: NodeJS.WriteStream): Say {
         clear();
         output.write(`  ${text}`.slice(0, output.columns - 1));
         isOpen = true;
-      } else if (performance.now() - told >= everyMs) {
-        told = performance.now();
+      } else if (performance.now() - printedAt >= everyMs) {
+        printedAt = performance.now();
         output.write(`  ${text}\n`);
       }
     },

@@ -14,7 +14,7 @@ import { ms } from './statistics.ts';
 
 export interface WatchOptions {
   readonly everyMs: number;
-  /** A node that takes longer to answer counts as silent. */
+  /** A node that takes longer to respond counts as silent. */
   readonly answerWithinMs: number;
   /** Called when a node reports another leader, or falls silent. */
   readonly changed?: (node: number, health: Health | undefined) => void;
@@ -81,7 +81,7 @@ export class LeaderWatch {
 
 const storyWithinMs = 3_000;
 
-/** Fetches a node's recent events from its dashboard feed. Returns none if the node does not answer. */
+/** Fetches a node's recent events from its dashboard feed. Returns none if the node does not respond. */
 function storyOf({
   id,
   url,
@@ -136,20 +136,20 @@ export function spellsTold(
 ): readonly LeaderSpell[] {
   return [...new Set(spells.map(({ node }) => node))].flatMap((node) => {
     const asked = spells.filter((spell) => spell.node === node);
-    const told = story
+    const reported = story
       .filter((mark) => mark.node === node && mark.atMs >= fromMs)
       .flatMap((mark) => {
         const leader = namedBy(mark);
         return leader === undefined ? [] : [{ node, fromMs: mark.atMs, leader }];
       })
       .filter(({ leader }, i, all) => leader !== all[i - 1]?.leader);
-    const since = told[0]?.fromMs ?? Number.POSITIVE_INFINITY;
+    const since = reported[0]?.fromMs ?? Number.POSITIVE_INFINITY;
     const endMs = asked.at(-1)?.toMs ?? since;
     return [
       ...asked
         .filter((spell) => spell.fromMs < since)
         .map((spell) => ({ ...spell, toMs: Math.min(spell.toMs, since) })),
-      ...told.map((spell, i) => ({ ...spell, toMs: told[i + 1]?.fromMs ?? endMs })),
+      ...reported.map((spell, i) => ({ ...spell, toMs: reported[i + 1]?.fromMs ?? endMs })),
     ];
   });
 }

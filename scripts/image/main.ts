@@ -29,8 +29,10 @@ function engineOf({ engine, dryRun }: ImageOptions): Engine {
 /** The address of docker's engine, which may come from a context in its configuration. */
 function dockerHost(): string | undefined {
   if (process.env.DOCKER_HOST) return process.env.DOCKER_HOST;
-  const told = spawnSync('docker', ['context', 'inspect', '--format={{.Endpoints.docker.Host}}'], { encoding: 'utf8' });
-  return told.status === 0 ? told.stdout.trim() || undefined : undefined;
+  const result = spawnSync('docker', ['context', 'inspect', '--format={{.Endpoints.docker.Host}}'], {
+    encoding: 'utf8',
+  });
+  return result.status === 0 ? result.stdout.trim() || undefined : undefined;
 }
 
 function factsOf(options: ImageOptions): Facts {
@@ -52,7 +54,7 @@ function checkTools(options: ImageOptions): void {
   }
 }
 
-const answer = (line: string): void => {
+const print = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
@@ -77,8 +79,8 @@ async function main(): Promise<number> {
     checkTools(options);
     if (options.dryRun) {
       const push = (): string => script(pushSteps(options.registry ?? '', options.tag, facts));
-      answer(options.command === 'build' ? script(buildSteps(options, facts)) : push());
-    } else answer(await perform(options, facts));
+      print(options.command === 'build' ? script(buildSteps(options, facts)) : push());
+    } else print(await perform(options, facts));
     return 0;
   } catch (error) {
     if (!(error instanceof Stop)) throw error;

@@ -197,9 +197,9 @@ function hint({ runs }: Summary, say: Say): void {
 function tellCampaign(say: Say): void {
   const path = join(root, campaignPage);
   const text = readFileSync(path, 'utf8');
-  const told = toldIn(text, campaignIn(readFileSync(join(root, campaignFile), 'utf8')));
-  if (told === text) return;
-  writeFileSync(path, told);
+  const updated = toldIn(text, campaignIn(readFileSync(join(root, campaignFile), 'utf8')));
+  if (updated === text) return;
+  writeFileSync(path, updated);
   say.line(`${campaignPage} now describes the campaign in ${campaignFile}`);
 }
 

@@ -15,7 +15,7 @@ export type Direction = 'up' | 'down';
 export interface LinkFault {
   /** Resets both ends at once, and refuses new connections. */
   readonly cut?: boolean;
-  /** Holds back all traffic in these directions, without either end being told. */
+  /** Holds back all traffic in these directions, without either end being notified. */
   readonly silent?: readonly Direction[];
   /** The one-way delay of each chunk. */
   readonly delayMs?: number;

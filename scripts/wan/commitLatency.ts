@@ -18,8 +18,8 @@ export interface CommitLatency {
 const between = (rtts: RoundTrips, from: number, to: number): number | undefined =>
   rtts.get(from)?.get(to) ?? rtts.get(to)?.get(from);
 
-/** The time until `count` of `others` have answered the leader, or null if too few links have been measured. */
-function untilAnswered(others: readonly number[], leader: number, count: number, rtts: RoundTrips): number | null {
+/** The time until `count` of `others` have responded to the leader, or null if too few links have been measured. */
+function untilResponded(others: readonly number[], leader: number, count: number, rtts: RoundTrips): number | null {
   const measured = others.flatMap((node) => between(rtts, leader, node) ?? []).sort((a, b) => a - b);
   return count <= 0 ? 0 : (measured[count - 1] ?? null);
 }
@@ -36,8 +36,8 @@ export function commitLatencies(nodes: readonly number[], rtts: RoundTrips): rea
 export function writeLatency(nodes: readonly number[], rtts: RoundTrips, leader: number, node: number): number | null {
   const needed = Math.floor(nodes.length / 2); // Not counting the leader.
   const others = nodes.filter((other) => other !== leader && other !== node);
-  if (node === leader) return untilAnswered(others, leader, needed, rtts);
+  if (node === leader) return untilResponded(others, leader, needed, rtts);
   const wayMs = between(rtts, node, leader);
-  const restMs = untilAnswered(others, leader, needed - 1, rtts);
+  const restMs = untilResponded(others, leader, needed - 1, rtts);
   return wayMs === undefined || restMs === null ? null : wayMs + restMs;
 }

@@ -49,7 +49,7 @@ export class Cluster {
   readonly #say: Say;
   readonly #processes = new Map<number, NodeProcess>();
   readonly #reports = new Map<number, NodeReport>();
-  /** The nodes that exited. The value is true if the node was restarted elsewhere and answers again. */
+  /** The nodes that exited. The value is true if the node was restarted elsewhere and responds again. */
   readonly #away = new Map<number, boolean>();
   readonly #faults: Faults;
   /** For each paused node, a function that cancels its backup wake-up. */
@@ -58,7 +58,7 @@ export class Cluster {
   /** Null until the cluster is ready. */
   #news: LeaderNews | null = null;
   /** Whether we have already printed what a lone node is waiting for. */
-  #waitTold = false;
+  #hasReportedWait = false;
   #stoppingSince: number | null = null;
   #killed = false;
   #exitCode = 0;
@@ -205,7 +205,7 @@ export class Cluster {
     this.#wakers.delete(id);
   }
 
-  /** Tells one end of a cut link which traffic to drop. */
+  /** Notifies one end of a cut link of the traffic to drop. */
   #cutAt(end: number, { node, peer, oneWay }: { node: number; peer: number; oneWay: boolean }): void {
     const process = this.#processes.get(end);
     if (!oneWay) process?.send({ type: 'chaos.cut', peer: end === node ? peer : node, cut: 'both ways' });
@@ -223,7 +223,7 @@ export class Cluster {
 
   async #untilReady(): Promise<void> {
     for (const { id, port } of this.#plan.started) {
-      // IPC tells us that the node knows a leader, and HTTP that it serves clients. An earlier request would only be refused. A
+      // IPC shows that the node knows a leader, and HTTP that it serves clients. An earlier request would only be refused. A
       // node that cannot vote will never know a leader. It has already been reported, and the others are ready without it.
       const serves = async (): Promise<boolean> =>
         this.#cannotVote(id) ||
@@ -280,13 +280,13 @@ export class Cluster {
     for (const [id, back] of this.#away) {
       const port = this.#plan.nodes.find((node) => node.id === id)?.port ?? 0;
       void healthOf(port).then((health) => {
-        const answers = health?.id === id;
-        if (answers === back || this.#stoppingSince !== null) return;
-        this.#away.set(id, answers);
-        if (answers) this.#faults.started(id);
+        const responds = health?.id === id;
+        if (responds === back || this.#stoppingSince !== null) return;
+        this.#away.set(id, responds);
+        if (responds) this.#faults.started(id);
         this.#say(
-          answers ? `${id} is back (started in another terminal)` : `${id} is gone again`,
-          answers ? 'node_back' : 'node_gone',
+          responds ? `${id} is back (started in another terminal)` : `${id} is gone again`,
+          responds ? 'node_back' : 'node_gone',
           { node: id },
         );
       });
@@ -297,12 +297,13 @@ export class Cluster {
   async #tellWaiting(): Promise<void> {
     const { nodes, started, launcher } = this.#plan;
     const others = nodes.filter((node) => !started.includes(node));
-    const answers = await Promise.all(others.map(({ port }) => healthOf(port)));
-    const absent = others.map(({ id }) => id).filter((_, i) => answers[i] === undefined);
+    const responses = await Promise.all(others.map(({ port }) => healthOf(port)));
+    const absent = others.map(({ id }) => id).filter((_, i) => responses[i] === undefined);
     const [own] = this.#reports.values();
-    if (absent.length === 0 || !own || this.#waitTold || this.#news !== null || this.#stoppingSince !== null) return;
+    if (absent.length === 0 || !own || this.#hasReportedWait || this.#news !== null || this.#stoppingSince !== null)
+      return;
     if (own.leaderId !== null || own.trouble !== null) return;
-    this.#waitTold = true;
+    this.#hasReportedWait = true;
     const ids = nodes.map(({ id }) => id);
     this.#say(waitingFor(own, absent, ids), 'waiting', { node: own.nodeId, absent });
     const commands = absent.map((id) => this.#restart(id));

@@ -46,7 +46,7 @@ export class Faults {
     return this.active.some(({ what, healsAtWallMs }) => what === 'killed' && healsAtWallMs !== null);
   }
 
-  /** The cuts that this node must be told about when it starts. */
+  /** The cuts that this node must be notified of when it starts. */
   cutsOf(node: NodeId): readonly { readonly node: NodeId; readonly peer: NodeId; readonly oneWay: boolean }[] {
     return [...this.#faults.values()].flatMap(({ fault: { what, node: end, peer }, oneWay }) =>
       what === 'cut' && peer !== undefined && (end === node || peer === node) ? [{ node: end, peer, oneWay }] : [],
@@ -76,12 +76,12 @@ export class Faults {
     if (killed === undefined) this.#add({ id, what: 'killed', node, healsAtWallMs: null });
     // On a busy machine, the restart may fall due before the exit is noticed. That attempt found the node running, so try again.
     else if (killed.healsAtWallMs !== null && killed.healsAtWallMs <= Date.now()) this.#add(killed);
-    this.#tell();
+    this.#notify();
   }
 
   /** Records that a node is running again, whether it was started here or elsewhere. */
   started(node: NodeId): void {
-    if (this.#drop(`killed:${node}`)) this.#tell();
+    if (this.#drop(`killed:${node}`)) this.#notify();
   }
 
   /** Resumes all paused nodes, so that they can shut down, and forgets all faults. */
@@ -100,7 +100,7 @@ export class Faults {
     const { revives } = this.#hands;
     this.#add({ id: `killed:${node}`, what: 'killed', node, healsAtWallMs: revives ? Date.now() + ms : null });
     this.#hands.say(`chaos: ${node} was killed${revives ? `; it comes back in ${inWords(ms)}` : ''}`);
-    this.#tell();
+    this.#notify();
     return undefined;
   }
 
@@ -109,7 +109,7 @@ export class Faults {
     if (why !== undefined) return why;
     this.#drop(`killed:${node}`);
     this.#hands.say(`chaos: ${node} was restarted`);
-    this.#tell();
+    this.#notify();
     return undefined;
   }
 
@@ -118,7 +118,7 @@ export class Faults {
     if (why !== undefined) return why;
     this.#add(healing({ id: `pause:${node}`, what: 'pause', node }, ms));
     this.#hands.say(`chaos: ${node} is paused for ${inWords(ms)}`);
-    this.#tell();
+    this.#notify();
     return undefined;
   }
 
@@ -135,14 +135,14 @@ export class Faults {
       const way = oneWay ? `from ${from} to ${to}` : `between ${from} and ${to}`;
       this.#hands.say(`chaos: the link ${way} is cut for ${inWords(ms)}`);
     }
-    this.#tell();
+    this.#notify();
     return why;
   }
 
   #healOrdered(id: string | null): string | undefined {
     if (id !== null && !this.#faults.has(id)) return `there is no active fault ${id}`;
     const whys = (id === null ? [...this.#faults.keys()] : [id]).map((one) => this.#heal(one));
-    this.#tell();
+    this.#notify();
     return whys.find((why) => why !== undefined);
   }
 
@@ -166,7 +166,7 @@ export class Faults {
     const heal = (): void => {
       const why = this.#heal(id);
       if (why !== undefined) this.#hands.say(`chaos: ${id} could not be healed: ${why}`);
-      this.#tell();
+      this.#notify();
     };
     const timer = healsAtWallMs === null ? undefined : setTimeout(heal, healsAtWallMs - Date.now());
     this.#faults.set(id, { fault, oneWay, timer });
@@ -177,7 +177,7 @@ export class Faults {
     return this.#faults.delete(id);
   }
 
-  #tell(): void {
+  #notify(): void {
     this.#hands.changed(this.active);
   }
 }

@@ -51,7 +51,7 @@ export function waitingFor(report: NodeReport, absent: readonly number[], all: r
 export class LeaderNews {
   #leader: number | null;
   #leaderlessSince: number | null = null;
-  #leaderlessTold = false;
+  #hasReportedGap = false;
 
   constructor(leader: number | null) {
     this.#leader = leader;
@@ -64,19 +64,19 @@ export class LeaderNews {
       return null;
     }
     const gapMs = this.#leaderlessSince === null ? 0 : now - this.#leaderlessSince;
-    const isNews = leader !== this.#leader || this.#leaderlessTold;
+    const isNews = leader !== this.#leader || this.#hasReportedGap;
     const line = `${leader} leads${leader === this.#leader ? ' again' : ' now'}${gapMs > 0 ? `, after ${seconds(gapMs)}` : ''}`;
     this.#leaderlessSince = null;
-    this.#leaderlessTold = false;
+    this.#hasReportedGap = false;
     this.#leader = leader;
     return isNews ? line : null;
   }
 
   /** Returns a line, once, when a cluster of `nodes` nodes has been without a leader for too long. */
   leaderless(nodes: number, now: number): string | null {
-    if (this.#leaderlessSince === null || this.#leaderlessTold || now - this.#leaderlessSince <= leaderlessMs)
+    if (this.#leaderlessSince === null || this.#hasReportedGap || now - this.#leaderlessSince <= leaderlessMs)
       return null;
-    this.#leaderlessTold = true;
+    this.#hasReportedGap = true;
     return `no leader: writes are refused until ${Math.floor(nodes / 2) + 1} of ${nodes} nodes can reach each other`;
   }
 }

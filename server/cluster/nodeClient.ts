@@ -97,8 +97,8 @@ export class NodeClient {
 
   /** The node's Prometheus metrics, keyed by name and labels. */
   async scrape(): Promise<ReadonlyMap<string, number> | undefined> {
-    const answer = await this.ask('/metrics', { headers: { Accept: 'text/plain' }, withinMs: 5_000 });
-    return answer?.status === 200 ? metricsIn(String(answer.body)) : undefined;
+    const response = await this.ask('/metrics', { headers: { Accept: 'text/plain' }, withinMs: 5_000 });
+    return response?.status === 200 ? metricsIn(String(response.body)) : undefined;
   }
 
   post(message: string, { timeoutMs = 10_000, key, lamportTime }: WriteOptions = {}): Promise<HttpAnswer> {
@@ -118,9 +118,9 @@ export class NodeClient {
 
   /** Reads the messages after an id, including all acknowledged ones. Returns undefined if the read fails. */
   async messagesAfter(id: number): Promise<readonly Message[] | undefined> {
-    const answer = await this.ask(`/messages?consistency=linearizable&after=${id}`, wholeLog);
-    if (answer?.status !== 200) return undefined;
-    const lines = String(answer.body).match(/[^\n]+/g) ?? [];
+    const response = await this.ask(`/messages?consistency=linearizable&after=${id}`, wholeLog);
+    if (response?.status !== 200) return undefined;
+    const lines = String(response.body).match(/[^\n]+/g) ?? [];
     return lines.map(jsonIn).map((said) => ({
       id: Number(said.id),
       content: String(said.content),
@@ -130,26 +130,26 @@ export class NodeClient {
     }));
   }
 
-  /** Injects or heals a fault. Returns undefined on success, or else the reason. A node that is killed does not answer. */
+  /** Injects or heals a fault. Returns undefined on success, or else the reason. A node that is killed does not respond. */
   async chaos(what: 'kill' | 'revive' | 'cut' | 'heal', order: object | undefined): Promise<string | undefined> {
     const path = what === 'kill' ? '/kill' : `/chaos/${what}`;
     const body = order === undefined ? {} : { body: JSON.stringify(order) };
-    const answer = await this.clone().ask(path, { method: 'POST', withinMs: 7_000, ...body });
-    if (answer === undefined) return what === 'kill' ? undefined : 'it did not answer';
-    if (answer.status === 200) return undefined;
-    const { error, detail } = jsonIn(answer.body);
-    return answer.status === 404 ? 'chaos is off' : `${String(error)}: ${String(detail ?? answer.status)}`;
+    const response = await this.clone().ask(path, { method: 'POST', withinMs: 7_000, ...body });
+    if (response === undefined) return what === 'kill' ? undefined : 'it did not answer';
+    if (response.status === 200) return undefined;
+    const { error, detail } = jsonIn(response.body);
+    return response.status === 404 ? 'chaos is off' : `${String(error)}: ${String(detail ?? response.status)}`;
   }
 }
 
 /** Parses the response to a write. The outcome is unknown if there is no response, or if it does not state one. Pure. */
-export function writtenIn(answer: Pick<HttpAnswer, 'status' | 'body'> | undefined): Written {
-  if (answer === undefined) return { outcome: 'unknown', code: 'NO_ANSWER' };
-  const said = jsonIn(answer.body);
-  if (answer.status === 200 && typeof said.id === 'number') {
+export function writtenIn(response: Pick<HttpAnswer, 'status' | 'body'> | undefined): Written {
+  if (response === undefined) return { outcome: 'unknown', code: 'NO_ANSWER' };
+  const said = jsonIn(response.body);
+  if (response.status === 200 && typeof said.id === 'number') {
     return { outcome: 'acknowledged', id: said.id, lamport: Number(said.lamport_timestamp), seen: Number(said.seen) };
   }
-  const code = typeof said.code === 'string' ? said.code : `HTTP_${answer.status}`;
+  const code = typeof said.code === 'string' ? said.code : `HTTP_${response.status}`;
   return { outcome: said.outcome === 'not_done' ? 'refused' : 'unknown', code };
 }
 

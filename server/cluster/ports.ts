@@ -1,4 +1,4 @@
-/** Checks the ports of a local cluster: which are taken and by what, and whether a node answers on one. */
+/** Checks the ports of a local cluster: which are taken and by what, and whether a node responds on one. */
 import { createServer } from 'node:net';
 import { reserved } from '../portAdvice.ts';
 import { type Health, NodeClient } from './nodeClient.ts';
@@ -14,7 +14,7 @@ const troubleWith = (port: number): Promise<string | null> =>
 
 export const isFree = async (port: number): Promise<boolean> => (await troubleWith(port)) === null;
 
-/** What the node on this port reports, or undefined if no node answers there. */
+/** What the node on this port reports, or undefined if no node responds there. */
 export const healthOf = (port: number, withinMs?: number): Promise<Health | undefined> =>
   new NodeClient(port, `http://127.0.0.1:${port}`).status(withinMs);
 

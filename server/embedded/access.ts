@@ -16,7 +16,7 @@ export interface Starting {
   /** The `thisProcess` of the node's host. */
   readonly host: string;
   readonly sharing?: Sharing;
-  /** The id of the opening that runs the node (presence.ts). */
+  /** The id of the embedded instance that runs the node (presence.ts). */
   readonly opening?: string;
   /** The `folderIdOf` the folder. */
   readonly folder?: string;
@@ -26,7 +26,7 @@ export interface Access extends Starting {
   readonly url: string;
   /** It is missing if the option `port` has opened the node to everyone on the machine. */
   readonly token?: string | undefined;
-  /** It tells the node from whatever else may listen at `url` by now. */
+  /** It distinguishes the node from whatever else may listen at `url` by now. */
   readonly logId: string | null;
 }
 export const isReady = (access: Starting | undefined): access is Access => access !== undefined && 'url' in access;

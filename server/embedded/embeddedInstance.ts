@@ -1,5 +1,6 @@
 /**
- * One opening of a folder, in its own thread (threadMain.ts). It runs the folder's node, or else it is a guest of the opening that does.
+ * An embedded instance is one use of a folder by `openLog`, in its own thread (threadMain.ts). It runs the folder's node, or else it is
+ * a guest of the instance that does.
  *
  *   seeking --the folder is free--> owner
  *    ^   `----the owner greets it-> guest --the owner is gone--.
@@ -14,7 +15,7 @@ import { identityName } from '../../actors/protocol/formats/fileNames.ts';
 import { realClock } from '../node/realPorts.ts';
 import { type Access, pidOf } from './access.ts';
 import { HeldLeases, type LeaseReport } from './heldLeases.ts';
-import { LeaseKeeper, type OpeningWatcher } from './leaseKeeper.ts';
+import { type InstanceWatcher, LeaseKeeper } from './leaseKeeper.ts';
 import type { Place } from './nodeConfig.ts';
 import { admissionBy, folderGone, folderIdOf, type Obstacle, ownerOf, silentOwner, unreachableOwner } from './owner.ts';
 import { type OwnNode, obstacleOf, startOwnNode } from './ownNode.ts';
@@ -22,15 +23,15 @@ import { Presence } from './presence.ts';
 import { livesOn, wasStopping, withdrawStop } from './stopNotes.ts';
 import { visit } from './visit.ts';
 
-/** What the application's thread hears. */
+/** What the application's thread receives. */
 export type News =
   | { readonly kind: 'reached'; readonly access: Access }
   /** No node can be reached for now. Only a reason that `isNotable` needs the user's attention. */
   | { readonly kind: 'waiting'; readonly reason: string; readonly isNotable: boolean };
 
-export interface OpeningListener {
+export interface InstanceListener {
   tell(news: News): void;
-  /** The opening cannot go on. This must end the thread. */
+  /** The instance cannot go on. This must end the thread. */
   failed(reason: string): void;
 }
 
@@ -40,29 +41,29 @@ const notableMs = 2_000;
 const slowRetryMs = 250;
 /** A guest without the `port` of the last owner leaves the folder to the others for this long, so that the port stays open. */
 const yieldMs = 250;
-/** A guest sends its holdings to the node at most this often. */
+/** A guest sends its held leases to the node at most this often. */
 const reportEveryMs = 100;
 
 export class EmbeddedInstance {
   readonly #place: Place;
   readonly #folder: string;
-  readonly #listener: OpeningListener;
-  readonly #holdings = new HeldLeases();
+  readonly #listener: InstanceListener;
+  readonly #heldLeases = new HeldLeases();
   readonly #presence: Promise<Presence>;
   #keeper: LeaseKeeper | undefined;
-  /** The keeper of this opening's own node, which needs no connection to watch it. */
-  #ownWatcher: OpeningWatcher | undefined;
-  #reporting: 'idle' | 'resting' | 'due' = 'idle';
+  /** The keeper of this instance's own node, which needs no connection to watch it. */
+  #ownWatcher: InstanceWatcher | undefined;
+  #reporting: 'idle' | 'coolingDown' | 'due' = 'idle';
   #seeking: Promise<Access | Obstacle>;
   #ownNode: OwnNode | undefined;
   #isStopping = false;
 
-  constructor(place: Place, listener: OpeningListener) {
+  constructor(place: Place, listener: InstanceListener) {
     this.#place = place;
     this.#folder = folderIdOf(place.dir);
     this.#listener = listener;
     this.#presence = Presence.open(this.#folder, {
-      report: () => this.#holdings.text,
+      report: () => this.#heldLeases.text,
       guestArrived: (id) => void this.#keeper?.follow(id),
     });
     this.#seeking = this.#seek(undefined);
@@ -77,17 +78,17 @@ export class EmbeddedInstance {
   }
 
   report(report: LeaseReport): void {
-    this.#holdings.apply(report);
-    if (this.#ownWatcher) this.#ownWatcher.hear(this.#holdings);
-    else if (this.#reporting === 'idle') void this.#sendHoldings();
+    this.#heldLeases.apply(report);
+    if (this.#ownWatcher) this.#ownWatcher.hear(this.#heldLeases);
+    else if (this.#reporting === 'idle') void this.#sendHeldLeases();
     else this.#reporting = 'due';
   }
-  async #sendHoldings(): Promise<void> {
+  async #sendHeldLeases(): Promise<void> {
     do {
-      this.#reporting = 'resting';
+      this.#reporting = 'coolingDown';
       (await this.#presence).tellNode();
       await sleep(reportEveryMs);
-    } while (this.#reporting !== 'resting');
+    } while (this.#reporting !== 'coolingDown');
     this.#reporting = 'idle';
   }
 
@@ -134,7 +135,7 @@ export class EmbeddedInstance {
     if (this.#isStopping) throw new Error('it has been closed');
     const owner = await ownerOf(dir);
     if (!owner) return this.#runNode(presence);
-    // A program that is running already goes on without its port, and is told so.
+    // A program that is running already goes on without its port, and is notified of that.
     const access = admissionBy(owner, last ? { ...this.#place, port: undefined } : this.#place);
     if ('code' in access) return access;
     if (last?.logId && access.logId !== last.logId) throw new Error(folderGone);
@@ -170,7 +171,7 @@ export class EmbeddedInstance {
             gone: watcher.gone,
           });
         this.#ownWatcher = watcher;
-        watcher.hear(this.#holdings);
+        watcher.hear(this.#heldLeases);
       },
       wasStopping: (id) => wasStopping(dir, id),
       livesOn: (id) => livesOn(dir, id),

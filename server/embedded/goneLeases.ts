@@ -18,7 +18,7 @@ export function* leasesIn(streams: StreamsFacade): Iterable<{ readonly lease: Le
 export const mayHaveLease = (streams: StreamsFacade, isMeant: (lease: Lease) => boolean): boolean =>
   isError(streams.view()) || [...leasesIn(streams)].some(({ lease }) => isMeant(lease));
 
-/** Without a crash, the leases are given back. A write may be refused, for example on a full disk. That lease then runs out by itself. */
+/** Without a crash, the leases are released. A write may be refused, for example on a full disk. That lease then runs out by itself. */
 export async function endLeases(
   streams: StreamsFacade,
   isMeant: (lease: Lease) => boolean,

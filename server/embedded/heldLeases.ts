@@ -1,6 +1,6 @@
 /**
- * The leases that an opening holds. The application's thread reports each change to the opening's own thread (leaseReports.ts), which
- * keeps the sum. So it can tell a new node about them while the application stands at a breakpoint. Pure.
+ * The leases that an embedded instance holds. The application's thread reports each change to the instance's own thread
+ * (leaseReports.ts), which keeps the sum. So it can report them to a new node while the application stands at a breakpoint. Pure.
  */
 import { parseReceipt } from '../../http/api/receipts.ts';
 
@@ -14,7 +14,7 @@ export interface LeaseReport {
 export class HeldLeases {
   /** For each lease's number, how long it may outlast its deadline. */
   readonly graceMsByLease: Map<number, number>;
-  /** The application has read every answer of the nodes before the one of this opening. */
+  /** The application has read every response from the nodes that preceded the node of the instance with this id. */
   caughtUpWith: string | undefined;
 
   constructor(leases: readonly [number, number][] = [], caughtUpWith?: string) {

@@ -1,6 +1,6 @@
 /**
  * The file `host-workers`, in which release 0.11.0 notes the names of its workers, and whether it was asked to stop. The leases of that
- * release do not name their opening, so this file is how the first start after an upgrade finds them.
+ * release do not name their embedded instance, so this file is how the first start after an upgrade finds them.
  */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

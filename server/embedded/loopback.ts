@@ -19,7 +19,7 @@ export class Loopback {
         },
         signal: signal ?? undefined,
       });
-      sent.on('response', (answer) => resolve(responseOf(answer))).on('error', reject);
+      sent.on('response', (incoming) => resolve(responseOf(incoming))).on('error', reject);
       sent.end(body ?? undefined);
     });
 
@@ -28,22 +28,22 @@ export class Loopback {
   }
 }
 
-function responseOf(answer: IncomingMessage): Response {
-  const { statusCode: status = 0, statusMessage: statusText = '' } = answer;
-  const headers = Object.entries(answer.headers).map(([name, value]): [string, string] => [name, `${value}`]);
+function responseOf(incoming: IncomingMessage): Response {
+  const { statusCode: status = 0, statusMessage: statusText = '' } = incoming;
+  const headers = Object.entries(incoming.headers).map(([name, value]): [string, string] => [name, `${value}`]);
   const hasBody = status !== 204 && status !== 304;
-  if (!hasBody) answer.resume();
-  return new Response(hasBody ? bodyOf(answer) : null, { status, statusText, headers });
+  if (!hasBody) incoming.resume();
+  return new Response(hasBody ? bodyOf(incoming) : null, { status, statusText, headers });
 }
 
-function bodyOf(answer: IncomingMessage): ReadableStream<Uint8Array> {
-  const chunks = answer[Symbol.asyncIterator]();
+function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
+  const chunks = incoming[Symbol.asyncIterator]();
   return new ReadableStream({
     async pull(controller) {
       const { done, value } = await chunks.next();
       if (done) controller.close();
       else controller.enqueue(value);
     },
-    cancel: () => void answer.destroy(),
+    cancel: () => void incoming.destroy(),
   });
 }

@@ -10,7 +10,7 @@ import { folderAt, type Member, SharedNode } from './sharedNode.ts';
 
 /**
  * Opens the log in a folder, and resolves with a client for it. The node runs in a worker thread of this process, and syncs every write
- * before it acknowledges it. All openings of a folder in one process share the node, which stops when the last of them is closed.
+ * before it acknowledges it. All logs that one process opens on a folder share the node, which stops when the last of them is closed.
  *
  * It rejects with the code FOLDER_IN_USE if another process has the folder open, unless both give the option `shared`.
  */
@@ -29,7 +29,7 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
     const auth = (): string => node.access.token ?? '';
     const loopback = new Loopback();
     const reach = {
-      locate: (_: string, mustAnswer?: true) => node.locate(mustAnswer),
+      locate: (_: string, mustRespond?: true) => node.locate(mustRespond),
       send: loopback.fetch,
       isEmbedded: true,
     };

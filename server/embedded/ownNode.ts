@@ -25,7 +25,7 @@ export interface OwnNode {
 const clusterHint = 'Start its node with `distributed-log node`, and use connect() instead of openLog().';
 const damageHint = (dir: string): string =>
   `Restore a backup into a new folder. Or keep the log up to the damage: distributed-log rescue ${dir}`;
-/** Another opening has just won the lock, and the next look at the folder tells which. */
+/** Another instance has just won the lock, and the next look at the folder shows which. */
 const lostRaceMs = 5_000;
 /** All guests wait while their node stops, so one that is blocked must not prolong that. A call that is cut off is repeated. */
 const briefDraining = { leaveMs: 150, stopGraceMs: 100 };
@@ -55,7 +55,7 @@ export async function startOwnNode(
     await endLeasesOfOldHost(dir, thisProcess, node.facade.streams);
     const stopping = stoppingIn(dir);
     const holders = await keeper.start(node.facade.streams);
-    for (const opening of stopping) if (!holders.has(opening)) withdrawStop(dir, opening);
+    for (const instance of stopping) if (!holders.has(instance)) withdrawStop(dir, instance);
     const access = { ...starting, url: `http://127.0.0.1:${node.port}`, token, logId: node.facade.logId() };
     announced = access;
     writeAccess(dir, access);
@@ -81,7 +81,7 @@ async function prepare({ facade }: StartedNode, { dir, sharing }: Place): Promis
   // A program would take what is left for the whole log. A command can still save that.
   if (sharing !== 'command' && facade.status().identityTrouble === 'DAMAGED')
     throw new Damaged('it is damaged, and has lost entries');
-  // Its calls say why. Reads work meanwhile, and so do the commands that make room on a full disk.
+  // Its calls say why. Reads work meanwhile, and so do the commands that free up space on a full disk.
   if (outcome === 'refuses')
     warningsOf(dir).write('warn', 'not_writable', `the log takes no writes. See: distributed-log status --dir ${dir}`);
 }

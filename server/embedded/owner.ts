@@ -38,7 +38,7 @@ export interface Obstacle {
   readonly hint?: string;
   /** How long `openLog` waits for it to pass. Default: 0. */
   readonly patienceMs?: number;
-  /** Whether it passes by itself, so that nobody needs to hear of it. */
+  /** Whether it passes by itself, so that nobody needs to be notified. */
   readonly isRoutine?: boolean;
 }
 

@@ -1,11 +1,11 @@
 /**
- * How the openings of a folder know that the others are alive. Each listens on a port of 127.0.0.1, which is part of its id. The kernel
- * closes that port however the thread or its process ends, and keeps it open while the process is stopped.
+ * How the embedded instances of a folder know that the others are alive. Each listens on a port of 127.0.0.1, which is part of its id.
+ * The kernel closes that port however the thread or its process ends, and keeps it open while the process is stopped.
  *
- *   the node's opening  --watches-->  each guest          which answers with the leases that it holds
- *   each guest          --watches-->  the node's opening  which answers with a beat now and then
+ *   the node's instance  --watches-->  each guest           which replies with the leases that it holds
+ *   each guest           --watches-->  the node's instance  which replies with a heartbeat now and then
  *
- * An opening is *gone* if a connection to it ends before it has said anything. That also covers another program that has got its port.
+ * An instance is *gone* if a connection to it ends before it has said anything. That also covers another program that has got its port.
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -15,7 +15,7 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 interface Hello {
   readonly to: string;
   readonly from: string;
-  /** A copy of the folder has leases with the same ids, but the opening is no part of that. */
+  /** A copy of the folder has leases with the same ids, but the instance is no part of that. */
   readonly folder: string;
   readonly as: 'node' | 'guest';
 }
@@ -27,14 +27,14 @@ export interface Watcher {
 }
 
 export interface PresenceListener {
-  /** Returns what to tell a node that begins to watch. */
+  /** Returns what to send to a node that begins to watch. */
   report(): string;
   guestArrived(id: string): void;
 }
 
 export const beatMs = 2_000;
 const maxHelloLength = 512;
-/** That is room for the leases of half a million handlers. */
+/** That is enough for the leases of half a million handlers. */
 const maxLineLength = 16 * 1024 * 1024;
 /** Beyond this many connections without a hello, the oldest is closed. A timeout would close good ones after a pause of this process. */
 const maxStrangers = 1_000;

@@ -1,6 +1,6 @@
 /**
- * The application's side of an opening (embeddedInstance.ts). All calls of `openLog` that a thread makes for a folder share one, and the last
- * client to leave ends it.
+ * The application's side of an embedded instance (embeddedInstance.ts). All calls of `openLog` that a thread makes for a folder share
+ * one, and the last client to leave ends it.
  *
  * They find each other through `globalThis`, which outlives a hot reload and is the same for every copy of this release.
  */
@@ -24,7 +24,7 @@ import { folderGone, folderIdOf } from './owner.ts';
 import { noteStop, noteStopSignals } from './stopNotes.ts';
 import type { NodeCalls } from './threadMain.ts';
 
-/** A client that shares the opening. */
+/** A client that shares the instance. */
 export interface Member {
   /** It gets the reports that go to stderr otherwise. */
   readonly notice?: ((text: string, error: unknown) => void) | undefined;
@@ -53,10 +53,10 @@ export class SharedNode {
   readonly #members = new Set<Member>();
   #id = '';
   #access: Access | undefined;
-  /** Why the node does not answer for now. */
+  /** Why the node does not respond for now. */
   #absence: Error | undefined;
   #failure: LogError | undefined;
-  /** These two exist once the opening has had a worker. */
+  /** These two exist once the instance has had a worker. */
   #reports: LeaseReports | undefined;
   #stopListening: (() => void) | undefined;
   /** It is set once the node begins to stop, and resolves when the folder is free. */
@@ -65,7 +65,7 @@ export class SharedNode {
   private constructor(place: Place) {
     this.#place = place;
     this.#thread = new Thread(packageFile('dist/server/embedded/threadEntry.js'), {
-      onNotice: (news) => this.#hear(news),
+      onNotice: (news) => this.#receive(news),
       onFailure: (error) => this.#fail(error),
     });
     this.#opened = this.#open(place);
@@ -85,15 +85,15 @@ export class SharedNode {
   get ending(): Promise<void> | undefined {
     return this.#ending;
   }
-  /** It changes if the node moves to another opening. */
+  /** It changes if the node moves to another instance. */
   get access(): Access {
     return this.#access as Access;
   }
 
   /** Returns the node's address, as `Reach` describes it. */
-  locate(mustAnswer = false): string {
+  locate(mustRespond = false): string {
     if (this.#failure) throw this.#failure;
-    if (mustAnswer && this.#absence) throw this.#absence;
+    if (mustRespond && this.#absence) throw this.#absence;
     return this.access.url;
   }
 
@@ -128,7 +128,7 @@ export class SharedNode {
     });
   }
 
-  /** Call this when a worker starts. A node of release 0.11.0 knows nothing of openings. */
+  /** Call this when a worker starts. A node of release 0.11.0 knows nothing of embedded instances. */
   leaseHost(): LeaseHost | undefined {
     if (this.#reports || this.#ending || this.access.opening === undefined) return this.#reports;
     const isClosing = (): boolean => [...this.#members].some((member) => member.isClosing);
@@ -143,7 +143,7 @@ export class SharedNode {
     this.#id = outcome.id;
   }
 
-  #hear(news: News): void {
+  #receive(news: News): void {
     if (news.kind === 'waiting') {
       // The client knows from this code that the node has not got its call.
       this.#absence = Object.assign(new Error(news.reason), { code: 'ECONNREFUSED' });
@@ -152,11 +152,11 @@ export class SharedNode {
     }
     const { port, dir } = this.#place;
     const last = this.#access;
-    const { opening } = news.access;
+    const { opening: owner } = news.access;
     this.#absence = undefined;
     this.#access = news.access;
-    if (last === undefined || opening === undefined || opening === last.opening) return;
-    this.#reports?.noteMove(opening);
+    if (last === undefined || owner === undefined || owner === last.opening) return;
+    this.#reports?.noteMove(owner);
     if (port !== undefined && !servesPort(news.access, port))
       this.#warn(
         `port ${port} is closed, because a process without it has taken over the log in ${dir}. Give each process the same \`port\``,

@@ -1,5 +1,5 @@
 /**
- * Hears that the process is asked to stop, without changing what the signal does.
+ * Detects that the process is asked to stop, without changing what the signal does.
  *
  * A listener turns a signal's default action off. So ours goes first and removes itself, and if the application has none of its own,
  * it raises the signal again. Libraries that count the listeners to decide the same then see only theirs.
@@ -14,12 +14,12 @@ const relistenMs = 1_000;
 /** It marks our listeners, which need not go before each other. */
 const ownMark = Symbol.for('distributed-log.stopListener');
 
-/** `hear` must finish its work before it returns. Returns the function that stops listening. */
-export function onStopSignal(hear: (signal: NodeJS.Signals) => void): () => void {
+/** `onSignal` must finish its work before it returns. Returns the function that stops listening. */
+export function onStopSignal(onSignal: (signal: NodeJS.Signals) => void): () => void {
   let isListening = true;
   const listener = (signal: NodeJS.Signals): void => {
     process.off(signal, listener);
-    hear(signal);
+    onSignal(signal);
     if (process.listenerCount(signal) === 0) return void process.kill(process.pid, signal);
     // The program may live on, and get the signal again. By then, a library that raises it again itself has done so.
     setTimeout(() => isListening && process.prependListener(signal, listener), relistenMs).unref();

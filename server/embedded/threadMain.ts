@@ -14,7 +14,7 @@ const stopDeadlineMs = 10_000;
 /** If a node has refused a call because it was stopping, its guests know that after this time. */
 const endNoticedMs = 2_000;
 
-let opening: EmbeddedInstance;
+let instance: EmbeddedInstance;
 
 /** An uncaught exception ends the thread, which closes the node's files and releases its lock. */
 function endThread(reason: string): void {
@@ -26,36 +26,36 @@ function endThread(reason: string): void {
 async function setRetention({ url, token }: Access, keep: Keep): Promise<void> {
   const headers = { 'Content-Type': 'application/json', ...(token && { Authorization: `Bearer ${token}` }) };
   const loopback = new Loopback();
-  const answer = await loopback.fetch(`${url}/cluster`, { method: 'PATCH', headers, body: JSON.stringify({ keep }) });
-  const { error, detail } = Object(await answer.json().finally(() => loopback.close()));
-  if (!answer.ok) throw new Error(detail ?? error);
+  const response = await loopback.fetch(`${url}/cluster`, { method: 'PATCH', headers, body: JSON.stringify({ keep }) });
+  const { error, detail } = Object(await response.json().finally(() => loopback.close()));
+  if (!response.ok) throw new Error(detail ?? error);
 }
 
 const calls = {
   /** The access to the node arrives as a notice, before the result. */
   async open(place: Place): Promise<{ readonly id: string } | Obstacle> {
-    opening = new EmbeddedInstance(place, { tell: notify, failed: endThread });
-    const outcome = await opening.node;
-    return 'code' in outcome ? outcome : { id: await opening.id() };
+    instance = new EmbeddedInstance(place, { tell: notify, failed: endThread });
+    const outcome = await instance.node;
+    return 'code' in outcome ? outcome : { id: await instance.id() };
   },
   async report(report: LeaseReport): Promise<void> {
-    opening.report(report);
+    instance.report(report);
   },
   /** It goes through the API, because the node may be in another thread. */
   async keep(keep: Keep): Promise<void> {
     for (;;) {
-      const node = await opening.node;
+      const node = await instance.node;
       if ('code' in node) throw new Error(node.message);
       try {
         return await setRetention(node, keep);
       } catch (error) {
         await sleep(endNoticedMs);
-        if ((await opening.node) === node) throw error;
+        if ((await instance.node) === node) throw error;
       }
     }
   },
   async stop(): Promise<void> {
-    await Promise.race([opening?.stop(), sleep(stopDeadlineMs).then(() => opening?.abandon())]);
+    await Promise.race([instance?.stop(), sleep(stopDeadlineMs).then(() => instance?.abandon())]);
   },
 };
 export type NodeCalls = typeof calls;

@@ -1,9 +1,9 @@
-/** A guest's connection to the opening that runs the node. It tells when that one has ended, and when it has fallen silent. */
+/** A guest's connection to the embedded instance that runs the node. It reports when that one has ended, and when it has fallen silent. */
 import { connect } from 'node:net';
 import type { Access } from './access.ts';
 import { beatMs, type Presence } from './presence.ts';
 
-/** It hears nothing unless the owner has greeted the guest. */
+/** It is notified only if the owner has greeted the guest. */
 export interface VisitListener {
   silent(): void;
   /** The owner is not silent any more. */
@@ -21,8 +21,8 @@ export function visit(
   access: Access,
   listener: VisitListener,
 ): Promise<'greeted' | 'silent' | 'absent'> {
-  const { opening } = access;
-  if (opening === undefined) return visitOldOwner(access, listener);
+  const { opening: owner } = access;
+  if (owner === undefined) return visitOldOwner(access, listener);
   return new Promise((resolve) => {
     let state: 'calling' | 'answered' | 'silent' = 'calling';
     let timer = setTimeout(() => {
@@ -33,7 +33,7 @@ export function visit(
       state = 'silent';
       listener.silent();
     };
-    const hangUp = presence.watch(opening, 'guest', {
+    const hangUp = presence.watch(owner, 'guest', {
       hear: () => {
         if (state === 'silent') listener.answering();
         state = 'answered';

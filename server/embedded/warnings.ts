@@ -1,4 +1,4 @@
-/** What a program that uses `openLog` hears from its node. It has no environment variables to set, and no other node to turn to. */
+/** What a program that uses `openLog` receives from its node. It has no environment variables to set, and no other node to turn to. */
 import { statfsSync } from 'node:fs';
 import { sayMs } from '../../actors/protocol/election/fitnessWords.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
@@ -17,7 +17,7 @@ export function warnIfDiskIsSmall(dir: string, segmentBytes: number): void {
 }
 
 export function warningsOf(dir: string): Logger {
-  const makeRoom = `Delete other files, or see how to shrink the log: distributed-log status --dir ${dir}`;
+  const freeUpSpace = `Delete other files, or see how to shrink the log: distributed-log status --dir ${dir}`;
   return problemsOnStderr({
     ...withoutPeers,
     // A program opens far fewer connections than any limit allows.
@@ -30,8 +30,8 @@ export function warningsOf(dir: string): Logger {
     // A laptop's disk can be 90 % full for years, so the free space decides.
     disk_nearly_full: null,
     disk_space_low: (_, { free_bytes }) =>
-      `the disk of ${dir} has only ${sizeOf(Number(free_bytes))} left, and writes are refused once it is full. ${makeRoom}`,
-    disk_full: () => `the disk of ${dir} is full, so writes are refused until there is room. ${makeRoom}`,
+      `the disk of ${dir} has only ${sizeOf(Number(free_bytes))} left, and writes are refused once it is full. ${freeUpSpace}`,
+    disk_full: () => `the disk of ${dir} is full, so writes are refused until there is room. ${freeUpSpace}`,
     disk_may_forget: (message) => `${message}. If the data must survive that, choose a dir on a local disk`,
     disks_slow: (_, { ms }) =>
       `the disk takes ${sayMs(Number(ms))} for a write, so calls are slow. If this lasts, move ${dir} to a faster disk`,

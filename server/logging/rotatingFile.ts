@@ -121,9 +121,9 @@ export class RotatingFile {
   /** Takes as many whole lines as fit into one chunk and into the current file, but at least one. */
   #take(): Buffer | undefined {
     const { maxBytes } = this.#options;
-    const room = maxBytes - this.#bytes;
+    const freeBytes = maxBytes - this.#bytes;
     const first = this.#waiting[0]?.length ?? 0;
-    const limit = Math.min(chunkBytes, first <= room ? room : maxBytes);
+    const limit = Math.min(chunkBytes, first <= freeBytes ? freeBytes : maxBytes);
     let bytes = 0;
     let count = 0;
     for (const line of this.#waiting) {

@@ -44,7 +44,7 @@ export class HistoryInFolder implements HistoryFile {
       const words = `${this.#path} is not a readable incident history of this node, so it was moved to ${aside}`;
       this.#log.write('warn', 'diary_put_aside', words);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#tell(error);
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#reportLoss(error);
     }
     return null;
   }
@@ -70,9 +70,9 @@ export class HistoryInFolder implements HistoryFile {
   }
 
   #then(write: () => Promise<void>): void {
-    this.#last = this.#last.then(write).catch((error: unknown) => this.#tell(error));
+    this.#last = this.#last.then(write).catch((error: unknown) => this.#reportLoss(error));
   }
-  #tell(error: unknown): void {
+  #reportLoss(error: unknown): void {
     if (!this.hasLost)
       this.#log.write(
         'warn',

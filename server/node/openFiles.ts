@@ -16,22 +16,22 @@ const clientsMin = 16;
 /** Extra connections beyond the limit, which are accepted only to tell their clients why they are refused. */
 const surplusMax = 100;
 
-export interface ClientRoom {
+export interface ClientCapacity {
   readonly maxConnections: number;
   readonly maxSurplus: number;
 }
 
 /** Throws an error with advice if the limit is too low to run a node at all. */
-export function roomForClients(wanted: number, peers: number, filesMax: number = openFilesMax()): ClientRoom {
+export function roomForClients(wanted: number, peers: number, filesMax: number = openFilesMax()): ClientCapacity {
   const kept = ownFiles + handshakeFiles + perPeer * peers;
-  const room = filesMax - kept;
-  if (room < clientsMin) {
+  const freeFiles = filesMax - kept;
+  if (freeFiles < clientsMin) {
     throw new Error(
       `this process may open only ${filesMax} files, but needs at least ${kept + clientsMin}: raise its limit (ulimit -n)`,
     );
   }
-  const maxSurplus = Math.min(surplusMax, Math.ceil(room / 10));
-  return { maxConnections: Math.min(wanted, room - maxSurplus), maxSurplus };
+  const maxSurplus = Math.min(surplusMax, Math.ceil(freeFiles / 10));
+  return { maxConnections: Math.min(wanted, freeFiles - maxSurplus), maxSurplus };
 }
 
 /**

@@ -111,10 +111,10 @@ export async function startNode(
     }
   };
 
-  const room = await step('files_too_few', () => roomForClients(config.maxConnections, config.peers.length), '');
-  if (room.maxConnections < config.maxConnections) {
-    const message = `client connections are limited to ${room.maxConnections} instead of ${config.maxConnections} (MAX_CONNECTIONS), because the open file limit is too low (ulimit -n)`;
-    logger.write('warn', 'connections_limited', message, { ...room });
+  const capacity = await step('files_too_few', () => roomForClients(config.maxConnections, config.peers.length), '');
+  if (capacity.maxConnections < config.maxConnections) {
+    const message = `client connections are limited to ${capacity.maxConnections} instead of ${config.maxConnections} (MAX_CONNECTIONS), because the open file limit is too low (ulimit -n)`;
+    logger.write('warn', 'connections_limited', message, { ...capacity });
   }
   const credentials = await step('settings_refused', () => new CredentialFiles(config, logger.module('http')), '');
   closers.push(() => credentials.stop());
@@ -254,7 +254,7 @@ export async function startNode(
     nodeUrls: config.nodeUrls,
     wrongSecretWith: () => links.wrongSecretWith,
     limits: {
-      ...room,
+      ...capacity,
       ...draining,
       keepAliveMs: config.keepAliveMs,
       longPollMs: config.longPollMs,
@@ -297,7 +297,7 @@ function throwUncaught(reason: string): never {
   throw new Error(reason);
 }
 
-/** Describes a refused incoming handshake. The caller is told the reason too, and logs its own side. */
+/** Describes a refused incoming handshake. The caller receives the reason too, and logs its own side. */
 function wordsOf({ address, claimed, refusal }: RefusedHandshake): string {
   const who = claimed === null ? 'an unknown peer' : `a peer claiming to be node ${claimed}`;
   return `refused a connection from ${who} at ${address}: ${refusal}`;

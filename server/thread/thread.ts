@@ -10,9 +10,9 @@ import type { Calls, FromThread, ToThread } from './messages.ts';
 export interface ThreadOptions<Notice> {
   readonly workerData?: unknown;
   onNotice(notice: Notice): void;
-  /** Hears that the thread has ended by itself, before the pending calls reject with the same error. */
+  /** It is called when the thread has ended by itself, before the pending calls reject with the same error. */
   onFailure(error: unknown): void;
-  /** Hears when the first call in the foreground begins, and when the last one ends. */
+  /** It is called when the first call in the foreground begins, and when the last one ends. */
   onBusy?(isBusy: boolean): void;
 }
 
@@ -69,7 +69,7 @@ export class Thread<Offered extends Calls, Notice> {
     return () => this.#remove(id) !== undefined;
   }
 
-  /** Like `call`, but nobody hears the result. If the function rejects, the thread fails. */
+  /** Like `call`, but nobody receives the result. If the function rejects, the thread fails. */
   tell<Name extends keyof Offered & string>(name: Name, ...args: Parameters<Offered[Name]>): void {
     this.#worker.postMessage({ name, args } satisfies ToThread);
   }

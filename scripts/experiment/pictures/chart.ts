@@ -67,7 +67,7 @@ export const axis = (words: Words, name: string, more: object = {}): object => (
   ...more,
 });
 
-/** A grid with exact margins, so that stacked grids line up. The caller leaves room for the labels. */
+/** A grid with exact margins, so that stacked grids line up. The caller leaves space for the labels. */
 export const grid = (
   sides: { left: number; right: number; top: number } & ({ bottom: number } | { height: number }),
 ): object => ({

@@ -36,12 +36,12 @@ export function bars(all: readonly Bar[], { from, to }: Span, share: number, gri
     const height = laneHeight * share;
     const width = Math.max(1.5, right - x);
     const words = bar.words ?? '';
-    const hasRoom = words !== '' && width > words.length * wordWidth + 6;
+    const fits = words !== '' && width > words.length * wordWidth + 6;
     return {
       type: 'group',
       children: [
         { type: 'rect', shape: { x, y: y - height / 2, width, height }, style: { fill: bar.colour } },
-        ...(hasRoom
+        ...(fits
           ? [
               {
                 type: 'text' as const,

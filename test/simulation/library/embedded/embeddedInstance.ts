@@ -10,7 +10,7 @@ import { connectIn } from '../../../../client/session/full.ts';
 import type { Log } from '../../../../client/types.ts';
 import type { LeaseHost, StartWorkers } from '../../../../client/workers/plan.ts';
 import { HeldLeases, type LeaseReport } from '../../../../server/embedded/heldLeases.ts';
-import { LeaseKeeper, type OpeningWatcher } from '../../../../server/embedded/leaseKeeper.ts';
+import { type InstanceWatcher, LeaseKeeper } from '../../../../server/embedded/leaseKeeper.ts';
 import { LeaseReports } from '../../../../server/embedded/leaseReports.ts';
 import { untilWritable } from '../../../../server/writable.ts';
 import { SimulatedProcess } from '../../../support/simulatedProcess.ts';
@@ -57,7 +57,7 @@ export class EmbeddedInstance implements Holder {
   readonly #holdings = new HeldLeases();
   readonly #reports: LeaseReports;
   /** The node that watches this instance. */
-  #watchedBy: { readonly owner: EmbeddedInstance; readonly watcher: OpeningWatcher } | undefined;
+  #watchedBy: { readonly owner: EmbeddedInstance; readonly watcher: InstanceWatcher } | undefined;
   #reporting: 'idle' | 'resting' | 'due' = 'idle';
   /** This instance's own node, which `#serves` guests once its keeper has started. */
   #node: SimulatedProcess | undefined;
@@ -197,7 +197,7 @@ export class EmbeddedInstance implements Holder {
     this.#post(owner.#node, () => watcher.hear(HeldLeases.parse(text)));
   }
 
-  #beWatched(owner: EmbeddedInstance, watcher: OpeningWatcher): void {
+  #beWatched(owner: EmbeddedInstance, watcher: InstanceWatcher): void {
     if (!this.isAlive) return this.#post(owner.#node, watcher.gone);
     this.#watchedBy = { owner, watcher };
     if (owner === this) watcher.hear(this.#holdings);
