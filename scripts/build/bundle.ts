@@ -54,18 +54,10 @@ const asModule: BuildOptions = {
 };
 const asCommonJs: BuildOptions = { format: 'cjs', ...ownUrlInCommonJs };
 
-/**
- * Loading the bundle starts none of these. They are plain exports, because esbuild would wrap each module that a lazy `import()`
- * reaches in a function, which makes the start of `openLog` about 6% slower.
- */
-const libraryNode = `
-  export { serveNode } from '../server/serveNode.js';
-  export { runEmbeddedThread } from '../server/embedded/threadMain.js';
-  export { runKitThread } from '../testing/threadMain.js';`;
-
-/** One typographic quote in a dependency's comment makes V8 keep the whole source in two bytes per character, and load it more slowly. */
+const escaped = (character: string): string => `\\u{${character.codePointAt(0)?.toString(16)}}`;
+/** esbuild escapes only code. One typographic quote in a comment makes V8 store the whole source as UTF-16, which loads more slowly. */
 const withAsciiComments = (code: string): string =>
-  code.replace(/^ *(?:\/\/|\/?\*).*/gm, (comment) => comment.replace(/\P{ASCII}/gu, '?'));
+  code.replace(/^ *(?:\/\/|\/?\*).*/gm, (comment) => comment.replace(/\P{ASCII}/gu, escaped));
 
 /** Resolves with the files that the bundle contains. */
 async function bundle(outfile: string, options: BuildOptions): Promise<string[]> {
@@ -89,10 +81,7 @@ async function bundle(outfile: string, options: BuildOptions): Promise<string[]>
 const inLibrary = await buildLibrary();
 const inNodes = await Promise.all([
   bundle(built('serve.js'), { ...asModule, entryPoints: [built('../server/main.js')], packages: 'external' }),
-  bundle(built('../library/serveNode.cjs'), {
-    ...asCommonJs,
-    stdin: { contents: libraryNode, resolveDir: built('../library') },
-  }),
+  bundle(built('../library/serveNode.cjs'), { ...asCommonJs, entryPoints: [built('build/libraryNode.js')] }),
 ]);
 await writeLicences(built('../..'), [...inLibrary, ...inNodes.flat()]);
 await selectContents(built('../..'));

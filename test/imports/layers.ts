@@ -107,6 +107,7 @@ const rules: readonly Rule[] = [
   { of: 'scripts/experiment/', may: [...fromOutside, 'http/live/protocol.ts', 'node:', 'ws'] },
   { of: 'testing/', may: ['testing/', 'server/', ...belowServer] },
   { of: 'scripts/test/', may: ['scripts/test/', 'server/program/arguments.ts', 'node:', 'uvu/run'] },
+  { of: 'scripts/build/libraryNode.ts', may: ['server/', 'testing/threadMain.ts'] },
   { of: 'scripts/build/', may: ['scripts/build/', 'node:', 'esbuild'] },
   { of: 'scripts/example/', may: [...fromOutside, 'node:', 'esbuild'] },
   // The demo shows a cluster in a browser.

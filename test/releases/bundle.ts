@@ -100,13 +100,13 @@ export async function bundleLibrary(checkout: string, folder: string): Promise<s
  */
 export async function keepEmbedded(checkout: string, folder: string): Promise<string> {
   const modules = readdirSync(join(checkout, 'dist', 'library')).filter((name) =>
-    /^(?:(?:index|client|chunk-.*)\.mjs|serveNode\.cjs)$/.test(name),
+    /^(?:index|client|chunk-.*)\.mjs$/.test(name),
   );
-  const paths = [
-    'package.json',
-    'dist/server/embedded/threadEntry.js',
-    ...modules.map((name) => `dist/library/${name}`),
-  ];
+  const threadEntry = 'dist/server/embedded/threadEntry.js';
+  // Up to 0.12.0, that file contained the node itself.
+  if (readFileSync(join(checkout, threadEntry), 'utf8').includes('library/serveNode.cjs'))
+    modules.push('serveNode.cjs');
+  const paths = ['package.json', threadEntry, ...modules.map((name) => `dist/library/${name}`)];
   const files = Object.fromEntries(paths.map((path) => [path, readFileSync(join(checkout, path), 'utf8')]));
   const file = join(folder, `embedded-${manifestOf(checkout).version}.json.gz`);
   writeFileSync(file, gzipSync(JSON.stringify(files), { level: 9 }));
