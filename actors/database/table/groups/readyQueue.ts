@@ -53,7 +53,7 @@ export class ReadyQueue {
   load({ tenants, lanes }: ReadyImage): void {
     for (const [name, lag] of tenants) this.tenantOf({ tenant: name }).lag = lag;
     for (const image of lanes) {
-      const lane = this.laneOf(image);
+      const lane = this.queueOf(image);
       lane.load(image);
       this.size += lane.size;
       this.#turnsOf(lane).add(lane);
@@ -71,7 +71,7 @@ export class ReadyQueue {
     if (!known) this.#tenants.set(name, tenant);
     return tenant;
   }
-  laneOf(routing: Routing): TenantQueue {
+  queueOf(routing: Routing): TenantQueue {
     const { name, lanes } = this.tenantOf(routing);
     const { priority = defaultPriority } = routing;
     lanes[priority] ??= new TenantQueue(name, priority);
@@ -94,12 +94,12 @@ export class ReadyQueue {
     for (const lane of this.lanes()) yield* lane;
   }
   /** The lane whose turn it is. */
-  get firstLane(): TenantQueue | undefined {
+  get firstQueue(): TenantQueue | undefined {
     for (const turns of this.#turns) if (turns.items.size > 0) return turns.first;
     return undefined;
   }
   get first(): StreamId | undefined {
-    return this.firstLane?.first;
+    return this.firstQueue?.first;
   }
   hasLessUrgentThan(priority: number): boolean {
     return this.#turns.some((turns, each) => each > priority && turns.items.size > 0);

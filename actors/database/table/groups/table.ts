@@ -14,6 +14,7 @@ import type { StreamId, StreamRow } from '../../schema/rows.ts';
 import type { StreamMap } from '../streams/streamMap.ts';
 import { Group, type GroupImage } from './group.ts';
 import { Shortlists } from './shortlists.ts';
+import { revokedLeaseIn, withdrawLease } from './withdrawals.ts';
 
 const noGroups: readonly Group[] = [];
 
@@ -134,9 +135,9 @@ export class GroupTable {
   finish(stream: Stream, row: StreamRow, clock: number): Position[] {
     const remaining: Position[] = [];
     for (const group of this.covering(row.name)) {
-      group.withdrawLease(row.id, clock);
+      withdrawLease(group, stream.row, clock);
       group.noteOutcome(row);
-      const lease = group.revokedLeaseIn(stream.row);
+      const lease = revokedLeaseIn(group, stream.row);
       const isPaused = group.positionOf(stream)?.isPaused ?? false;
       if (isPaused || lease) remaining.push({ ...atTailOf(group.row.id, row), isPaused, lease });
     }
@@ -214,9 +215,11 @@ export class GroupTable {
   /** Call this before a stream is deleted. Even if this node does not know the stream, it may know letters in it (R49). */
   forget(id: StreamId, clock: number): void {
     if (this.size === 0) return;
-    const name = this.#streams.get(id)?.row.name;
-    const groups = name === undefined ? this.shortlists.get('withLetters') : this.covering(name);
-    for (const group of groups) group.forget(id, clock);
+    const row = this.#streams.get(id)?.row;
+    for (const group of row ? this.covering(row.name) : this.shortlists.get('withLetters')) {
+      if (row) withdrawLease(group, row, clock);
+      group.forget(id);
+    }
   }
 
   changed(before: Stream | undefined, after: Stream | undefined): void {
