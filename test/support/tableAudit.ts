@@ -1,4 +1,4 @@
-/** Recomputes from the rows of a stream table all that the table and its groups keep count of. */
+/** Recomputes from the rows of a stream table all that the table and its groups keep count of, and lets its parts check themselves. */
 import { isDeepStrictEqual } from 'node:util';
 import { covers, deadLettersOf, isInChosenWait } from '../../actors/database/schema/groupRows.ts';
 import { noStream } from '../../actors/database/schema/letters.ts';
@@ -9,6 +9,7 @@ import type { GroupTable } from '../../actors/database/table/groups/table.ts';
 import { copyAheadOf, copyOverheadOf } from '../../actors/database/table/space.ts';
 import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamTable } from '../../actors/database/table/table.ts';
+import { InvariantViolation } from '../../actors/protocol/logicalLog.ts';
 
 /** What the table says, and what follows from its rows. */
 type Comparisons = Record<string, readonly [kept: unknown, recomputed: unknown]>;
@@ -130,8 +131,23 @@ const differencesIn = (comparisons: Comparisons): string[] =>
     isDeepStrictEqual(kept, recomputed) ? [] : name,
   );
 
-/** The names of the counts and indexes that disagree with the rows. The table may know only some streams (R49). */
+function violationIn(table: StreamTable): string | undefined {
+  try {
+    table.check();
+    return undefined;
+  } catch (error) {
+    if (error instanceof InvariantViolation) return error.message;
+    throw error;
+  }
+}
+
+/**
+ * The names of the counts and indexes that disagree with the rows, or else the invariant that a part of the table breaks. The table may
+ * know only some streams (R49).
+ */
 export function miscountsOf(table: StreamTable): string[] {
+  const violation = violationIn(table);
+  if (violation) return [violation];
   const streams = [...table.streams.within(rangeBelow(''))];
   const ofGroups = table.groups.all.flatMap((group) =>
     differencesIn(compareGroup(group, streams)).map((name) => `${name} of the group ${group.row.name}`),

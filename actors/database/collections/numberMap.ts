@@ -69,6 +69,9 @@ export class NumberMap {
     return this.#shards[number];
   }
 
+  get size(): number {
+    return this.#shards.reduce((sum, shard) => sum + (shard?.size ?? 0), 0);
+  }
   get(key: number): number | undefined {
     const shard = this.#shardOf(key);
     const at = shard.placeOf(key);

@@ -21,7 +21,7 @@ import {
   tagOf,
 } from './bulkOperations.ts';
 import type { PositionOperation } from './groupOperations.ts';
-import { type Position, startOf } from './groupRows.ts';
+import { type Lease, type Position, startOf } from './groupRows.ts';
 import type { AppendOperation, DeleteOperation, LoggedOperation, Operation } from './operations.ts';
 import { isPlainMark, isUsualKept } from './packedJob.ts';
 import { plainAdd, plainEnd } from './plainJobs.ts';
@@ -164,3 +164,64 @@ function join({ head, messages }: Run, { head: operation, messages: [message] }:
   // New jobs all have the same tag.
   messages.push(head.kind === 'endSlots' ? tagOf(head.time, id) : (messages[1] ?? tagOf(head.time)), message as Buffer);
 }
+
+// --------------------------------------------------------------------------------------------------------- fields
+
+// Folding would lose a field that it neither stores nor requires to have its usual value. So a new field does not compile until it is
+// listed here, which is the time to handle it in `kindFor`, `hasNoExtras` or `isPlainLease`.
+({
+  kind: 'stored',
+  name: 'stored',
+  id: 'stored',
+  time: 'stored',
+  finish: 'stored',
+  job: 'stored',
+  previous: 'usual',
+  earlier: 'usual',
+  settings: 'usual',
+  close: 'usual',
+  producer: 'usual',
+  seq: 'usual',
+  usedAt: 'usual',
+  timers: 'usual',
+  keeps: 'usual',
+  routing: 'usual',
+  due: 'usual',
+}) satisfies Record<keyof AppendOperation, 'stored' | 'usual'>;
+
+({
+  kind: 'stored',
+  position: 'stored',
+  finished: 'usual',
+  charge: 'usual',
+}) satisfies Record<keyof PositionOperation, 'stored' | 'usual'>;
+
+({
+  group: 'stored',
+  stream: 'stored',
+  lease: 'stored',
+  offset: 'usual',
+  count: 'usual',
+  failures: 'usual',
+  singleTo: 'usual',
+  unchargedCrashes: 'usual',
+  place: 'usual',
+  error: 'usual',
+  isBackingOff: 'usual',
+  backoff: 'usual',
+  isPaused: 'usual',
+  isDead: 'usual',
+  letter: 'usual',
+  hasCrashed: 'usual',
+}) satisfies Record<keyof Position, 'stored' | 'usual'>;
+
+({
+  worker: 'stored',
+  startedAt: 'stored',
+  number: 'usual',
+  size: 'usual',
+  sharing: 'usual',
+  isSupervised: 'usual',
+  isCharged: 'usual',
+  isRevoked: 'usual',
+}) satisfies Record<keyof Lease, 'stored' | 'usual'>;

@@ -59,6 +59,27 @@ export const isPlainMark = (mark: JobMetadata | null | undefined, state: PackedS
 export const isUsualKept = (settings: StreamRow['settings']): boolean =>
   settings === usualSettings.kept || (settings.keep && isUsual(settings));
 
+// A packed job stores each field of its row, or needs it to have its usual value. A new field does not compile until it is listed here.
+({
+  id: 'stored',
+  name: 'stored',
+  time: 'stored',
+  tail: 'stored',
+  count: 'stored',
+  bytes: 'stored',
+  finish: 'stored',
+  job: 'stored',
+  first: 'usual',
+  settledBytes: 'usual',
+  usedAt: 'usual',
+  copy: 'usual',
+  cut: 'usual',
+  seq: 'usual',
+  isClosed: 'usual',
+  isDeleted: 'usual',
+  settings: 'usual',
+}) satisfies Record<keyof StreamRow, 'stored' | 'usual'>;
+
 const hasNothingRare = (row: StreamRow): boolean =>
   row.first === row.id + 1 &&
   row.settledBytes === 0 &&

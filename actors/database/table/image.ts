@@ -26,7 +26,7 @@ import {
 import type { GroupImage } from './groups/group.ts';
 import type { LaneImage } from './groups/tenantQueue.ts';
 import { Block, bytesPerPlace } from './packed/block.ts';
-import type { PackedQueueImage } from './packed/packedQueue.ts';
+import { isWellFormed, type PackedQueueImage } from './packed/packedQueue.ts';
 import type { TableImage } from './table.ts';
 
 export const imageLayout = 5;
@@ -70,6 +70,9 @@ class BlockReader {
   }
   get ok(): boolean {
     return this.#from.ok;
+  }
+  fail(): void {
+    this.#from.fail();
   }
   *item<T>(read: (from: ByteReader) => T): Reading<T> {
     if (this.#from.done) this.#from = new ByteReader(yield);
@@ -129,12 +132,15 @@ function* encodePackedJobs(blocks: BlockWriter, queue: PackedQueueImage): Writin
 }
 function* decodePackedJobs(blocks: BlockReader): Reading<PackedQueueImage[]> {
   const queues: PackedQueueImage[] = [];
-  for (let left = yield* blocks.item(readNumber); left > 0 && blocks.ok; left--)
-    queues.push({
+  for (let left = yield* blocks.item(readNumber); left > 0 && blocks.ok; left--) {
+    const queue = {
       prefix: yield* blocks.item(readText),
       running: yield* blocks.list(readPosition),
       blocks: yield* blocks.list(readSlots),
-    });
+    };
+    if (!isWellFormed(queue)) blocks.fail();
+    queues.push(queue);
+  }
   return queues;
 }
 

@@ -234,6 +234,16 @@ export class StreamTable {
     this.groups.load(image.groups);
   }
 
+  /**
+   * Throws if the parts of the table break their own invariants. It reads everything, so only tests call it. `apply` cannot assert
+   * these, because a failure there would come back at every start.
+   */
+  check(): void {
+    if (!this.#base) this.#committed.check();
+    for (const group of this.groups.all) group.check();
+    this.jobs.check(this.streams);
+  }
+
   /** A stream with all the rows that belong to it. */
   whole(stream: Stream): CheckpointedStream {
     const { row } = stream;
@@ -244,6 +254,7 @@ export class StreamTable {
   apply(steps: readonly Step<LoggedOperation>[], firstAt: Lamport): void {
     invariant(firstAt > this.appliedTo, 'R43', 'the table got a write twice, or out of order');
     if (this.#base) {
+      invariant(this.appliedTo >= this.#base.appliedTo, 'R43', 'a draft has fallen behind its committed table');
       (this.streams as DraftStreams).begin(firstAt, this.#base.appliedTo);
       this.timers.begin(firstAt, this.#base.appliedTo);
       this.jobs.begin(firstAt, this.#base.appliedTo);
@@ -323,7 +334,10 @@ export class StreamTable {
     this.clock = Math.max(this.clock, usedAt);
     const before = settings ? undefined : this.streams.named(append.name);
     const row = settings ? emptyRow(append, settings) : before?.row;
-    if (row?.id !== id) return;
+    if (row?.id !== id) {
+      invariant(!this.#base, 'R43', 'a draft got an append to a stream that it does not have');
+      return;
+    }
     if (!this.#base) this.activity.note(append, messages.at(-1), row);
     const appended = rowAfter(row, append, messages, at);
     const { groups } = this;

@@ -1,5 +1,6 @@
 /** How a lease begins and ends: granted, acknowledged, given back or failed (R52, R53, R88). failures.ts says what a failure costs. Pure. */
 
+import { invariant } from '../../../protocol/logicalLog.ts';
 import type { GroupRefusalReason, PositionOperation } from '../../schema/groupOperations.ts';
 import type { ClaimRequest, Failure, Pacing, ReceiptRequest } from '../../schema/groupRequests.ts';
 import type { DecisionTime, Lease, Point, Position } from '../../schema/groupRows.ts';
@@ -25,7 +26,9 @@ const minTurnMs = 100;
 
 export function grant(group: Group, claim: ClaimRequest, moment: DecisionTime): Decision {
   const turn = group.nextTurn(moment.clock);
-  return turn ? leaseOn(group, turn, claim, moment) : 'nothingReady';
+  if (!turn) return 'nothingReady';
+  invariant(!group.held.has(turn.stream), 'R52', 'a claim would get a stream that is held');
+  return leaseOn(group, turn, claim, moment);
 }
 
 export function leaseOn(

@@ -3,6 +3,7 @@
  * followed by an append for each job that it takes. Whatever is not simple is left out, and its client sends it alone.
  */
 
+import { invariant } from '../../../protocol/logicalLog.ts';
 import { doneOutcome, outcomeStateOf } from '../../reading/jobMessages.ts';
 import { canEndPlainly, type JobRow, jobAt, keepsJobs, queueNamed, queueOf } from '../../reading/jobState.ts';
 import type { FinishLimits } from '../../schema/finish.ts';
@@ -53,7 +54,7 @@ export function decideAdds(
     const outcome = message && !folderOf(job.name) ? batch.add(job, message) : 'refused';
     if (outcome !== 'taken') (outcome === 'conflict' ? known : leftOut).push(place);
   }
-  return { steps: batch.finish() };
+  return { steps: batch.finish(jobs.length) };
 }
 
 /** An outcome finishes the job's record, which also ends its lease (R86). So no position is logged. */
@@ -69,7 +70,7 @@ export function decideCompletions(
   // A finish would charge a rate for the whole lease, and let the lease keep its place under a limit (R84, R88).
   if (!keepsJobs(group) || group.row.limits) {
     for (const place of receipts.keys()) batch.reply.leftOut.push(place);
-    return { steps: batch.finish() };
+    return { steps: batch.finish(receipts.length) };
   }
   const { keep } = group.row.queue as QueueSettings;
   const ended: Lease[] = [];
@@ -81,7 +82,7 @@ export function decideCompletions(
     else batch.reply.leftOut.push(place);
   }
   return {
-    steps: batch.finish(),
+    steps: batch.finish(receipts.length),
     afterwards(journal) {
       const lifecycle = new JobLifecycle(journal, group);
       for (const { startedAt } of ended) if (startedAt) lifecycle.stats.running.add(moment.now - startedAt);
@@ -160,8 +161,23 @@ class BatchWrite {
     if (head.settings) this.#limits.streams--;
   }
 
-  finish(): Step<Operation>[] {
+  /** `jobs` is the number of jobs in the request. The node that answers the client relies on both assertions. */
+  finish(jobs: number): Step<Operation>[] {
+    const { reply } = this;
     markAppends(this.#table, this.#appends, this.#firstAt);
-    return [{ head: { kind: 'reply' }, messages: [Buffer.from(JSON.stringify(this.reply))] }, ...this.#appends];
+    const steps: Step<Operation>[] = [
+      { head: { kind: 'reply' }, messages: [Buffer.from(JSON.stringify(reply))] },
+      ...this.#appends,
+    ];
+    let times = 0;
+    for (const { messages } of steps) times += 1 + messages.length;
+    invariant(times === timesOfBatch(jobs, reply), 'R95', 'a batch takes other Lamport times than its reply implies');
+    invariant(ascends(reply.known) && ascends(reply.leftOut), 'R95', "the places in a batch's reply do not ascend");
+    return steps;
   }
+}
+
+function ascends(places: readonly number[]): boolean {
+  for (let i = 1; i < places.length; i++) if ((places[i] as number) <= (places[i - 1] as number)) return false;
+  return true;
 }

@@ -112,14 +112,21 @@ export class JobLifecycle {
     const { letter, line } = record.job;
     if (state) this.stats.outcomes[state]++;
     const timer = timerOf(this.table, record);
-    if (timer) this.removeTimers(timer.stream, [timer.name]);
+    if (timer) {
+      this.removeTimers(timer.stream, [timer.name]);
+      invariant(!this.table.timers.get(timer.stream, timer.name), 'R89', 'a job that has ended has kept its timer');
+    }
     if (letter && this.group.letters.isReplaying(letter)) this.takeLetters([{ ...letter, waitsIn: noStream }]);
     if (line) this.advance(line, outcome);
   }
 
+  /** Neither the stream's size nor its content type can refuse this. Timers that fire can take a stream beyond its limit. */
   removeTimers(stream: StreamId, names: readonly string[]): void {
+    const { table, moment, limits } = this.journal;
     const timers = names.map((name) => ({ name, value: null, ms: 0, isDelay: false }));
-    this.append((this.table.get(stream) as StreamRow).name, { timers }, []);
+    const request = keptAppend((table.get(stream) as StreamRow).name, { timers, ifMissing: null, contentType: null });
+    const head = appendIn({ table, moment, limits: { ...limits, keptBytes: Infinity } }, request, []);
+    if (head) this.journal.log(head);
   }
 
   takeLetters(

@@ -8,8 +8,9 @@
 
 import type { Task } from '../../../protocol/task.ts';
 import type { GroupId, Point } from '../../schema/groupRows.ts';
-import { erasedLetter, Letters, noStream } from '../../schema/letters.ts';
+import { erasedLetter, noStream } from '../../schema/letters.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
+import { Letters } from '../../table/groups/letters.ts';
 import type { BackgroundTaskPorts } from '../streams/journal.ts';
 
 const pauseMs = { betweenRounds: 250, betweenReads: 2 };

@@ -7,7 +7,9 @@
  *
  * Invariant: the parts in each `copied` operation hold the stream's first messages, in order and without a gap or an overlap.
  */
+
 import type { Lamport } from '../../../protocol/epoch.ts';
+import { invariant } from '../../../protocol/logicalLog.ts';
 import { hasGapBefore, rangeFor, type StreamRange } from '../../reading/reading.ts';
 import { chunksAfter, encodeChunks, lastOffsetOf, type StreamChunk } from '../../schema/chunks.ts';
 import type { Operation } from '../../schema/operations.ts';
@@ -145,6 +147,11 @@ export class StreamCopy {
     this.isDone = true;
   }
   #publish(upTo: Lamport, parts: readonly CopyPart[]): void {
+    let previous = 0;
+    for (const { last } of parts) {
+      invariant(last > previous, 'R51', 'the parts of a copy do not hold its messages in order');
+      previous = last;
+    }
     const bytes = overheadBytes.write + overheadBytes.part * parts.length;
     this.writes.push({ head: () => ({ kind: 'copied', id: this.row.id, copy: { upTo, parts } }), messages: [], bytes });
     this.#unpublishedBytes = 0;

@@ -9,13 +9,14 @@
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { Limiter, type Obstacle, type WindowRow } from '../../schema/groupLimits.ts';
 import { deadLettersOf, type GroupRow, noLimits, type Point, type Position, startOf } from '../../schema/groupRows.ts';
-import { Letters, type LettersRow } from '../../schema/letters.ts';
+import type { LettersRow } from '../../schema/letters.ts';
 import type { StreamSizes } from '../../schema/limits.ts';
 import { atTailOf, type Stream } from '../../schema/packing.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
 import type { PlainJob, StreamMap } from '../streams/streamMap.ts';
 import { HeldPositions, isHeld } from './heldPositions.ts';
 import { type LagImage, LagTracker, noRouting } from './lagTracker.ts';
+import { Letters } from './letters.ts';
 import { ReadyQueue, type Tenant } from './readyQueue.ts';
 import type { Shortlists } from './shortlists.ts';
 
@@ -92,6 +93,11 @@ export class Group {
     }
     this.#tracker.load(image);
     for (const window of image.windows) this.limiter.restore(window);
+  }
+
+  check(): void {
+    this.#ready.check();
+    this.letters.check();
   }
 
   // --------------------------------------------------------------------------------------------------------- counts

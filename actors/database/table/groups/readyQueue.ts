@@ -11,6 +11,7 @@
  */
 
 import type { Lamport } from '../../../protocol/epoch.ts';
+import { invariant } from '../../../protocol/logicalLog.ts';
 import { Heap } from '../../collections/heap.ts';
 import type { Usage } from '../../schema/groupLimits.ts';
 import { defaultPriority, type Routing, type StreamId, worstPriority } from '../../schema/rows.ts';
@@ -58,6 +59,21 @@ export class ReadyQueue {
       this.size += lane.size;
       this.#turnsOf(lane).add(lane);
     }
+  }
+
+  check(): void {
+    let size = 0;
+    for (const { lanes, wakesAt } of this.#tenants.values())
+      for (const queue of lanes) {
+        if (!queue) continue;
+        queue.check();
+        size += queue.size;
+        const hasTurn = this.#turnsOf(queue).items.has(queue);
+        if (queue.size > 0)
+          invariant(hasTurn || wakesAt !== undefined, 'R83', 'a tenant queue is neither parked nor has a turn');
+        else invariant(!hasTurn && !queue.backlog, 'R83', 'an empty tenant queue has a turn or a backlog');
+      }
+    invariant(size === this.size, 'R83', 'a ready queue has miscounted its streams');
   }
 
   get tenants(): ReadonlyMap<string, Tenant> {

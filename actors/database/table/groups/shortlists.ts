@@ -6,7 +6,7 @@
 
 import type { Limiter } from '../../schema/groupLimits.ts';
 import type { GroupId, GroupRow } from '../../schema/groupRows.ts';
-import type { Letters } from '../../schema/letters.ts';
+import type { Letters } from './letters.ts';
 
 /** What the lists need to know of a group. */
 interface Listed {

@@ -7,7 +7,9 @@
  *
  * Invariant: a stream is in at most one of the three lines.
  */
+
 import type { Lamport } from '../../../protocol/epoch.ts';
+import { invariant } from '../../../protocol/logicalLog.ts';
 import type { StreamId } from '../../schema/rows.ts';
 import { Backlog, type BacklogImage } from './backlog.ts';
 
@@ -104,6 +106,10 @@ export class TenantQueue {
     for (const [id, place] of givenBack) this.add(id, false, place);
     for (const id of others) this.#others.add(id);
     if (backlog.streams.length > 0) this.backlog = new Backlog(backlog);
+  }
+
+  check(): void {
+    invariant(new Set(this).size === this.size, 'R72', 'a stream waits twice in its tenant queue');
   }
 
   /** The number of streams, without the backlog. */

@@ -14,6 +14,7 @@ import { isOpen, type StoredState, storedStates, withState } from '../../schema/
 import { queueNameOf } from '../../schema/jobNames.ts';
 import { compareTextAt, textAt } from '../../schema/packing.ts';
 import { type StreamId, type StreamRow, withMark } from '../../schema/rows.ts';
+import { rangeBelow, type StreamMap } from '../streams/streamMap.ts';
 import { QueueStats } from './stats.ts';
 
 /** The state of the open job whose turn it is at this position. */
@@ -87,6 +88,17 @@ export class JobTable {
   load({ counts, index }: JobsImage): void {
     for (const [queue, byState] of counts) this.#counts.set(queue, [...byState]);
     (this.#index as PackedMap<string, IndexEntry>).load(index);
+  }
+
+  check(streams: StreamMap): void {
+    const entries = [...this.#index.from('')];
+    if (entries.length === 0) return;
+    const rows = new Map(Array.from(streams.within(rangeBelow('')), ({ row }) => [row.id, row]));
+    for (const { key, record } of entries) {
+      const row = rows.get(record);
+      const isRight = !!row && isOpen(row.job) && keysOf(queueNameOf(row.name) ?? '', row).includes(key);
+      invariant(isRight, 'R89', 'an entry of the job index does not lead to an open job with that key');
+    }
   }
 
   get isEmpty(): boolean {

@@ -7,6 +7,7 @@
  * - All slots that have ended have the limits `keep`.
  */
 
+import { invariant } from '../../../protocol/logicalLog.ts';
 import type { FinishLimits } from '../../schema/finish.ts';
 import type { Position } from '../../schema/groupRows.ts';
 import { type PackedJob, type PackedState, packedStates } from '../../schema/packedJob.ts';
@@ -97,6 +98,18 @@ export class Block {
     }
     copy.#keep = this.#keep;
     return copy;
+  }
+
+  check(): void {
+    const { used } = this;
+    invariant(this.size <= used && used <= this.capacity, 'R96', 'a block has used more than its capacity');
+    const order = this.#order.subarray(0, used);
+    const isComplete = new Set(order).size === used && order.every((place) => place < used);
+    invariant(isComplete, 'R96', "a block's order does not have each of its slots once");
+    for (let rank = 1; rank < used; rank++) {
+      const isSorted = this.compare(this.keyAt(this.placeAtRank(rank)), this.placeAtRank(rank - 1)) >= 0;
+      invariant(isSorted, 'R96', "a block's order is not sorted by key");
+    }
   }
 
   // -------------------------------------------------------------------------------------------------------- reading

@@ -4,6 +4,7 @@
  *
  * Invariant: `#queues` and `#byName` have the same queues, and none of those is empty.
  */
+import { invariant } from '../../../protocol/logicalLog.ts';
 import { prefixOf, queueNameOf } from '../../schema/jobNames.ts';
 import { isSlotKey, type PackedJob, type PackedState, packedJobOf } from '../../schema/packedJob.ts';
 import type { Stream } from '../../schema/packing.ts';
@@ -39,6 +40,16 @@ export class PackedJobs {
     this.#byName.set(queueNameOf(queue.prefix), queue);
     this.#queues.push(queue);
     return queue;
+  }
+
+  check(): void {
+    const isNamed = (queue: PackedQueue): boolean => this.queueOf(queue.prefix) === queue;
+    const agree = this.#byName.size === this.#queues.length && this.#queues.every(isNamed);
+    invariant(agree, 'R96', 'the packed queues differ from their index by name');
+    for (const queue of this.#queues) {
+      invariant(queue.size > 0, 'R96', 'the table has kept a packed queue that is empty');
+      queue.check();
+    }
   }
 
   get queues(): readonly PackedQueue[] {

@@ -7,6 +7,7 @@
  * - `#running` has the positions of exactly the slots that run, and `#totals` are sums over all slots.
  */
 
+import { invariant } from '../../../protocol/logicalLog.ts';
 import { NumberMap } from '../../collections/numberMap.ts';
 import { addTo } from '../../collections/packedMap.ts';
 import type { Position } from '../../schema/groupRows.ts';
@@ -35,10 +36,29 @@ interface Totals {
   keyBytes: number;
 }
 
+const emptyTotals = (): Totals => ({
+  byState: { waiting: 0, running: 0, done: 0, cancelled: 0 },
+  bytes: 0,
+  keyBytes: 0,
+});
+
 export interface PackedQueueImage {
   readonly prefix: string;
   readonly running: readonly Position[];
   readonly blocks: readonly Block[];
+}
+
+/** Whether the ids ascend within the blocks and between them, and exactly the running jobs have positions. */
+export function isWellFormed({ running, blocks }: PackedQueueImage): boolean {
+  const unmatched = new Set(running.map(({ stream }) => stream));
+  let previous = 0;
+  for (const block of blocks)
+    for (let place = 0; place < block.used; place++) {
+      const id = block.idAt(place);
+      if (!(id > previous) || (block.stateAt(place) === 'running' && !unmatched.delete(id))) return false;
+      previous = id;
+    }
+  return unmatched.size === 0;
 }
 
 export class PackedQueue {
@@ -52,7 +72,7 @@ export class PackedQueue {
   #snapshots = { open: 0 };
   readonly #oldHashes: number[] = [];
   #running = new Map<StreamId, Position>();
-  #totals: Totals = { byState: { waiting: 0, running: 0, done: 0, cancelled: 0 }, bytes: 0, keyBytes: 0 };
+  #totals = emptyTotals();
   /** Where the last search by id has ended. */
   #at = 0;
   #place = 0;
@@ -100,6 +120,32 @@ export class PackedQueue {
         this.#count(block.slotAt(place, this.prefix, positions), 1);
       }
     }
+  }
+
+  check(): void {
+    const totals = emptyTotals();
+    let size = 0;
+    for (const block of this.#blocks) {
+      block.check();
+      invariant(block.size > 0, 'R96', 'a queue has kept an empty block');
+      size += block.size;
+      for (let place = 0; place < block.used; place++) {
+        if (block.isGone(place)) continue;
+        const { id, state, bytes } = block.slotAt(place, this.prefix, this.#running);
+        invariant(
+          this.#idByHash.get(this.#hashAt(block, place)) === id,
+          'R96',
+          "a key's hash does not lead to its job",
+        );
+        totals.byState[state]++;
+        totals.bytes += bytes;
+        totals.keyBytes += block.keyLengthAt(place);
+      }
+    }
+    const isCounted = size === this.size && JSON.stringify(totals) === JSON.stringify(this.#totals);
+    invariant(isCounted, 'R96', 'the totals of a queue are not the sums over its packed jobs');
+    const image = { prefix: this.prefix, running: [...this.#running.values()], blocks: this.#blocks };
+    invariant(isWellFormed(image), 'R96', 'a queue has ids out of order, or positions of jobs that do not run');
   }
 
   // -------------------------------------------------------------------------------------------------------- reading

@@ -10,6 +10,7 @@
  * - `#pageOf` has exactly the ids of the rows in the pages.
  * - Whatever reads more than one row goes through `pages`, which flushes first.
  */
+import { invariant } from '../../../protocol/logicalLog.ts';
 import { NumberMap } from '../../collections/numberMap.ts';
 import { PackedMap, type PageImage, type SortedMap } from '../../collections/packedMap.ts';
 import { hasIdAt, idAt, type Stream, streamPacking } from '../../schema/packing.ts';
@@ -41,6 +42,21 @@ export class CachedRows implements SortedMap<string, Stream> {
     this.#pages.load(pages);
   }
 
+  check(): void {
+    const hasItsName = (cached: CachedRow): boolean => this.#byName.get(cached.stream.row.name) === cached;
+    const agree = this.#byName.size === this.#byId.size && [...this.#byId.values()].every(hasItsName);
+    invariant(agree, 'R76', 'the cache has other rows by name than by id');
+    let rows = 0;
+    for (const { size, starts, bytes } of this.#pages.pages) {
+      rows += size;
+      for (let i = 0; i < size; i++) {
+        const page = this.#pageOf.get(idAt(bytes, starts[i] as number));
+        invariant(page !== undefined, 'R76', 'a row is missing from the index by id');
+      }
+    }
+    invariant(rows === this.#pageOf.size, 'R76', 'the index by id has rows that are in no page');
+  }
+
   /** The pages with every change in them. They are only for reading, and only until the next change. */
   get pages(): PackedMap<string, Stream> {
     this.#flush();
@@ -55,6 +71,10 @@ export class CachedRows implements SortedMap<string, Stream> {
 
   get(name: string): Stream | undefined {
     return this.#byName.get(name)?.stream ?? this.#remember(this.#pages.get(name));
+  }
+  /** Unlike `get`, these two leave the cache as it is. */
+  has(name: string): boolean {
+    return this.#byName.has(name) || this.#pages.get(name) !== undefined;
   }
   hasId(id: StreamId): boolean {
     return this.#byId.has(id) || this.#pageOf.get(id) !== undefined;

@@ -6,10 +6,11 @@
  * Invariant: each stream is in exactly one of the two places.
  */
 
+import { invariant } from '../../../protocol/logicalLog.ts';
 import type { PageImage, ReadonlySortedMap, Snapshot } from '../../collections/packedMap.ts';
 import type { StoredState } from '../../schema/jobMetadata.ts';
 import type { StreamSizes } from '../../schema/limits.ts';
-import { type PackedJob, packedJobOf, packedStates, type SlotStore } from '../../schema/packedJob.ts';
+import { type PackedJob, packedJobOf, packedStates, type SlotStore, streamOf } from '../../schema/packedJob.ts';
 import { encodedOf, type Stream, sumOfBytes, sumOfState, textAt } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
 import { PackedJobs } from '../packed/packedJobs.ts';
@@ -126,6 +127,19 @@ export class StoredStreams extends BothForms<CachedRows> implements SlotStore {
   }
   removeSlot(slot: PackedJob): void {
     this.slots.remove(slot);
+  }
+
+  check(): void {
+    this.rows.check();
+    this.slots.check();
+    for (const queue of this.slots.queues)
+      for (const stream of queue.from('')) {
+        const { id, name } = stream.row;
+        invariant(!this.rows.hasId(id) && !this.rows.has(name), 'R96', 'a stream is both a packed job and a row');
+        const repacked = packedJobOf(queue.prefix, stream);
+        const isSame = !!repacked && encodedOf(streamOf(name, repacked)).equals(encodedOf(stream));
+        invariant(isSame, 'R96', "a job's stream changes when it is packed and built again");
+      }
   }
 
   snapshot(): Snapshot<ReadonlySortedMap<string, Stream>> {
