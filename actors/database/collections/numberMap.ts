@@ -58,7 +58,7 @@ export class NumberMap {
   readonly #shards: (Shard | undefined)[] = new Array(shardCount);
   readonly #expectedKeys: number;
 
-  /** A map that is told how many keys to expect need not grow while it gets them. */
+  /** A map that knows how many keys to expect need not grow while it gets them. */
   constructor(expectedKeys = 0) {
     this.#expectedKeys = expectedKeys;
   }

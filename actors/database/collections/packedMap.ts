@@ -7,7 +7,7 @@
  * Invariants:
  * - Keys ascend within a page, and from each page to the next. A page is empty only if it is the only one.
  * - A page's `sums` are the number of its values, followed by the sums of their weights.
- * - A page keeps its number for as long as it exists, and `onPlaced` has heard that number for each of its values.
+ * - A page keeps its number for as long as it exists, and `onPlaced` has received that number for each of its values.
  */
 import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
 
@@ -25,7 +25,7 @@ export interface Packing<K, V> {
   weighAt?(bytes: Buffer, at: number): readonly number[];
 }
 
-/** Hears that the encoded value which begins at `at` now lies in the page with this number. */
+/** Receives the number of the page in which the encoded value that begins at `at` now lies. */
 type OnPlaced = (bytes: Buffer, at: number, page: number) => void;
 
 export interface ReadonlySortedMap<K, V> {
@@ -136,7 +136,7 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
   /** The size of the encoded values. */
   bytes = 0;
 
-  /** `onPlaced` hears the number of each value's page whenever that changes, so that another index can point to it. */
+  /** `onPlaced` receives the number of each value's page whenever that changes, so that another index can point to it. */
   constructor(packing: Packing<K, V>, onPlaced?: OnPlaced) {
     this.#packing = packing;
     this.#onPlaced = onPlaced;

@@ -40,7 +40,7 @@ function bounded(raises: readonly Raise[]): readonly Raise[] {
   return [{ at: second.at, keep: higherLimits(first.keep, second.keep) }, ...raises.slice(2)];
 }
 
-/** The settings of the queue in which this stream is a job's record. The record need not have its mark yet. */
+/** The settings of the queue in which this stream is a job's record. The record need not have its metadata yet. */
 export const queueOfRecord = (table: Pick<Table, 'groups'>, stream: string): QueueSettings | undefined =>
   folderOf(stream) ? undefined : queueNamed(table, queueNameOf(stream))?.row.queue;
 
@@ -57,10 +57,10 @@ export function limitsOf(table: Pick<Table, 'groups'>, row: StreamRow): FinishLi
   return finish && raisedLimits(queueOfRecord(table, row.name), finish, finish.at);
 }
 
-/** The records that a restore writes have no marks at first, so the runs of schedules cannot be told from the other jobs. */
+/** The records that a restore writes have no metadata at first, so the runs of schedules cannot be told from the other jobs. */
 export const canCountJobs = (queue: QueueSettings | undefined, format: number): boolean =>
   format < formatOfQueueCleanup || (queue?.phase !== 'suspended' && queue?.phase !== 'restored');
 
-/** What a run of a schedule has in its mark, in this log format. */
+/** What a run of a schedule has in its metadata, in this log format. */
 export const runFlagIn = (format: number): { readonly isRun?: true } =>
   format >= formatOfQueueCleanup ? { isRun: true } : {};

@@ -76,7 +76,7 @@ export function originOf({ row, value, time }: StreamMessage): Origin {
 export const cancelledOutcome = Buffer.from('{"state":"cancelled"}');
 export const skippedOutcome = Buffer.from('{"state":"skipped"}');
 
-/** The outcome of a run is both in its record and in its schedule's line. A large result is only in one, because both must fit into a batch. */
+/** The outcome of a run is both in its record and in its schedule's stream. A large result is only in one, because both must fit into a batch. */
 export const repeatable = (outcome: Buffer): Buffer =>
   outcome.length > 1024 * 1024 ? Buffer.from(`{"state":"${outcomeStateOf(outcome)}"}`) : outcome;
 

@@ -28,7 +28,7 @@ export function queueNamed({ groups }: Pick<Table, 'groups'>, name: string | und
   return group?.row.queue && group;
 }
 
-/** Whether the leader keeps the marks of this group's jobs true. */
+/** Whether the leader keeps the metadata of this group's jobs true. */
 export const keepsJobs = (group: Group | undefined): group is Group =>
   group?.row.queue !== undefined && group.row.queue.phase !== 'suspended';
 export const isActive = (group: Group | undefined): boolean => group?.row.queue?.phase === 'active';
@@ -52,7 +52,7 @@ export function jobAt(table: Table, { stream, count, letter }: Position): JobRow
   return id === undefined ? undefined : asOpenJob(table.get(id));
 }
 
-/** Whether the job is open and plain, and its record has room for this outcome. */
+/** Whether the job is open and plain, and its record has space for this outcome. */
 export function canEndPlainly({ streams }: Table, id: StreamId, outcome: Buffer, { keptBytes }: StreamLimits): boolean {
   const job = streams.plainJob(id);
   return job !== undefined && !job.keep && job.bytes + outcome.length <= keptBytes;
@@ -67,7 +67,7 @@ export function timerOf({ timers }: Table, { id, name, job }: JobRow): Timer | u
   return timers.get(id, ownTimer) ?? (job.line ? timers.get(job.line, lastPartOf(name)) : undefined);
 }
 
-/** The state that follows from an open job's timer and position. Between two batches, its mark has this state. */
+/** The state that follows from an open job's timer and position. Between two batches, its metadata has this state. */
 export function stateOf(table: Table, group: Group, record: JobRow): StoredState {
   const isDue = group.positionIn(record.id).count < record.count;
   if (!isDue && timerOf(table, record)) return 'delayed';
@@ -75,7 +75,7 @@ export function stateOf(table: Table, group: Group, record: JobRow): StoredState
   return jobAt(table, position)?.id === record.id ? stateAt(position) : 'waiting';
 }
 
-/** All jobs of a sequence share the tenant of its line. */
+/** All jobs of a sequence share the tenant of its stream. */
 export const tenantOf = (table: Table, { settings, job }: StreamRow): string | undefined =>
   settings.tenant ?? (job?.line ? table.get(job.line)?.settings.tenant : undefined);
 
@@ -96,7 +96,7 @@ export interface JobStatus {
   readonly letter?: Point | undefined;
 }
 
-/** `row` must have a mark. `clock` is the stream clock. */
+/** `row` must have job metadata. `clock` is the stream clock. */
 export function statusOf(table: Table, group: Group, row: StreamRow, clock: number): JobStatus {
   const record = row as JobRow;
   const { state } = record.job;
@@ -113,7 +113,7 @@ export function statusOf(table: Table, group: Group, row: StreamRow, clock: numb
   if (state === 'retrying')
     return { state, until: backoff?.until, failures, error, waitsFor: isPaused ? 'pause' : undefined };
   if (isPaused) return { state, waitsFor: 'pause' };
-  if (record.job.line && !isNextInLine(table, group, record, position)) return { state, waitsFor: 'sequence' };
+  if (record.job.line && !isNextInSequence(table, group, record, position)) return { state, waitsFor: 'sequence' };
   const limit = group.isLimited(clock) ? tenantWaitOf(group, tenantOf(table, record) ?? '', clock)?.cause : undefined;
   return { state, waitsFor: limit ? 'limit' : 'worker', limit };
 }
@@ -124,7 +124,7 @@ export function openLetterOf(table: Table, { row, letters }: Group, { job: { let
   return letter.offset > dead.id && letter.count > dead.cut.count && letters.isOpen(letter.count) ? letter : undefined;
 }
 
-function isNextInLine(table: Table, group: Group, record: JobRow, position: Position): boolean {
+function isNextInSequence(table: Table, group: Group, record: JobRow, position: Position): boolean {
   const letter = position.lease ? position.letter : group.letters.nextAt(position);
   return jobAt(table, { ...position, letter })?.id === record.id;
 }

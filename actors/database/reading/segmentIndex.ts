@@ -35,7 +35,7 @@ export interface Entry {
   readonly crc: number;
 }
 const numbersInEntry = 4;
-/** A stream's id and previous tail, and room for two entries. Most jobs have no more. An unused entry has the tail 0. */
+/** A stream's id and previous tail, and space for two entries. Most jobs have no more. An unused entry has the tail 0. */
 const numbersInFirst = 2 + 2 * numbersInEntry;
 
 export interface StreamEntries {

@@ -1,5 +1,5 @@
 /**
- * The four operations that are shorthand for those of many plain jobs (R97), and their encoding. folding.ts says what they stand for.
+ * The four *bulk operations*, which each cover many plain jobs (R97), and their encoding. folding.ts says what they stand for.
  *
  * Each takes as many Lamport times as its expansion, so a job has the same id, offsets and lease number either way. For that, every job
  * but the first has a *tag* where the head of its own operation would be:
@@ -84,7 +84,7 @@ function hasTags(contents: readonly Buffer[], { time, keys }: AddSlots | EndSlot
 const hasEmptyTags = ({ ids }: LeaseSlots | DropSlots, contents: readonly Buffer[]): boolean =>
   contents.length === ids.length - 1 && contents.every(({ length }) => length === 0);
 
-/** Reads one job's message, which has this offset. Returns undefined if the content before it is no head or tag of shorthand. */
+/** Reads one job's message, which has this offset. Returns undefined if the content before it is no head or tag of a bulk operation. */
 export function chunkAfter(tag: Buffer, message: Buffer, offset: Lamport): StreamChunk | undefined {
   const isEnd = tag[0] === codes.endSlots;
   if (!isEnd && tag[0] !== codes.addSlots) return undefined;

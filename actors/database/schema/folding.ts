@@ -1,5 +1,5 @@
 /**
- * What the shorthand stands for (R97). The leader decides ordinary operations, and *folds* each run of those for plain jobs as it encodes
+ * What the bulk operations stand for (R97). The leader decides ordinary operations, and *folds* each run of those for plain jobs as it encodes
  * them. Readers of the log *expand* them again.
  *
  *   addSlots     for each job, the append that creates its record with one message, and marks it as waiting
@@ -23,7 +23,7 @@ import {
 import type { PositionOperation } from './groupOperations.ts';
 import { type Lease, type Position, startOf } from './groupRows.ts';
 import type { AppendOperation, DeleteOperation, LoggedOperation, Operation } from './operations.ts';
-import { isPlainMark, isUsualKept } from './packedJob.ts';
+import { isPlainMetadata, isUsualKept } from './packedJob.ts';
 import { plainAdd, plainEnd } from './plainJobs.ts';
 import type { StreamId } from './rows.ts';
 import type { Step } from './steps.ts';
@@ -49,7 +49,7 @@ export function expand(logged: readonly Step<LoggedOperation>[], firstAt: Lampor
   return steps;
 }
 
-/** The expansion for one job of the shorthand that has the Lamport time `at`. */
+/** The expansion for one job of the bulk operation that has the Lamport time `at`. */
 export function stepOfJob(head: BulkOperation, contents: readonly Buffer[], at: Lamport, job: number): Step<Operation> {
   switch (head.kind) {
     case 'addSlots':
@@ -99,7 +99,7 @@ export function fold(steps: readonly Step<Operation>[], firstAt: Lamport): reado
   return logged;
 }
 
-/** The kind of shorthand that could stand for this step, if any. */
+/** The kind of bulk operation that could stand for this step, if any. */
 export function kindFor(head: Operation, messages: readonly Buffer[], at: Lamport): BulkOperation['kind'] | undefined {
   if (head.kind === 'position') return isPlainLease(head, at) ? 'leaseSlots' : undefined;
   if (head.kind === 'delete') return head.removed.length === 1 && head.removed[0] === head.id ? 'dropSlots' : undefined;
@@ -107,9 +107,9 @@ export function kindFor(head: Operation, messages: readonly Buffer[], at: Lampor
   const { id, previous, earlier, settings, finish, job } = head;
   if (settings) {
     const isFirst = id === at && previous === at && earlier === 0;
-    return isFirst && !finish && isUsualKept(settings) && isPlainMark(job, 'waiting') ? 'addSlots' : undefined;
+    return isFirst && !finish && isUsualKept(settings) && isPlainMetadata(job, 'waiting') ? 'addSlots' : undefined;
   }
-  const isOutcome = isPlainMark(job, 'done') || isPlainMark(job, 'cancelled');
+  const isOutcome = isPlainMetadata(job, 'done') || isPlainMetadata(job, 'cancelled');
   return isOutcome && finish && previous === id + 1 && earlier === 1 ? 'endSlots' : undefined;
 }
 
@@ -127,7 +127,7 @@ function isPlainLease({ position, finished, charge }: PositionOperation, at: Lam
   return isUsual && !isCharged && !isRevoked && startedAt !== undefined;
 }
 
-/** The shorthand for one operation, which must be of this kind. */
+/** The bulk operation for one operation, which must be of this kind. */
 function headFor(kind: BulkOperation['kind'], operation: Operation): BulkOperation {
   if (operation.kind === 'position') {
     const { group, stream, lease } = operation.position;
@@ -142,7 +142,7 @@ function headFor(kind: BulkOperation['kind'], operation: Operation): BulkOperati
   return { kind: 'endSlots', time, ids: [id], prefix, keys, state: job?.state as EndSlots['state'], keep: finish };
 }
 
-/** Whether an operation of the right kind has all that the jobs of this shorthand share. */
+/** Whether an operation of the right kind has all that the jobs of this bulk operation share. */
 function belongsTo(head: BulkOperation, operation: Operation): boolean {
   if (head.kind === 'dropSlots') return (operation as DeleteOperation).time === head.time;
   if (head.kind === 'leaseSlots') {

@@ -1,7 +1,7 @@
 /**
  * A group's limits on concurrency and rate, and the holds that its workers ask for (R84). Times are on the stream clock (R47).
  *
- * A message counts against a rate from its grant until `perMs` after its start. Until a worker has told us that start, the message is
+ * A message counts against a rate from its grant until `perMs` after its start. Until a worker has reported that start, the message is
  * *reserved*. So no window has more starts than the limit, however long a lease travels or waits in a worker.
  */
 import type { Lamport } from '../../protocol/epoch.ts';
@@ -64,7 +64,7 @@ export interface Obstacle {
 }
 
 /** Starts are rounded up to this share of the window, which bounds its size. */
-const slotsInWindow = 128;
+const bucketsInWindow = 128;
 /** All messages of a lease count from the start of its last one. So a lease gets only a small share of a rate. */
 const leasesInWindow = 32;
 
@@ -101,8 +101,8 @@ class Window {
     const { starts } = this;
     this.#total = this.countAfter(clock - perMs) + count;
     starts.splice(0, this.#firstAfter(clock - perMs));
-    const slotMs = Math.ceil(perMs / slotsInWindow);
-    const time = Math.ceil(at / slotMs) * slotMs;
+    const bucketMs = Math.ceil(perMs / bucketsInWindow);
+    const time = Math.ceil(at / bucketMs) * bucketMs;
     let i = starts.length;
     while (i > 0 && (starts[i - 2] as number) > time) i -= 2;
     if (starts[i - 2] === time) starts[i - 1] = (starts[i - 1] as number) + count;

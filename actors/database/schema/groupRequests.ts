@@ -97,7 +97,7 @@ export interface PlaceRequest
   readonly retryAt: number;
 }
 
-/** What a worker tells a group that has limits (R84). */
+/** What a worker reports to a group that has limits (R84). */
 export interface Pacing {
   /** The last message that the request is about began this long ago. In `renew`, that is the last message of the lease. */
   readonly startedMsAgo?: number | undefined;
@@ -106,7 +106,7 @@ export interface Pacing {
 }
 
 export type ReceiptRequest = Pacing &
-  /** With `keepsPlace`, it gives the lease back, and the stream returns to its place in the ready queue (R72). */
+  /** With `keepsPlace`, it releases the lease, and the stream returns to its place in the ready queue (R72). */
   (
     | { readonly kind: 'ack'; readonly group: GroupId; readonly receipt: Receipt; readonly keepsPlace?: boolean }
     /** With `isAlone`, the worker confirms that it holds nothing else, and begins this lease (R70). */
@@ -115,7 +115,7 @@ export type ReceiptRequest = Pacing &
     | { readonly kind: 'postpone'; readonly group: GroupId; readonly receipt: Receipt }
     /** The worker begins this suspect beside other work (R87). */
     | { readonly kind: 'beginSuspect'; readonly group: GroupId; readonly receipt: Receipt }
-    /** The worker has no room for this suspect, so its stream backs off for `ms` without a failure (R87). */
+    /** The worker has no capacity for this suspect, so its stream backs off for `ms` without a failure (R87). */
     | { readonly kind: 'rest'; readonly group: GroupId; readonly receipt: Receipt; readonly ms: number }
     /** Like `ack`, but the next message's handler may still be running, so the lease is revoked instead of ended (R88). */
     | { readonly kind: 'linger'; readonly group: GroupId; readonly receipt: Receipt }
@@ -160,7 +160,7 @@ export type GroupRequest =
   | PutGroupRequest
   | { readonly kind: 'deleteGroup'; readonly group: GroupId }
   | ClaimRequest
-  /** Tells the node at which the claim with this name waits to answer it now. */
+  /** Asks the node at which the claim with this name waits to answer it now. */
   | { readonly kind: 'endWait'; readonly group: GroupId; readonly claim: string }
   | ControlRequest
   | LettersRequest

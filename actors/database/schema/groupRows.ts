@@ -94,7 +94,7 @@ export interface Lease {
   readonly sharing: (typeof sharings)[number];
   /** The worker has said that all its messages have started, and they count against the rates (R84). */
   readonly isCharged?: true;
-  /** The worker narrows down the suspects of a crash (R87), and gives back a revoked lease once its handler has ended (R88). */
+  /** The worker narrows down the suspects of a crash (R87), and releases a revoked lease once its handler has ended (R88). */
   readonly isSupervised?: true;
   /** The lease can settle nothing any more. It only keeps the place of a handler that may still be running (R88). */
   readonly isRevoked?: true;
@@ -135,7 +135,7 @@ export interface Position extends Point {
   readonly isDead: boolean;
   /** If set, the lease and the failures are about this replayed dead letter, instead of the next message (R74). */
   readonly letter: Point | null;
-  /** If the stream was given back to its place in the ready queue, the number of its first lease. Otherwise 0 (R72). */
+  /** If the stream kept its place in the ready queue when its lease was released, the number of its first lease. Otherwise 0 (R72). */
   readonly place: Lamport;
 }
 

@@ -5,11 +5,11 @@
  */
 
 /** It is the unit separator, which no one types into a name. */
-const mark = '\x1f';
+const separator = '\x1f';
 
-export const holderName = (opening: string, worker: string): string => `${mark}${opening}${mark}${worker}`;
+export const holderName = (opening: string, worker: string): string => `${separator}${opening}${separator}${worker}`;
 
-const endOfOpening = (name: string): number => (name[0] === mark ? name.indexOf(mark, 1) : -1);
+const endOfOpening = (name: string): number => (name[0] === separator ? name.indexOf(separator, 1) : -1);
 
 /** Returns undefined for a worker that has connected from outside. */
 export function openingOf({ worker }: { readonly worker: string }): string | undefined {

@@ -1,4 +1,4 @@
-/** What the rows of the stream table say about jobs and queues, and how that is encoded (R89). Marks are immutable. */
+/** What the rows of the stream table say about jobs and queues, and how that is encoded (R89). Metadata is immutable. */
 
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
@@ -18,14 +18,14 @@ interface MessagePlace {
   readonly count: number;
 }
 
-/** The row of a job's record has a mark. */
+/** What the row of a job's record says about the job. */
 export interface JobMetadata {
   readonly state: StoredState;
   /** When an open job got its state, unless it was added with it. */
   readonly since?: Lamport | undefined;
-  /** The id of the line from which an open job is delivered, or `unknownLine` until it has joined that. */
+  /** The id of the sequence or schedule from which an open job is delivered, or `unknownLine` until it has joined that. */
   readonly line?: Lamport | undefined;
-  /** The job's copy in that line. */
+  /** The job's copy in that stream. */
   readonly copy?: MessagePlace | undefined;
   /** The letter of a dead job. If the job is open, this letter is being replayed. */
   readonly letter?: MessagePlace | undefined;
@@ -43,37 +43,42 @@ export interface JobMetadata {
 export const unknownLine = 0;
 
 /** A job is *open* until its record has an outcome, and again while it is being replayed. */
-export const isOpen = (mark: JobMetadata | null | undefined): boolean =>
-  !!mark && mark.state !== 'done' && mark.state !== 'dead' && mark.state !== 'cancelled';
+export const isOpen = (metadata: JobMetadata | null | undefined): boolean =>
+  !!metadata && metadata.state !== 'done' && metadata.state !== 'dead' && metadata.state !== 'cancelled';
 
-/** Most marks are only a state, so their rows share these. */
-const plainMarks: readonly JobMetadata[] = storedStates.map((state) => ({ state }));
-const plainMarkByState = Object.fromEntries(plainMarks.map((mark) => [mark.state, mark]));
-export const plainMark = (state: StoredState): JobMetadata => plainMarkByState[state] as JobMetadata;
+/** Most jobs have only a state, so their rows share these objects. */
+const plainMetadataList: readonly JobMetadata[] = storedStates.map((state) => ({ state }));
+const plainMetadataByState = Object.fromEntries(plainMetadataList.map((metadata) => [metadata.state, metadata]));
+export const plainMetadata = (state: StoredState): JobMetadata => plainMetadataByState[state] as JobMetadata;
 
-/** The mark of an open job that has this state from now on. Its first lease frees its unique key for good. */
-export function withState(mark: JobMetadata, state: StoredState, at: Lamport): JobMetadata {
-  if (mark.state === state) return mark;
-  if (fieldsOf(mark) <= field.since) return { state, since: at };
-  return { ...mark, state, since: at, unique: state === 'delayed' || state === 'waiting' ? mark.unique : undefined };
+/** The metadata of an open job that has this state from now on. Its first lease frees its unique key for good. */
+export function withState(metadata: JobMetadata, state: StoredState, at: Lamport): JobMetadata {
+  if (metadata.state === state) return metadata;
+  if (fieldsOf(metadata) <= field.since) return { state, since: at };
+  return {
+    ...metadata,
+    state,
+    since: at,
+    unique: state === 'delayed' || state === 'waiting' ? metadata.unique : undefined,
+  };
 }
 
-/** The mark of a job that has ended. */
+/** The metadata of a job that has ended. */
 export function withOutcome(
-  mark: JobMetadata | null | undefined,
+  metadata: JobMetadata | null | undefined,
   state: OutcomeState,
   letter?: MessagePlace,
 ): JobMetadata {
-  if (!letter && !mark?.hasProgress && !mark?.hasAttempts && !mark?.isRun) return plainMark(state);
-  const oldAttempts = state === 'dead' ? mark?.oldAttempts : undefined;
-  const { hasProgress, hasAttempts, isRun } = mark ?? {};
+  if (!letter && !metadata?.hasProgress && !metadata?.hasAttempts && !metadata?.isRun) return plainMetadata(state);
+  const oldAttempts = state === 'dead' ? metadata?.oldAttempts : undefined;
+  const { hasProgress, hasAttempts, isRun } = metadata ?? {};
   return { state, letter, oldAttempts, hasProgress, hasAttempts, isRun };
 }
 
 /**
- * All records of an `active` queue have true marks. In one that is `sweeping` or has been `restored`, the leader is still reading the
- * older ones (R93). In a `linked` one, it only has to bring the lines up to date. It leaves the streams of a `suspended` one
- * alone. The order is part of the log format.
+ * All records of an `active` queue have true metadata. In one that is `sweeping` or has been `restored`, the leader is still reading the
+ * older ones (R93). In a `linked` one, it only has to bring the sequences and schedules up to date. It leaves the streams of a
+ * `suspended` one alone. The order is part of the log format.
  */
 const queuePhases = ['active', 'sweeping', 'restored', 'suspended', 'linked'] as const;
 export type QueuePhase = (typeof queuePhases)[number];
@@ -112,56 +117,58 @@ const field = {
   isRun: 512,
 };
 
-const fieldsOf = (mark: JobMetadata): number =>
-  (mark.since === undefined ? 0 : field.since) |
-  (mark.line === undefined ? 0 : field.line) |
-  (mark.copy ? field.copy : 0) |
-  (mark.letter ? field.letter : 0) |
-  (mark.hasAttempts ? field.hasAttempts : 0) |
-  (mark.hasProgress ? field.hasProgress : 0) |
-  (mark.unique === undefined ? 0 : field.unique) |
-  (mark.digest === undefined ? 0 : field.digest) |
-  (mark.oldAttempts ? field.oldAttempts : 0) |
-  (mark.isRun ? field.isRun : 0);
+const fieldsOf = (metadata: JobMetadata): number =>
+  (metadata.since === undefined ? 0 : field.since) |
+  (metadata.line === undefined ? 0 : field.line) |
+  (metadata.copy ? field.copy : 0) |
+  (metadata.letter ? field.letter : 0) |
+  (metadata.hasAttempts ? field.hasAttempts : 0) |
+  (metadata.hasProgress ? field.hasProgress : 0) |
+  (metadata.unique === undefined ? 0 : field.unique) |
+  (metadata.digest === undefined ? 0 : field.digest) |
+  (metadata.oldAttempts ? field.oldAttempts : 0) |
+  (metadata.isRun ? field.isRun : 0);
 
-/** The lowest four bits of a mark's code are its state, counted from 1. The others name the fields that follow. */
+/** The lowest four bits of the metadata's code are the state, counted from 1. The others name the fields that follow. */
 const stateCodes = 16;
-export const codeOf = (mark: JobMetadata): number => 1 + storedStates.indexOf(mark.state) + stateCodes * fieldsOf(mark);
+export const codeOf = (metadata: JobMetadata): number =>
+  1 + storedStates.indexOf(metadata.state) + stateCodes * fieldsOf(metadata);
 export const stateOfCode = (code: number): StoredState | undefined => storedStates[(code % stateCodes) - 1];
 
 const writePlace = (out: ByteWriter, { offset, count }: MessagePlace): void => void out.varint(offset).varint(count);
 const readPlace = (from: ByteReader): MessagePlace => ({ offset: from.varint(), count: from.varint() });
 
-export function writeMarkFields(out: ByteWriter, mark: JobMetadata): void {
-  if (mark.since !== undefined) out.varint(mark.since);
-  if (mark.line !== undefined) out.varint(mark.line);
-  if (mark.copy) writePlace(out, mark.copy);
-  if (mark.letter) writePlace(out, mark.letter);
-  if (mark.unique !== undefined) out.text(mark.unique);
-  if (mark.digest !== undefined) out.varint(mark.digest);
-  if (mark.oldAttempts) writePlace(out, mark.oldAttempts);
+export function writeMetadataFields(out: ByteWriter, metadata: JobMetadata): void {
+  if (metadata.since !== undefined) out.varint(metadata.since);
+  if (metadata.line !== undefined) out.varint(metadata.line);
+  if (metadata.copy) writePlace(out, metadata.copy);
+  if (metadata.letter) writePlace(out, metadata.letter);
+  if (metadata.unique !== undefined) out.text(metadata.unique);
+  if (metadata.digest !== undefined) out.varint(metadata.digest);
+  if (metadata.oldAttempts) writePlace(out, metadata.oldAttempts);
 }
-export function readMarkFields(from: ByteReader, code: number): JobMetadata {
+export function readMetadataFields(from: ByteReader, code: number): JobMetadata {
   const state = stateOfCode(code);
   const fields = Math.floor(code / stateCodes);
   if (!state || fields >= 2 * field.isRun) from.fail();
-  if (!state || fields === 0) return plainMark(state ?? 'waiting');
-  const mark: { -readonly [Name in keyof JobMetadata]: JobMetadata[Name] } = { state };
-  if (fields & field.since) mark.since = from.varint();
-  if (fields & field.line) mark.line = from.varint();
-  if (fields & field.copy) mark.copy = readPlace(from);
-  if (fields & field.letter) mark.letter = readPlace(from);
-  if (fields & field.unique) mark.unique = from.text(maxTextBytes);
-  if (fields & field.digest) mark.digest = from.varint();
-  if (fields & field.oldAttempts) mark.oldAttempts = readPlace(from);
-  if (fields & field.hasAttempts) mark.hasAttempts = true;
-  if (fields & field.hasProgress) mark.hasProgress = true;
-  if (fields & field.isRun) mark.isRun = true;
-  return mark;
+  if (!state || fields === 0) return plainMetadata(state ?? 'waiting');
+  const metadata: { -readonly [Name in keyof JobMetadata]: JobMetadata[Name] } = { state };
+  if (fields & field.since) metadata.since = from.varint();
+  if (fields & field.line) metadata.line = from.varint();
+  if (fields & field.copy) metadata.copy = readPlace(from);
+  if (fields & field.letter) metadata.letter = readPlace(from);
+  if (fields & field.unique) metadata.unique = from.text(maxTextBytes);
+  if (fields & field.digest) metadata.digest = from.varint();
+  if (fields & field.oldAttempts) metadata.oldAttempts = readPlace(from);
+  if (fields & field.hasAttempts) metadata.hasAttempts = true;
+  if (fields & field.hasProgress) metadata.hasProgress = true;
+  if (fields & field.isRun) metadata.isRun = true;
+  return metadata;
 }
 
-export const writeMark = (out: ByteWriter, mark: JobMetadata): void => writeMarkFields(out.varint(codeOf(mark)), mark);
-export const readMark = (from: ByteReader): JobMetadata => readMarkFields(from, from.varint());
+export const writeMetadata = (out: ByteWriter, metadata: JobMetadata): void =>
+  writeMetadataFields(out.varint(codeOf(metadata)), metadata);
+export const readMetadata = (from: ByteReader): JobMetadata => readMetadataFields(from, from.varint());
 
 /** The lowest four bits of the first byte are the phase. The others are the number of raises. */
 const phaseCodes = 16;

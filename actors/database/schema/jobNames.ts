@@ -8,8 +8,8 @@
  *   jobs/QUEUE/progress/ID    what the job's handler has reported
  *   jobs/QUEUE/attempts/ID    the job's failed tries
  *
- * The stream of a sequence or a schedule is a *line*. Its jobs run one at a time, because they share its leases. Any other job is
- * delivered from its record.
+ * The stream of a sequence or a schedule is an *ordered stream*. Its jobs run one at a time, because they share its leases. Any other
+ * job is delivered from its record.
  */
 
 /** The order is part of the log format. */
@@ -102,7 +102,7 @@ export const isOrderedFolder = (folder: Folder | undefined): boolean =>
 export const lastPartOf = (stream: string): string =>
   stream.slice(prefixLengthOf(stream) + (folderOf(stream)?.length ?? -1) + 1);
 
-/** The id of a job, or the key of a line. */
+/** The id of a job, or the key of a sequence or schedule. */
 export const keyOf = (stream: string): string => unescaped(lastPartOf(stream));
 
 /** The same job's stream in another folder, or its record. */

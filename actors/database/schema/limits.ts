@@ -51,11 +51,11 @@ export interface StreamSizes {
   readonly recentBytes: number;
   /** The number of streams in one step of any work that goes through the table (R76). */
   readonly sweepRows: number;
-  /** How many of a group's ready streams it tracks, besides one in each lane. */
+  /** How many of a group's ready streams it tracks, besides one in each tenant queue. */
   readonly readyStreams: number;
   /** How many rows the committed table keeps decoded. It must be several times `sweepRows`, because a step reads each row repeatedly. */
   readonly cachedRows: number;
-  /** The most slots that share a block (R96). With 0, the table has no slots. */
+  /** The most packed jobs that share a block (R96). With 0, the table packs no jobs. */
   readonly slotsInBlock: number;
   /** The seed for hashing the ids of jobs. A real node draws its own, so that nobody can choose ids that collide. */
   readonly hashSeed: number;

@@ -24,7 +24,7 @@ export class LoggedWrite {
   readonly firstAt: Lamport;
   /** Where its contents begin in the batch's bytes. Each content follows its length. */
   readonly contentsAt: number;
-  /** Its steps as they stand in the log. Only the table and the index read these, because they may be shorthand (R97). */
+  /** Its steps as they stand in the log. Only the table and the index read these, because they may be bulk operations (R97). */
   readonly storedSteps: readonly Step<LoggedOperation>[];
   #steps: readonly Step<Operation>[] | undefined;
 
@@ -36,7 +36,7 @@ export class LoggedWrite {
     this.#steps = steps;
   }
 
-  /** Its operations, with all shorthand expanded. The getters below need not expand it. */
+  /** Its operations, with all bulk operations expanded. The getters below need not expand them. */
   get steps(): readonly Step<Operation>[] {
     this.#steps ??= expand(this.storedSteps, this.firstAt);
     return this.#steps;

@@ -24,7 +24,7 @@ import {
   writePoint,
   writePosition,
 } from './groupRows.ts';
-import { type JobMetadata, readMark, writeMark } from './jobMetadata.ts';
+import { type JobMetadata, readMetadata, writeMetadata } from './jobMetadata.ts';
 import { type GroupsSummary, readLettersRow, writeLettersRow } from './letters.ts';
 import {
   type Copy,
@@ -90,7 +90,7 @@ export interface AppendOperation {
   readonly due?: number | undefined;
   /** Set if this operation finishes the stream (R86). */
   readonly finish?: FinishLimits | undefined;
-  /** The mark that the stream has from now on. Without one, messages remove the old mark, which may no longer be true (R89). */
+  /** The job's metadata from now on. Without it, messages remove the old metadata, which may no longer be true (R89). */
   readonly job?: JobMetadata | undefined;
 }
 
@@ -198,7 +198,7 @@ export type Operation =
   | { readonly kind: 'copy' }
   | { readonly kind: 'copied'; readonly id: StreamId; readonly copy: Copy };
 
-/** What the log holds. Nearly all code sees only the expansion of the shorthand (R97). */
+/** What the log holds. Nearly all code sees only the expansion of bulk operations (R97). */
 export type LoggedOperation = Operation | BulkOperation;
 
 function readReason(from: ByteReader): RefusalReason {
@@ -224,7 +224,7 @@ const noBytes = Buffer.alloc(0);
 const readLastNumber = (from: ByteReader): number => (from.left > 0 ? given(from, from.varint()) : 0);
 
 /** In format 6, this byte is only `keeps`. */
-const appendFlags = { keeps: 1, hasRouting: 2, hasDue: 4, finishes: 8, hasMark: 16 };
+const appendFlags = { keeps: 1, hasRouting: 2, hasDue: 4, finishes: 8, hasMetadata: 16 };
 
 /** A due time of 0 is left out, together with its flag. */
 function readDue(from: ByteReader): number {
@@ -251,12 +251,12 @@ function readAppend(from: ByteReader): AppendOperation {
   };
   if (from.left === 0) return append;
   const flags = from.u8();
-  if (flags === 0 || flags >= 2 * appendFlags.hasMark) from.fail();
+  if (flags === 0 || flags >= 2 * appendFlags.hasMetadata) from.fail();
   append.keeps = (flags & appendFlags.keeps) > 0;
   if (flags & appendFlags.hasRouting) append.routing = readRouting(from);
   if (flags & appendFlags.hasDue) append.due = readDue(from);
   if (flags & appendFlags.finishes) append.finish = readFinishLimits(from);
-  if (flags & appendFlags.hasMark) append.job = readMark(from);
+  if (flags & appendFlags.hasMetadata) append.job = readMetadata(from);
   return append;
 }
 
@@ -277,7 +277,7 @@ export const operationCodec = new StepCodec<LoggedOperation>({
         (routing ? appendFlags.hasRouting : 0) |
         (due ? appendFlags.hasDue : 0) |
         (finish ? appendFlags.finishes : 0) |
-        (job ? appendFlags.hasMark : 0);
+        (job ? appendFlags.hasMetadata : 0);
       if (time > 0 || usedAt > 0 || timers.length > 0 || flags > 0) out.varint(time);
       if (usedAt > 0 || timers.length > 0 || flags > 0) out.varint(usedAt);
       if (timers.length > 0 || flags > 0) writeList(out, timers, writeTimerChange);
@@ -285,7 +285,7 @@ export const operationCodec = new StepCodec<LoggedOperation>({
       if (routing) writeRouting(out, routing);
       if (due) out.varint(due);
       if (finish) writeFinishLimits(out, finish);
-      if (job) writeMark(out, job);
+      if (job) writeMetadata(out, job);
     },
     read: readAppend,
   },
@@ -349,8 +349,8 @@ export const operationCodec = new StepCodec<LoggedOperation>({
   },
   mark: {
     code: 15,
-    write: (out, { id, job }) => writeMark(out.varint(id), job),
-    read: (from) => ({ kind: 'mark', id: from.varint(), job: readMark(from) }),
+    write: (out, { id, job }) => writeMetadata(out.varint(id), job),
+    read: (from) => ({ kind: 'mark', id: from.varint(), job: readMetadata(from) }),
   },
   reply: { code: 16, hasMessages: true, write: () => {}, read: () => ({ kind: 'reply' }) },
   copy: { code: 7, hasMessages: true, write: () => {}, read: () => ({ kind: 'copy' }) },

@@ -1,15 +1,15 @@
 /**
- * Says which streams can be slots, and builds a slot's stream again (R96). A *plain job* has gone only this way:
+ * Says which streams can be packed jobs, and builds a packed job's stream again (R96). A *plain job* has gone only this way:
  *
  *   waiting --lease--> running --success--> done
  *      \__________________\______cancel___> cancelled
  *
- * Invariant: if `packedJobOf` gives a slot for a stream, then `streamOf` gives an equal stream for it.
+ * Invariant: if `packedJobOf` packs a stream, then `streamOf` builds an equal stream from the result.
  */
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { FinishLimits } from './finish.ts';
 import type { Position } from './groupRows.ts';
-import { codeOf, type JobMetadata, plainMark } from './jobMetadata.ts';
+import { codeOf, type JobMetadata, plainMetadata } from './jobMetadata.ts';
 import type { Stream } from './packing.ts';
 import { isUsual, type StreamId, type StreamRow, uncut, usualSettings } from './rows.ts';
 
@@ -32,19 +32,19 @@ export interface PackedJob {
   readonly keep: FinishLimits | undefined;
 }
 
-/** Where a table keeps its slots. A change that returns false has had no effect. */
-export interface SlotStore {
-  slot(id: StreamId): PackedJob | undefined;
-  addSlot(key: string, slot: PackedJob): boolean;
-  putSlot(before: PackedJob, after: PackedJob): boolean;
-  removeSlot(slot: PackedJob): void;
+/** Where a table keeps its packed jobs. A change that returns false has had no effect. */
+export interface PackedJobStore {
+  packedJob(id: StreamId): PackedJob | undefined;
+  addPacked(key: string, packed: PackedJob): boolean;
+  putPacked(before: PackedJob, after: PackedJob): boolean;
+  removePacked(packed: PackedJob): void;
 }
 
 const noPositions: readonly Position[] = [];
 const runningCode = codeOf({ state: 'running', since: 1 });
 
-/** The last part of a slot's name. It is ASCII, so its bytes sort as the name does. */
-export function isSlotKey(key: string): boolean {
+/** The last part of a packed job's name. It is ASCII, so its bytes sort as the name does. */
+export function isPackableKey(key: string): boolean {
   for (let i = 0; i < key.length; i++) {
     const code = key.charCodeAt(i);
     if (code > 0x7f || code === slash) return false;
@@ -53,8 +53,8 @@ export function isSlotKey(key: string): boolean {
 }
 const slash = 0x2f;
 
-export const isPlainMark = (mark: JobMetadata | null | undefined, state: PackedState): boolean =>
-  mark === plainMark(state) || (mark?.state === state && codeOf(mark) === codeOf(plainMark(state)));
+export const isPlainMetadata = (metadata: JobMetadata | null | undefined, state: PackedState): boolean =>
+  metadata === plainMetadata(state) || (metadata?.state === state && codeOf(metadata) === codeOf(plainMetadata(state)));
 
 export const isUsualKept = (settings: StreamRow['settings']): boolean =>
   settings === usualSettings.kept || (settings.keep && isUsual(settings));
@@ -99,7 +99,7 @@ export function packedJobOf(prefix: string, { row, positions }: Stream): PackedJ
   const { state } = job;
   if (state === 'done' || state === 'cancelled') {
     const endsWithOutcome = count === 2 && finish?.count === 2 && finish.offset === tail && finish.at === tail;
-    const isPlain = endsWithOutcome && positions.length === 0 && isPlainMark(job, state);
+    const isPlain = endsWithOutcome && positions.length === 0 && isPlainMetadata(job, state);
     return isPlain ? { prefix, id, state, time, bytes, tail, position: undefined, keep: finish } : undefined;
   }
   if (count !== 1 || tail !== row.first || finish) return undefined;
@@ -107,15 +107,15 @@ export function packedJobOf(prefix: string, { row, positions }: Stream): PackedJ
   const isPlain =
     state === 'running'
       ? positions.length === 1 && codeOf(job) === runningCode && job.since === position?.lease?.number
-      : positions.length === 0 && isPlainMark(job, 'waiting');
+      : positions.length === 0 && isPlainMetadata(job, 'waiting');
   return isPlain
     ? { prefix, id, state: state as PackedState, time, bytes, tail, position, keep: undefined }
     : undefined;
 }
 
-export const streamOf = (name: string, slot: PackedJob): Stream => ({
-  row: rowOf(name, slot),
-  positions: slot.position ? [slot.position] : noPositions,
+export const streamOf = (name: string, packed: PackedJob): Stream => ({
+  row: rowOf(name, packed),
+  positions: packed.position ? [packed.position] : noPositions,
 });
 
 export function rowOf(name: string, { id, state, time, bytes, tail, position, keep }: PackedJob): StreamRow {
@@ -136,7 +136,7 @@ export function rowOf(name: string, { id, state, time, bytes, tail, position, ke
     finish: keep
       ? { offset: tail, count: 2, at: tail, keepSeconds: keep.keepSeconds, keepStreams: keep.keepStreams }
       : null,
-    job: position ? { state, since: position.lease?.number } : plainMark(state),
+    job: position ? { state, since: position.lease?.number } : plainMetadata(state),
     isClosed: false,
     isDeleted: false,
   };

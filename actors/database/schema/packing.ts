@@ -10,7 +10,14 @@ import { ByteReader, ByteWriter, readList } from '../../protocol/formats/bytes.t
 import type { Packing } from '../collections/packedMap.ts';
 import { readFinish, writeFinish } from './finish.ts';
 import { type Position, readPoint, readPosition, startOf, writePoint, writePosition } from './groupRows.ts';
-import { codeOf, readMarkFields, type StoredState, stateOfCode, storedStates, writeMarkFields } from './jobMetadata.ts';
+import {
+  codeOf,
+  readMetadataFields,
+  type StoredState,
+  stateOfCode,
+  storedStates,
+  writeMetadataFields,
+} from './jobMetadata.ts';
 import {
   isUsual,
   type ProducerRow,
@@ -35,9 +42,9 @@ const flag = { keep: 1, isClosed: 2, hasSettings: 4, hasUse: 8, hasCopy: 16, has
 const hasOtherOffsets = 256;
 const hasFinish = 512;
 const hasSettledBytes = 1024;
-/** The bits from this one on are the code of a job's mark. */
-const markUnit = 2048;
-const markCodeIn = (flags: number): number => Math.floor(flags / markUnit);
+/** The bits from this one on are the code of a job's metadata. */
+const metadataUnit = 2048;
+const metadataCodeIn = (flags: number): number => Math.floor(flags / metadataUnit);
 
 /** The position of a group that has handled all messages, and holds nothing else. */
 export const atTailOf = (group: number, { id, tail, count }: Pick<StreamRow, 'id' | 'tail' | 'count'>): Position =>
@@ -66,7 +73,7 @@ function write(out: ByteWriter, { row, positions }: Stream): void {
     (base === id ? 0 : hasOtherOffsets) |
     (finish ? hasFinish : 0) |
     (row.settledBytes > 0 ? hasSettledBytes : 0) |
-    (job ? markUnit * codeOf(job) : 0);
+    (job ? metadataUnit * codeOf(job) : 0);
   out.text(row.name).varint(id).varint(flags).varint(row.time);
   out.varint(first - base).varint(tail - base);
   out.varint(row.count).varint(row.bytes);
@@ -77,7 +84,7 @@ function write(out: ByteWriter, { row, positions }: Stream): void {
   if (cut.count > 0) writePoint(out, cut);
   if (seq !== null) out.text(seq);
   if (finish) writeFinish(out, finish);
-  if (job) writeMarkFields(out, job);
+  if (job) writeMetadataFields(out, job);
   out.varint(positions.length);
   for (const position of positions)
     if (isAtTail(position, row)) out.varint(position.group);
@@ -110,7 +117,7 @@ function read(from: ByteReader): Stream {
     cut: flags & flag.hasCut ? readPoint(from) : uncut,
     seq: flags & flag.hasSeq ? from.text() : null,
     finish: flags & hasFinish ? readFinish(from) : null,
-    job: flags >= markUnit ? readMarkFields(from, markCodeIn(flags)) : null,
+    job: flags >= metadataUnit ? readMetadataFields(from, metadataCodeIn(flags)) : null,
     isClosed: (flags & flag.isClosed) > 0,
     isDeleted: (flags & flag.isDeleted) > 0,
   };
@@ -204,7 +211,7 @@ function weighAt(bytes: Buffer, at: number): readonly number[] {
   const count = from.varint();
   const size = from.varint();
   const passed = flags & hasFinish ? readFinish(from).count : 0;
-  return weightsOf(count, 0, size, passed, flags >= markUnit ? stateOfCode(markCodeIn(flags)) : undefined);
+  return weightsOf(count, 0, size, passed, flags >= metadataUnit ? stateOfCode(metadataCodeIn(flags)) : undefined);
 }
 function afterVarints(bytes: Buffer, from: number, count: number): number {
   let at = from;

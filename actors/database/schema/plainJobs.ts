@@ -1,6 +1,6 @@
 /** The two appends to the record of a job that simply succeeds, or is cancelled. They are what `decide` and `markAppends` would give. */
 import type { FinishLimits } from './finish.ts';
-import { plainMark } from './jobMetadata.ts';
+import { plainMetadata } from './jobMetadata.ts';
 import type { AppendOperation } from './operations.ts';
 import { type StreamId, usualSettings } from './rows.ts';
 import { noTimers } from './timers.ts';
@@ -39,5 +39,5 @@ const appendOf = (
   routing: undefined,
   due: undefined,
   finish,
-  job: plainMark(state),
+  job: plainMetadata(state),
 });

@@ -100,7 +100,7 @@ export interface StreamRow {
 export const unsettledBytesOf = ({ bytes, settledBytes }: StreamRow): number => bytes - settledBytes;
 
 /** Every lease of a job passes here. Every field is named, because spreading the row takes several times as long. */
-export const withMark = (row: StreamRow, job: JobMetadata): StreamRow => ({
+export const withMetadata = (row: StreamRow, job: JobMetadata): StreamRow => ({
   id: row.id,
   name: row.name,
   time: row.time,

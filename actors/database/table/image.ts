@@ -1,9 +1,9 @@
 /**
  * The encoding of an image of the committed stream table, from which a node starts instead of restoring a checkpoint (R79). It holds
- * the pages and slots as they are, and all that the table has computed from them, so loading it decodes no stream.
+ * the pages and packed jobs as they are, and all that the table has computed from them, so loading it decodes no stream.
  *
  * An image is a sequence of items, cut into blocks between any two of them. It never leaves its node and is not part of the log
- * format, so it may change in any release. Raise `imageLayout` whenever it does, or the encoding of a row or a slot does.
+ * format, so it may change in any release. Raise `imageLayout` whenever it does, or the encoding of a row or a packed job does.
  */
 
 import { ByteReader, ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
@@ -24,8 +24,8 @@ import {
   writeText,
 } from '../schema/rows.ts';
 import type { GroupImage } from './groups/group.ts';
-import type { LaneImage } from './groups/tenantQueue.ts';
-import { Block, bytesPerPlace } from './packed/block.ts';
+import type { TenantQueueImage } from './groups/tenantQueue.ts';
+import { Block, bytesPerSlot } from './packed/block.ts';
 import { isWellFormed, type PackedQueueImage } from './packed/packedQueue.ts';
 import type { TableImage } from './table.ts';
 
@@ -128,7 +128,7 @@ export function* decodeImage(layout = imageLayout): Reading<TableImage | 'malfor
 function* encodePackedJobs(blocks: BlockWriter, queue: PackedQueueImage): Writing {
   yield* blocks.item(queue.prefix, writeText);
   yield* blocks.list(queue.running, writePosition);
-  yield* blocks.list(queue.blocks, writeSlots);
+  yield* blocks.list(queue.blocks, writeBlock);
 }
 function* decodePackedJobs(blocks: BlockReader): Reading<PackedQueueImage[]> {
   const queues: PackedQueueImage[] = [];
@@ -136,7 +136,7 @@ function* decodePackedJobs(blocks: BlockReader): Reading<PackedQueueImage[]> {
     const queue = {
       prefix: yield* blocks.item(readText),
       running: yield* blocks.list(readPosition),
-      blocks: yield* blocks.list(readSlots),
+      blocks: yield* blocks.list(readBlock),
     };
     if (!isWellFormed(queue)) blocks.fail();
     queues.push(queue);
@@ -155,10 +155,10 @@ function* encodeGroup(blocks: BlockWriter, group: GroupImage): Writing {
   yield* blocks.list(group.windows, writeWindow);
   yield* blocks.list(group.ready.tenants, (out, [name, lag]) => void out.text(name).varint(lag));
   yield* blocks.item(group.ready.lanes.length, writeNumber);
-  for (const lane of group.ready.lanes) {
-    yield* blocks.item(lane, (out) => out.text(lane.tenant).u8(lane.priority));
-    yield* blocks.list(lane.givenBack, writePair);
-    for (const list of [lane.retries, lane.others, lane.backlog.streams, lane.backlog.since])
+  for (const queue of group.ready.lanes) {
+    yield* blocks.item(queue, (out) => out.text(queue.tenant).u8(queue.priority));
+    yield* blocks.list(queue.givenBack, writePair);
+    for (const list of [queue.retries, queue.others, queue.backlog.streams, queue.backlog.since])
       yield* blocks.list(list, writeNumber);
   }
 }
@@ -174,21 +174,21 @@ function* decodeGroup(blocks: BlockReader): Reading<GroupImage> {
     windows: yield* blocks.list(readWindow),
     ready: {
       tenants: yield* blocks.list((from) => [readText(from), from.varint()] as const),
-      lanes: yield* decodeLanes(blocks),
+      lanes: yield* decodeTenantQueues(blocks),
     },
   };
 }
-function* decodeLanes(blocks: BlockReader): Reading<LaneImage[]> {
-  const lanes: LaneImage[] = [];
+function* decodeTenantQueues(blocks: BlockReader): Reading<TenantQueueImage[]> {
+  const queues: TenantQueueImage[] = [];
   for (let left = yield* blocks.item(readNumber); left > 0 && blocks.ok; left--)
-    lanes.push({
+    queues.push({
       ...(yield* blocks.item((from) => ({ tenant: readText(from), priority: from.u8() }))),
       givenBack: yield* blocks.list(readPair),
       retries: yield* blocks.list(readNumber),
       others: yield* blocks.list(readNumber),
       backlog: { streams: yield* blocks.list(readNumber), since: yield* blocks.list(readNumber) },
     });
-  return lanes;
+  return queues;
 }
 
 function writeCounts(out: ByteWriter, counts: TableImage['counts']): void {
@@ -228,13 +228,13 @@ function readPage(from: ByteReader): PageImage {
   return { size: starts.length - 1, starts, sums, bytes };
 }
 
-function writeSlots(out: ByteWriter, block: Block): void {
+function writeBlock(out: ByteWriter, block: Block): void {
   const { columns, keys, keep } = block.image();
   writeOptional(out.bytes(columns).bytes(keys), keep ?? null, writeFinishLimits);
 }
-function readSlots(from: ByteReader): Block {
+function readBlock(from: ByteReader): Block {
   const columns = from.bytes();
-  if (columns.length === 0 || columns.length % bytesPerPlace > 0) from.fail();
+  if (columns.length === 0 || columns.length % bytesPerSlot > 0) from.fail();
   const keys = from.bytes();
   const keep = readOptional(from, readFinishLimits) ?? undefined;
   return from.ok ? Block.of({ columns, keys, keep }) : new Block(0, 0);

@@ -1,5 +1,5 @@
 /**
- * Applies the operations for plain jobs straight to their slots, with the same effect as the rest of the table would have (R97). That
+ * Applies the operations for plain jobs straight to their packed form, with the same effect as the rest of the table would have (R97). That
  * saves building and looking up each job's name and row.
  *
  * It applies only while the queue's own group is the only one that reads the job, and has no limits.
@@ -9,14 +9,14 @@ import type { AddSlots, BulkOperation, EndSlots } from '../schema/bulkOperations
 import { kindFor, leasedPositionOf } from '../schema/folding.ts';
 import type { Position } from '../schema/groupRows.ts';
 import type { Operation } from '../schema/operations.ts';
-import { isSlotKey, type PackedJob, rowOf, type SlotStore } from '../schema/packedJob.ts';
+import { isPackableKey, type PackedJob, type PackedJobStore, rowOf } from '../schema/packedJob.ts';
 import type { StreamId, StreamRow } from '../schema/rows.ts';
 import type { GroupTable } from './groups/table.ts';
 import type { Activity } from './jobs/activity.ts';
 import type { JobTable } from './jobs/table.ts';
 
 /** What a table has besides its streams. */
-export interface SlotOwner {
+export interface PackedJobOwner {
   readonly groups: GroupTable;
   readonly jobs: JobTable;
   /** A draft notes none. */
@@ -28,15 +28,15 @@ export interface SlotOwner {
 type Ending = Pick<EndSlots, 'state' | 'time' | 'keep'>;
 
 export class PackedJobChanges {
-  readonly #slots: SlotStore;
-  readonly #owner: SlotOwner;
+  readonly #store: PackedJobStore;
+  readonly #owner: PackedJobOwner;
 
-  constructor(slots: SlotStore, owner: SlotOwner) {
-    this.#slots = slots;
+  constructor(store: PackedJobStore, owner: PackedJobOwner) {
+    this.#store = store;
     this.#owner = owner;
   }
 
-  /** Applies one job of the shorthand at the time `at`. Returns false, and changes nothing, if that job needs its expansion. */
+  /** Applies one job of the bulk operation at the time `at`. Returns false, and changes nothing, if that job needs its expansion. */
   applyJob(head: BulkOperation, contents: readonly Buffer[], at: Lamport, job: number): boolean {
     switch (head.kind) {
       case 'addSlots':
@@ -63,7 +63,7 @@ export class PackedJobChanges {
 
   #add({ prefix, time }: AddSlots, key: string, message: Buffer, id: StreamId): boolean {
     const group = this.#owner.groups.soleReaderOf(prefix);
-    const slot: PackedJob = {
+    const packed: PackedJob = {
       prefix,
       id,
       state: 'waiting',
@@ -73,8 +73,8 @@ export class PackedJobChanges {
       position: undefined,
       keep: undefined,
     };
-    if (!group || !isSlotKey(key) || !this.#slots.addSlot(key, slot)) return false;
-    const row = rowOf(prefix, slot);
+    if (!group || !isPackableKey(key) || !this.#store.addPacked(key, packed)) return false;
+    const row = rowOf(prefix, packed);
     this.#owner.activity?.note(row, message, row);
     this.#owner.count(row, 1);
     this.#owner.jobs.moved(group.row.name, undefined, 'waiting');
@@ -83,21 +83,21 @@ export class PackedJobChanges {
   }
 
   #lease(position: Position): boolean {
-    const slot = this.#slots.slot(position.stream);
-    if (slot?.state !== 'waiting') return false;
-    const { prefix, id, time, bytes, tail } = slot;
+    const packed = this.#store.packedJob(position.stream);
+    if (packed?.state !== 'waiting') return false;
+    const { prefix, id, time, bytes, tail } = packed;
     const group = this.#owner.groups.soleReaderOf(prefix);
     if (group?.row.id !== position.group || group.letters.countWaitingIn(id) > 0) return false;
-    this.#slots.putSlot(slot, { prefix, id, state: 'running', time, bytes, tail, position, keep: undefined });
+    this.#store.putPacked(packed, { prefix, id, state: 'running', time, bytes, tail, position, keep: undefined });
     this.#owner.jobs.moved(group.row.name, 'waiting', 'running');
     group.jobLeased(position);
     return true;
   }
 
   #end(id: StreamId, { state, time, keep }: Ending, outcome: Buffer, tail: Lamport): boolean {
-    const slot = this.#slots.slot(id);
-    if (!slot || slot.keep) return false;
-    const { prefix, position } = slot;
+    const packed = this.#store.packedJob(id);
+    if (!packed || packed.keep) return false;
+    const { prefix, position } = packed;
     const group = this.#owner.groups.soleReaderOf(prefix);
     if (!group || group.letters.countWaitingIn(id) > 0) return false;
     if (position && (position.group !== group.row.id || position.count > 0 || position.isPaused)) return false;
@@ -106,30 +106,30 @@ export class PackedJobChanges {
       id,
       state,
       time,
-      bytes: slot.bytes + outcome.length,
+      bytes: packed.bytes + outcome.length,
       tail,
       position: undefined,
       keep,
     };
-    if (!this.#slots.putSlot(slot, ended)) return false;
-    const before = rowOf(prefix, slot);
+    if (!this.#store.putPacked(packed, ended)) return false;
+    const before = rowOf(prefix, packed);
     const after = rowOf(prefix, ended);
     this.#owner.activity?.note(after, outcome, before);
     this.#owner.count(before, -1);
     this.#owner.count(after, 1);
-    this.#owner.jobs.moved(group.row.name, slot.state, state);
+    this.#owner.jobs.moved(group.row.name, packed.state, state);
     group.noteOutcome(after);
     group.jobEnded(id);
     return true;
   }
 
   #drop(id: StreamId): boolean {
-    const slot = this.#slots.slot(id);
-    const group = slot?.keep && this.#owner.groups.soleReaderOf(slot.prefix);
+    const packed = this.#store.packedJob(id);
+    const group = packed?.keep && this.#owner.groups.soleReaderOf(packed.prefix);
     if (!group || group.letters.countWaitingIn(id) > 0) return false;
-    this.#slots.removeSlot(slot);
-    this.#owner.count(rowOf(slot.prefix, slot), -1);
-    this.#owner.jobs.moved(group.row.name, slot.state, undefined);
+    this.#store.removePacked(packed);
+    this.#owner.count(rowOf(packed.prefix, packed), -1);
+    this.#owner.jobs.moved(group.row.name, packed.state, undefined);
     return true;
   }
 }

@@ -1,11 +1,11 @@
 /**
- * Estimates how much room the kept streams take, and how much a disk must leave free so that it can be trimmed (R38).
+ * Estimates how much space the kept streams take, and how much a disk must leave free so that it can be trimmed (R38).
  *
  * The log frees space only at its start. Before the start can pass a kept message or the table's checkpoint, that must be written again at
- * the end. So making room needs room:
+ * the end. So freeing space needs space:
  *
- *   | the log | room for new data | room for removals | working room for a trim |
- *                                 |<---------------- the reserve -------------->|
+ *   | the log | space for new data | space for removals | working space for a trim |
+ *                                  |<---------------- the reserve ---------------->|
  */
 import type { StreamSizes } from '../schema/limits.ts';
 import { type StreamRow, unsettledBytesOf } from '../schema/rows.ts';
@@ -23,7 +23,7 @@ export interface TableSize {
 const overheadBytes = { stream: 80, message: 16 };
 /** Cancelling a job and deleting its record logs about this much. */
 const removalBytes = 200;
-/** Where room is short, a stream is copied in this many parts. Each part needs a place in its row, so none should be tiny. */
+/** Where space is short, a stream is copied in this many parts. Each part needs a place in its row, so none should be tiny. */
 const tightCopies = { parts: 8, minPartBytes: 1024 };
 
 export const copyOverheadOf = ({ count, cut }: StreamRow): number =>
@@ -47,10 +47,10 @@ export const minLogPerKeptByte = 2;
 export const steadyLogBytesOf = (table: TableSize): number =>
   Math.ceil(Math.max(minLogPerKeptByte * table.keptBytes, 1.5 * liveBytesOf(table)));
 
-/** Nothing but barriers, markers and the last entries of a trim may use this room. */
+/** Nothing but barriers, markers and the last entries of a trim may use this space. */
 export const lastRoomOf = (segmentBytes: number): number => segmentBytes / 16;
 
-/** With this much room, a trim can go through the whole log, one segment at a time. */
+/** With this much free space, a trim can go through the whole log, one segment at a time. */
 export function workingRoomOf(table: TableSize, segmentBytes: number): number {
   const copies = table.keptBytes + table.copyOverhead;
   // The nodes' segments end at different entries, so some free theirs a step later. Copies can also be a little larger than what they free.
@@ -58,7 +58,7 @@ export function workingRoomOf(table: TableSize, segmentBytes: number): number {
   return Math.ceil(segmentBytes / 4 + step + 1.25 * table.checkpointBytes);
 }
 
-/** A disk with less room than this refuses new data. */
+/** A disk with less free space than this refuses new data. */
 export function reserveOf(table: TableSize, segmentBytes: number): number {
   // Without streams, the rest of the last segment is enough.
   if (table.size === 0) return 0;
@@ -68,6 +68,6 @@ export function reserveOf(table: TableSize, segmentBytes: number): number {
   return workingRoomOf(table, segmentBytes) + inFlight + spare + removalBytes * table.size;
 }
 
-/** A full disk accepts data again with this much room. The next step of a trim should not make it full again. */
+/** A full disk accepts data again with this much free space. The next step of a trim should not make it full again. */
 export const roomToResumeOf = (reserve: number, segmentBytes: number): number =>
   reserve + Math.min(reserve / 3, 1.5 * segmentBytes);

@@ -39,7 +39,7 @@ import {
   type StreamId,
   type StreamRow,
   unsettledBytesOf,
-  withMark,
+  withMetadata,
 } from '../schema/rows.ts';
 import type { Step } from '../schema/steps.ts';
 import { type Timer, type TimersImage, TimerTable } from '../schema/timers.ts';
@@ -101,7 +101,7 @@ export class StreamTable {
   readonly sizes: StreamSizes;
   /** The committed streams. A draft shares them with its base. */
   readonly #committed: StoredStreams;
-  readonly #slotChanges: PackedJobChanges;
+  readonly #packedJobChanges: PackedJobChanges;
   readonly #producers = new Map<StreamId, Map<string, ProducerRow>>();
   /** The number of forks of each stream that has any. */
   readonly #forks: Map<StreamId, number>;
@@ -132,7 +132,7 @@ export class StreamTable {
     this.timers = new TimerTable(base?.timers);
     this.jobs = new JobTable(base?.jobs);
     this.activity = new Activity(this.groups);
-    this.#slotChanges = new PackedJobChanges(draft ?? this.#committed, {
+    this.#packedJobChanges = new PackedJobChanges(draft ?? this.#committed, {
       groups: this.groups,
       jobs: this.jobs,
       activity: base ? undefined : this.activity,
@@ -262,23 +262,23 @@ export class StreamTable {
     let at = firstAt;
     for (const { head, messages } of steps) {
       if (isBulkOperation(head)) this.#applyBulkOperation(head, messages, at);
-      else if (this.#slotChanges.applyOperation(head, messages, at)) this.#noteTimeOf(head, at);
+      else if (this.#packedJobChanges.applyOperation(head, messages, at)) this.#noteTimeOf(head, at);
       else this.#applyOne(head, messages, at);
       at += 1 + messages.length;
     }
     this.appliedTo = at - 1;
   }
 
-  #applyBulkOperation(shorthand: BulkOperation, contents: readonly Buffer[], at: Lamport): void {
-    this.#noteTimeOf(shorthand, at);
-    for (let job = 0; job < jobCountOf(shorthand); job++) {
-      if (this.#slotChanges.applyJob(shorthand, contents, at, job)) continue;
-      const { head, messages } = stepOfJob(shorthand, contents, at, job);
-      this.#applyOne(head, messages, at + job * timesPerJobOf(shorthand));
+  #applyBulkOperation(bulk: BulkOperation, contents: readonly Buffer[], at: Lamport): void {
+    this.#noteTimeOf(bulk, at);
+    for (let job = 0; job < jobCountOf(bulk); job++) {
+      if (this.#packedJobChanges.applyJob(bulk, contents, at, job)) continue;
+      const { head, messages } = stepOfJob(bulk, contents, at, job);
+      this.#applyOne(head, messages, at + job * timesPerJobOf(bulk));
     }
-    this.#noteTimeOf(shorthand, at + contents.length);
+    this.#noteTimeOf(bulk, at + contents.length);
   }
-  /** Does the part of an operation on slots that concerns the whole table. */
+  /** Does the part of an operation on packed jobs that concerns the whole table. */
   #noteTimeOf(head: LoggedOperation, at: Lamport): void {
     if (head.kind === 'delete' || head.kind === 'dropSlots') this.#erased(at, head.time);
     else if (head.kind === 'append' || head.kind === 'addSlots' || head.kind === 'endSlots')
@@ -292,7 +292,7 @@ export class StreamTable {
       case 'position':
         return this.#place(head, at);
       case 'mark':
-        return this.#mark(head.id, head.job);
+        return this.#setMetadata(head.id, head.job);
       case 'letters':
         if (head.taken.length > 0) this.#erased(at, head.time);
         return this.groups.get(head.group)?.take(head);
@@ -383,9 +383,9 @@ export class StreamTable {
     this.#replace(before, { row, positions: this.groups.positionsIn(before, position) });
   }
 
-  #mark(id: StreamId, job: JobMetadata): void {
+  #setMetadata(id: StreamId, job: JobMetadata): void {
     const before = this.streams.get(id);
-    if (before) this.#replace(before, { row: withMark(before.row, job), positions: before.positions });
+    if (before) this.#replace(before, { row: withMetadata(before.row, job), positions: before.positions });
   }
 
   #used(id: StreamId, usedAt: number, fieldsOf: (row: StreamRow) => Partial<StreamRow>): void {

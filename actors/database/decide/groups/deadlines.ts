@@ -14,7 +14,7 @@ import { backoffMsOf } from '../../table/groups/failures.ts';
 import type { LeaseAges } from '../../table/groups/leaseAges.ts';
 import type { GroupTable } from '../../table/groups/table.ts';
 
-/** How long a postponed stream rests, so that the group's other streams get their turns. */
+/** How long a postponed stream backs off, so that the group's other streams get their turns. */
 const postponeMs = 5000;
 
 interface Deadline extends Pick<Position, 'group' | 'stream'> {

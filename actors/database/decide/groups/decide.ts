@@ -22,28 +22,28 @@ import { roomIn } from './room.ts';
 
 type Decision = GroupOperation | GroupRefusalReason;
 
-export function decideForGroup(table: StreamTable, request: GroupRequest, moment: DecisionTime): Decision {
-  if (request.kind === 'putGroup') return put(table.groups, request, moment);
+export function decideForGroup(table: StreamTable, request: GroupRequest, decisionTime: DecisionTime): Decision {
+  if (request.kind === 'putGroup') return put(table.groups, request, decisionTime);
   const group = table.groups.get(request.group);
   if (!group) return 'groupNotFound';
   switch (request.kind) {
     case 'deleteGroup':
       return { kind: 'ungroup', id: request.group };
     case 'control':
-      return control(table, group, request, moment);
+      return control(table, group, request, decisionTime);
     case 'takeLetters':
-      return takeLetters(table, group, request, moment.now);
+      return takeLetters(table, group, request, decisionTime.now);
     case 'place':
-      return place(table, group, request, moment);
+      return place(table, group, request, decisionTime);
     case 'endWait':
       return { kind: 'endWait', claim: request.claim };
     case 'claim':
-      return grant(group, request, moment);
+      return grant(group, request, decisionTime);
     case 'take':
     case 'pass':
       return 'receiptInvalid'; // Those that stand in their right place are decided by ../jobs/shortcuts.ts.
     default:
-      return settle(table, group, request, moment);
+      return settle(table, group, request, decisionTime);
   }
 }
 
@@ -117,7 +117,7 @@ function takeLetters(table: StreamTable, { row, letters }: Group, request: Lette
       offset,
       count,
     }));
-  // The oldest unfinished letter can always be taken, because only that makes room. After a truncation, finished ones may precede it.
+  // The oldest unfinished letter can always be taken, because only that frees capacity. After a truncation, finished ones may precede it.
   let oldest = passed.count + 1;
   while (letters.isFinished(oldest)) oldest++;
   const held = table.groups.takenLetters + taken.length;

@@ -1,4 +1,4 @@
-/** How a lease begins and ends: granted, acknowledged, given back or failed (R52, R53, R88). failures.ts says what a failure costs. Pure. */
+/** How a lease begins and ends: granted, acknowledged, released or failed (R52, R53, R88). failures.ts says what a failure costs. Pure. */
 
 import { invariant } from '../../../protocol/logicalLog.ts';
 import type { GroupRefusalReason, PositionOperation } from '../../schema/groupOperations.ts';
@@ -8,8 +8,8 @@ import { defaultPriority, type StreamRow } from '../../schema/rows.ts';
 import {
   afterFailure,
   afterKnownCrash,
-  givenBack,
   hasUsedAllTries,
+  releasedInPlace,
   withChosenWait,
 } from '../../table/groups/failures.ts';
 import type { Group, Turn } from '../../table/groups/group.ts';
@@ -24,11 +24,11 @@ const noLease = { lease: null, place: 0 } as const;
 /** After a repeated hold, less urgent streams get at least this long to be claimed. */
 const minTurnMs = 100;
 
-export function grant(group: Group, claim: ClaimRequest, moment: DecisionTime): Decision {
-  const turn = group.nextTurn(moment.clock);
+export function grant(group: Group, claim: ClaimRequest, decisionTime: DecisionTime): Decision {
+  const turn = group.nextTurn(decisionTime.clock);
   if (!turn) return 'nothingReady';
   invariant(!group.held.has(turn.stream), 'R52', 'a claim would get a stream that is held');
-  return leaseOn(group, turn, claim, moment);
+  return leaseOn(group, turn, claim, decisionTime);
 }
 
 export function leaseOn(
@@ -49,31 +49,36 @@ export function leaseOn(
   if (queue) Object.assign(lease, { startedAt: now });
   const granted = { ...position, lease, letter, backoff: null };
   if (!group.hasRate) return placed(granted);
-  // If the stream is deleted during the lease, its messages are charged from this reading of the clock.
+  // If the stream is deleted during the lease, its messages count against the rates from this reading of the clock.
   return { kind: 'position', position: granted, charge: { clock, tenant: '', count: 0, at: 0, hold: null } };
 }
 
 /** The receipt of a replayed letter has the letter's offset, and counts it like the stream's next message. */
 export const pointAfterLetter = ({ count }: Point, { offset }: Point): Point => ({ offset, count: count + 1 });
 
-export function settle(table: StreamTable, group: Group, request: ReceiptRequest, moment: DecisionTime): Decision {
+export function settle(
+  table: StreamTable,
+  group: Group,
+  request: ReceiptRequest,
+  decisionTime: DecisionTime,
+): Decision {
   const { receipt } = request;
   const stream = table.get(receipt.stream);
   const position = group.positionIn(receipt.stream);
   const { lease, letter } = position;
   if (!stream || lease?.number !== receipt.lease) return 'leaseLost';
-  // All that a revoked lease allows is to give it back (R88). A finish may have moved the position past its receipt.
+  // All that a revoked lease allows is to release it (R88). A finish may have moved the position past its receipt.
   if (lease.isRevoked) return request.kind === 'ack' && request.keepsPlace ? placed(released(position)) : 'leaseLost';
   const isValid = letter
     ? isSame(receipt, position) || isSame(receipt, pointAfterLetter(position, letter))
     : isBetween(position, receipt, { offset: stream.tail, count: stream.count });
   if (!isValid) return 'receiptInvalid';
-  const decision = decideReceipt(table, group, position, request, moment);
+  const decision = decideReceipt(table, group, position, request, decisionTime);
   if (typeof decision === 'string' || !(group.hasRate || request.hold)) return decision;
   const handled = Math.min(lease.size, receipt.count - position.count);
   const isFailure = request.kind === 'fail' || request.kind === 'expire';
   const coversAll = request.kind === 'renew' ? request.startedMsAgo !== undefined : isFailure && handled === 0;
-  return charged(group, stream, position, decision, coversAll ? lease.size : handled, moment, request);
+  return charged(group, stream, position, decision, coversAll ? lease.size : handled, decisionTime, request);
 }
 
 /** Moves a dying position past its message, which has become a dead letter (R90). */
@@ -113,7 +118,7 @@ function decideReceipt(
   group: Group,
   position: Position,
   request: ReceiptRequest,
-  moment: DecisionTime,
+  decisionTime: DecisionTime,
 ): Decision {
   const { receipt } = request;
   const { letter } = position;
@@ -129,20 +134,20 @@ function decideReceipt(
       if (isWithdrawn(table, group, position)) return 'leaseLost';
       return placed({ ...position, lease: { ...lease, sharing: 'suspect' } });
     case 'rest':
-      return namesMessage ? 'receiptInvalid' : placed(resting(position, request.ms, moment));
+      return namesMessage ? 'receiptInvalid' : placed(resting(position, request.ms, decisionTime));
     case 'linger':
       if (letter && namesMessage) return 'receiptInvalid';
       return placed({ ...movedTo(position, receipt), lease: { ...lease, isRevoked: true } });
     case 'expire':
-      return namesMessage ? 'receiptInvalid' : placed(afterKnownCrash(group.row, position, moment));
+      return namesMessage ? 'receiptInvalid' : placed(afterKnownCrash(group.row, position, decisionTime));
     case 'postpone':
       return placed({ ...position, ...noLease, isBackingOff: 'forArchive' });
     case 'ack':
-      if (request.keepsPlace) return namesMessage ? 'receiptInvalid' : placed(givenBack(position, lease));
+      if (request.keepsPlace) return namesMessage ? 'receiptInvalid' : placed(releasedInPlace(position, lease));
       if (!letter || !namesMessage) return placed(released(letter ? position : movedTo(position, receipt)));
       return { kind: 'position', position: { ...position, ...noLetter, ...noLease }, finished: letter };
     case 'fail':
-      return failed(table, group, position, request, moment);
+      return failed(table, group, position, request, decisionTime);
   }
 }
 
@@ -151,7 +156,7 @@ function failed(
   group: Group,
   position: Position,
   request: Extract<ReceiptRequest, { readonly kind: 'fail' }>,
-  moment: DecisionTime,
+  decisionTime: DecisionTime,
 ): Decision {
   const { receipt } = request;
   const lease = position.lease as Lease;
@@ -160,12 +165,12 @@ function failed(
   const isKnown = namesMessage && !position.letter;
   const before = isKnown ? movedTo(position, { offset: receipt.offset - 1, count: receipt.count - 1 }) : position;
   if (!request.hold) {
-    const after = afterFailure(group.row, before, isKnown ? 1 : lease.size, request, moment);
-    return placed(typeof request.retryAfterMs === 'number' ? withChosenWait(group.row, after, moment) : after);
+    const after = afterFailure(group.row, before, isKnown ? 1 : lease.size, request, decisionTime);
+    return placed(typeof request.retryAfterMs === 'number' ? withChosenWait(group.row, after, decisionTime) : after);
   }
   // A hold keeps the stream's place, so a stream that has one already has probably held before.
-  if (position.place === 0 || before.count > position.count) return placed(givenBack(before, lease));
-  return placed(afterRepeatedHold(table, group, before, request.retryAfterMs ?? 0, moment));
+  if (position.place === 0 || before.count > position.count) return placed(releasedInPlace(before, lease));
+  return placed(afterRepeatedHold(table, group, before, request.retryAfterMs ?? 0, decisionTime));
 }
 
 /** A message that holds its group again and again must let the others have their turn, also those of a worse priority (R84). */
@@ -174,11 +179,11 @@ function afterRepeatedHold(
   group: Group,
   position: Position,
   holdMs: number,
-  moment: DecisionTime,
+  decisionTime: DecisionTime,
 ): Position {
   const { priority = defaultPriority } = table.get(position.stream)?.settings ?? {};
   if (!group.ready.hasLessUrgentThan(priority)) return released(position);
-  return withChosenWait(group.row, resting(position, holdMs + Math.max(holdMs, minTurnMs), moment), moment);
+  return withChosenWait(group.row, resting(position, holdMs + Math.max(holdMs, minTurnMs), decisionTime), decisionTime);
 }
 
 /** Ends the lease with a back-off that follows no failure. */

@@ -13,7 +13,7 @@ export function place(
   table: StreamTable,
   group: Group,
   request: PlaceRequest,
-  moment: DecisionTime,
+  decisionTime: DecisionTime,
 ): PositionOperation | GroupRefusalReason {
   const row = table.get(request.stream);
   if (!row || row.isDeleted || !table.groups.covering(row.name).includes(group)) return 'streamNotInGroup';
@@ -29,14 +29,14 @@ export function place(
   const isPaused = request.isPaused || current.isPaused;
   const position = { ...startOf(group.row.id, row.id, offset, count), isPaused };
   if (failures === 0) return { kind: 'position', position };
-  const { now } = moment;
+  const { now } = decisionTime;
   const waitMs = Math.min(Math.max(0, retryAt - now), groupLimits.maxBackoffMs);
   const backoff = { ms: waitMs, until: now + waitMs };
   const failure = { failures, error, isDead, singleTo: count + 1, isBackingOff: waitMs > 0, backoff };
   const failed = { ...position, ...failure };
   // A backup does not say who has chosen a wait, but only a worker can have asked for a longer one than the settings give.
   const isChosen = !isUsualBackoff(group.row, failures, waitMs);
-  return { kind: 'position', position: isChosen ? withChosenWait(group.row, failed, moment) : failed };
+  return { kind: 'position', position: isChosen ? withChosenWait(group.row, failed, decisionTime) : failed };
 }
 
 function hasReached(current: Position, wanted: PlaceRequest): boolean {

@@ -10,8 +10,8 @@ export interface Room {
 }
 
 /** Older nodes visit every group for each write. */
-const roomBeforeFormat9: Room = { groups: 256, forProducers: 256 };
+const capacityBeforeFormat9: Room = { groups: 256, forProducers: 256 };
 /** However many queues the producers make up, 500 with workers still fit. */
-const room: Room = { groups: groupLimits.groups, forProducers: groupLimits.groups - 2 * 500 };
+const capacity: Room = { groups: groupLimits.groups, forProducers: groupLimits.groups - 2 * 500 };
 
-export const roomIn = (format: number): Room => (format >= formatOfManyGroups ? room : roomBeforeFormat9);
+export const roomIn = (format: number): Room => (format >= formatOfManyGroups ? capacity : capacityBeforeFormat9);

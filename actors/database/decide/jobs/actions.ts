@@ -3,7 +3,7 @@
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { asJob, isActive, type JobRow, positionOf, timerOf } from '../../reading/jobState.ts';
 import { type DecisionTime, deadLettersOf, type Point } from '../../schema/groupRows.ts';
-import { plainMark } from '../../schema/jobMetadata.ts';
+import { plainMetadata } from '../../schema/jobMetadata.ts';
 import { statesFor } from '../../schema/jobNames.ts';
 import type { ActionRequest } from '../../schema/jobRequests.ts';
 import type { TakenLetter } from '../../schema/letters.ts';
@@ -42,17 +42,17 @@ const nothing: Plan = { count: 0, carryOut: () => {} };
 export function planAction(
   table: StreamTable,
   request: ActionRequest,
-  moment: DecisionTime,
+  decisionTime: DecisionTime,
   limits: StreamLimits,
 ): Plan | RefusalReason {
   const group = table.groups.get(request.group);
   if (!group) return 'groupNotFound';
   if (!isActive(group)) return 'queueNotReady';
-  const letters = planLetters(table, group, request, moment, limits);
+  const letters = planLetters(table, group, request, decisionTime, limits);
   if (typeof letters === 'string') return letters;
   const ids = [...new Set(request.jobs)].filter((id) => {
     if (request.action === 'cancel' && table.streams.plainJob(id)?.state === 'waiting')
-      return isChosen(request, { id, job: plainMark('waiting') });
+      return isChosen(request, { id, job: plainMetadata('waiting') });
     const record = asJob(table.get(id));
     if (!record || !isChosen(request, record)) return false;
     return request.action === 'cancel' || record.job.state !== 'delayed' || timerOf(table, record) !== undefined;
@@ -90,14 +90,14 @@ function planLetters(
   table: StreamTable,
   group: Group,
   request: ActionRequest,
-  moment: DecisionTime,
+  decisionTime: DecisionTime,
   limits: StreamLimits,
 ): Plan | RefusalReason {
   const stream = table.named(deadLettersOf(group.row.name))?.id ?? Infinity;
   const chosen = request.letters.filter(({ offset }) => offset > stream);
   if (chosen.length === 0) return nothing;
   const letters = chosen.map(({ offset, count }) => ({ offset, count, origin: null }));
-  const discard = decideForGroup(table, { kind: 'takeLetters', group: group.row.id, stream, letters }, moment);
+  const discard = decideForGroup(table, { kind: 'takeLetters', group: group.row.id, stream, letters }, decisionTime);
   if (typeof discard === 'string') return discard;
   invariant(discard.kind === 'letters', 'R74', 'taking letters has given another operation');
   if (request.action === 'cancel') return { count: discard.taken.length, carryOut: (journal) => journal.log(discard) };

@@ -1,5 +1,5 @@
 /**
- * Decides a batch of new jobs, or of completions (R95). It is shorthand for one request for each job, and becomes one write: a reply,
+ * Decides a batch of new jobs, or of completions (R95). It stands for one request for each job, and becomes one write: a reply,
  * followed by an append for each job that it takes. Whatever is not simple is left out, and its client sends it alone.
  */
 
@@ -44,10 +44,10 @@ export function decideAdds(
   table: StreamTable,
   { jobs }: AddJobsRequest,
   messages: readonly Buffer[],
-  moment: DecisionContext,
+  context: DecisionContext,
   limits: StreamLimits,
 ): Decision {
-  const batch = new BatchWrite(table, moment, limits);
+  const batch = new BatchWrite(table, context, limits);
   const { known, leftOut } = batch.reply;
   for (const [place, job] of jobs.entries()) {
     const message = messages[place];
@@ -62,12 +62,12 @@ export function decideCompletions(
   table: StreamTable,
   { queue, receipts }: CompleteJobsRequest,
   outcomes: readonly Buffer[],
-  moment: DecisionContext,
+  context: DecisionContext,
   limits: StreamLimits,
 ): Decision {
-  const batch = new BatchWrite(table, moment, limits);
+  const batch = new BatchWrite(table, context, limits);
   const group = queueNamed(table, queue);
-  // A finish would charge a rate for the whole lease, and let the lease keep its place under a limit (R84, R88).
+  // A finish would count the whole lease against a rate, and let the lease keep its place under a limit (R84, R88).
   if (!keepsJobs(group) || group.row.limits) {
     for (const place of receipts.keys()) batch.reply.leftOut.push(place);
     return { steps: batch.finish(receipts.length) };
@@ -77,7 +77,7 @@ export function decideCompletions(
   for (const [place, receipt] of receipts.entries()) {
     const outcome = outcomes[place];
     const job = outcome && runningJob(table, group, receipt);
-    const message = job && doneOutcome(outcome, job.lease, moment.now);
+    const message = job && doneOutcome(outcome, job.lease, context.now);
     if (message && batch.complete(job.record, message, keep)) ended.push(job.lease);
     else batch.reply.leftOut.push(place);
   }
@@ -85,7 +85,7 @@ export function decideCompletions(
     steps: batch.finish(receipts.length),
     afterwards(journal) {
       const lifecycle = new JobLifecycle(journal, group);
-      for (const { startedAt } of ended) if (startedAt) lifecycle.stats.running.add(moment.now - startedAt);
+      for (const { startedAt } of ended) if (startedAt) lifecycle.stats.running.add(context.now - startedAt);
     },
   };
 }
@@ -110,17 +110,17 @@ class BatchWrite {
   readonly reply: BatchReply = { known: [], leftOut: [] };
   readonly #table: StreamTable;
   readonly #firstAt: number;
-  /** The moment of the next append, and the limits that are left for it. */
-  readonly #moment: Omit<DecisionContext, 'at'> & { at: number };
+  /** The context of the next append, and the limits that are left for it. */
+  readonly #context: Omit<DecisionContext, 'at'> & { at: number };
   readonly #limits: Omit<StreamLimits, 'streams'> & { streams: number };
   /** The names of the new jobs, or the ids of the completed ones. */
   readonly #taken = new Set<string | StreamId>();
   readonly #appends: Step<Operation>[] = [];
 
-  constructor(table: StreamTable, moment: DecisionContext, limits: StreamLimits) {
+  constructor(table: StreamTable, context: DecisionContext, limits: StreamLimits) {
     this.#table = table;
-    this.#firstAt = moment.at;
-    this.#moment = { ...moment, at: moment.at + timesPerStep };
+    this.#firstAt = context.at;
+    this.#context = { ...context, at: context.at + timesPerStep };
     this.#limits = { ...limits };
   }
 
@@ -131,7 +131,7 @@ class BatchWrite {
     const fits = table.size < this.#limits.streams && message.length <= this.#limits.keptBytes;
     const isPlain = fits && !routing && !outcomeStateOf(message) && queueOf(table, name) && !table.named(name);
     const head = isPlain
-      ? plainAdd(name, this.#moment.at, this.#moment.now)
+      ? plainAdd(name, this.#context.at, this.#context.now)
       : this.#decide(keptAppend(name, { expected: noMessage, ...(routing && { routing }) }), message);
     if (head.kind !== 'append')
       return head.kind === 'refused' && head.reason === 'offsetConflict' ? 'conflict' : 'refused';
@@ -144,20 +144,20 @@ class BatchWrite {
     if (this.#taken.has(id)) return false;
     const head =
       canEndPlainly(this.#table, id, outcome, this.#limits) && outcomeStateOf(outcome) === 'done'
-        ? plainEnd(name, id, this.#moment.now, 'done', finish)
+        ? plainEnd(name, id, this.#context.now, 'done', finish)
         : this.#decide(keptAppend(name, { ifMissing: null, finish }), outcome);
     if (head.kind === 'append') this.#take(id, head, outcome);
     return head.kind === 'append';
   }
 
   #decide(head: AppendRequest, message: Buffer): Operation {
-    return (decide(this.#table, [{ head, messages: [message] }], this.#moment, this.#limits)[0] as Step<Operation>)
+    return (decide(this.#table, [{ head, messages: [message] }], this.#context, this.#limits)[0] as Step<Operation>)
       .head;
   }
   #take(key: string | StreamId, head: AppendOperation, message: Buffer): void {
     this.#taken.add(key);
     this.#appends.push({ head, messages: [message] });
-    this.#moment.at += timesPerStep;
+    this.#context.at += timesPerStep;
     if (head.settings) this.#limits.streams--;
   }
 

@@ -115,7 +115,7 @@ function bury(journal: Journal, death: Death): void {
   const isWritable =
     letter && letter.contents.length <= maxLetterBytes && isStillThere(journal, group, position, letter.message);
   const append = isWritable && appendOfLetters(journal, group, [letter.contents], moment.at + 1);
-  // A node that claims the stream can read the archive, note a loss, or tell its worker why the letter is refused (R56, R57).
+  // A node that claims the stream can read the archive, note a loss, or report to its worker why the letter is refused (R56, R57).
   if (!append) return journal.log({ kind: 'position', position: withoutBackoff(position, moment.now) });
   logWithFollowUps(journal, [
     { head: buried(position, letter.message), messages: [] },

@@ -1,5 +1,5 @@
 /**
- * The chore that writes the dead letters of all groups, without a claim (R90).
+ * The background task that writes the dead letters of all groups, without a claim (R90).
  *
  *   the dying positions in the committed table --> read their messages --> one batch with the letters (burials.ts)
  */
@@ -33,8 +33,8 @@ export function* recordDeaths(ports: BackgroundTaskPorts): Task {
   const rounds = Math.max(...groups.map(({ dying }) => dying.size));
   // Whatever is read beyond one batch must be read again for the next.
   let expectedBytes = 0;
-  const hasRoom = (): boolean => readings.length < jobsInStep(sizes) && expectedBytes < sizes.partBytes;
-  for (let round = 0; round < rounds && hasRoom(); round++)
+  const hasCapacity = (): boolean => readings.length < jobsInStep(sizes) && expectedBytes < sizes.partBytes;
+  for (let round = 0; round < rounds && hasCapacity(); round++)
     for (const { group, streams } of lists) {
       const { value: stream } = streams.next();
       if (stream === undefined) continue;
@@ -62,8 +62,8 @@ function* deathAt({ committed, read, limits }: BackgroundTaskPorts, group: Group
   if (!record || !first)
     return { position, letter: { message, contents: deadLetterOf(deliveredFieldsOf(message, !!letter), position) } };
   const usedBytes = group.letters.unfinishedBytesIn(committed.named(deadLettersOf(group.row.name)));
-  const hasRoom = usedBytes < shareWithAttempts * limits.keptBytes;
-  const failed = hasRoom ? yield* lastAttemptsIn(read, committed.named(siblingOf(record.name, 'attempts'))) : [];
+  const hasSpace = usedBytes < shareWithAttempts * limits.keptBytes;
+  const failed = hasSpace ? yield* lastAttemptsIn(read, committed.named(siblingOf(record.name, 'attempts'))) : [];
   const job = jobMemberOf(source, first, attemptsOf(failed.map(({ value }) => value)));
   return {
     position,

@@ -27,19 +27,19 @@ type Requests = readonly Step<StreamRequest>[];
 export function decideWithJobs(
   table: StreamTable,
   requests: Requests,
-  moment: DecisionContext,
+  context: DecisionContext,
   limits: StreamLimits,
 ): Decision {
   const { head: first, messages } = requests[0] as Step<StreamRequest>;
-  if (first.kind === 'addJobs' && requests.length === 1) return decideAdds(table, first, messages, moment, limits);
+  if (first.kind === 'addJobs' && requests.length === 1) return decideAdds(table, first, messages, context, limits);
   if (first.kind === 'completeJobs' && requests.length === 1)
-    return decideCompletions(table, first, messages, moment, limits);
+    return decideCompletions(table, first, messages, context, limits);
   if (first.kind === 'putQueue' && requests.length === 1) {
-    const head = declarationOf(table, first, moment);
+    const head = declarationOf(table, first, context);
     return typeof head === 'string' ? refused(table, first, head) : { steps: [{ head, messages: [] }] };
   }
   if (first.kind === 'actOnJobs' && requests.length === 1) {
-    const plan = planAction(table, first, moment, limits);
+    const plan = planAction(table, first, context, limits);
     if (typeof plan === 'string') return refused(table, first, plan);
     const reply = Buffer.from(JSON.stringify({ count: plan.count, cursor: first.cursor }));
     return { steps: [{ head: { kind: 'reply' }, messages: [reply] }], afterwards: plan.carryOut };
@@ -56,16 +56,16 @@ export function decideWithJobs(
 
   const settlesJob =
     first.kind === 'ack' ? requests[1]?.head.kind === 'complete' : first.kind === 'fail' && !!first.thrown;
-  const plain = settlesJob ? settling(table, first as ReceiptRequest, requests, moment) : requests;
+  const plain = settlesJob ? settling(table, first as ReceiptRequest, requests, context) : requests;
   if ('steps' in plain) return plain;
   const decision = plain.some(({ head }) => isUnique(head))
-    ? decideUnique(table, plain, moment, limits)
-    : { steps: decide(table, plain, moment, limits) };
-  markAppends(table, decision.steps, moment.at);
+    ? decideUnique(table, plain, context, limits)
+    : { steps: decide(table, plain, context, limits) };
+  markAppends(table, decision.steps, context.at);
   return decision;
 }
 
-/** Whether the step puts something into a line that can have no record, and would therefore be skipped without a word. */
+/** Whether the step puts something that can have no record into a sequence or schedule, and would therefore be skipped without a word. */
 function isStray(table: StreamTable, { head, messages }: Step<StreamRequest>): boolean {
   if ((head.kind !== 'append' && head.kind !== 'create') || !queueOf(table, head.name)) return false;
   const folder = folderOf(head.name);
@@ -81,7 +81,7 @@ function settling(
   table: StreamTable,
   request: ReceiptRequest,
   requests: Requests,
-  moment: DecisionContext,
+  context: DecisionContext,
 ): Requests | Decision {
   const group = table.groups.get(request.group);
   const position = group?.positionIn(request.receipt.stream);
@@ -96,10 +96,10 @@ function settling(
   const clash = requests.find(({ head }) => head.kind === 'append' && head.name === record.name);
   if (clash) return refused(table, clash.head, 'offsetConflict');
   const head = keptAppend(record.name, { ifMissing: null, finish: group.row.queue.keep });
-  return requests.with(1, { head, messages: [doneOutcome(outcome, lease, moment.now)] });
+  return requests.with(1, { head, messages: [doneOutcome(outcome, lease, context.now)] });
 }
 
-/** The job was cancelled while it ran in its line. Its handler has ended now, so the next job can start. */
+/** The job was cancelled while it ran in its sequence or schedule. Its handler has ended now, so the next job can start. */
 function releasing(group: Group, position: Position, request: ReceiptRequest): FollowUp {
   return (journal) => {
     const stream = journal.table.get(position.stream) as StreamRow;

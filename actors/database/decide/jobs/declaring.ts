@@ -49,30 +49,33 @@ const withPhase = (row: GroupRow, phase: QueuePhase, since: Lamport): GroupRow =
   ...row,
   queue: { keep: defaultKeep, ...row.queue, phase, since },
 });
-const withKeep = (row: GroupRow, keep: FinishLimits | null, moment: DecisionTime): GroupRow =>
-  keep && row.queue ? { ...row, queue: withLimits(row.queue, keep, moment) } : row;
+const withKeep = (row: GroupRow, keep: FinishLimits | null, decisionTime: DecisionTime): GroupRow =>
+  keep && row.queue ? { ...row, queue: withLimits(row.queue, keep, decisionTime) } : row;
 
 export function declarationOf(
   table: StreamTable,
   { name, keep, isRestoring }: Omit<PutQueueRequest, 'kind'>,
-  moment: DecisionTime,
+  decisionTime: DecisionTime,
 ): GroupOperation | GroupRefusalReason {
   if (!queueNamePattern.test(name)) return 'groupDiffers';
-  const put = decideForGroup(table, newGroupOf(name), moment);
+  const put = decideForGroup(table, newGroupOf(name), decisionTime);
   if (typeof put === 'string' || put.kind !== 'group') return put;
   // A worker creates the group before it declares the queue, so a new one is a producer's.
   const isProducers = isRestoring === null && !table.groups.named(name);
-  if (isProducers && table.groups.size >= roomIn(moment.format).forProducers) return 'tooManyGroups';
+  if (isProducers && table.groups.size >= roomIn(decisionTime.format).forProducers) return 'tooManyGroups';
   const known = put.row.queue?.phase;
   const isReleased = isRestoring === false && (known ?? 'suspended') === 'suspended';
   const phase = isRestoring ? 'suspended' : isReleased ? 'restored' : (known ?? firstPhaseOf(table, name));
-  return { ...put, row: withKeep(phase === known ? put.row : withPhase(put.row, phase, moment.at), keep, moment) };
+  return {
+    ...put,
+    row: withKeep(phase === known ? put.row : withPhase(put.row, phase, decisionTime.at), keep, decisionTime),
+  };
 }
 
 /** Beginning a sweep ends one that is under way. */
 export function beginPhase(journal: Journal, group: Group, phase: QueuePhase): void {
   journal.log({ kind: 'group', row: withPhase(group.row, phase, journal.moment.at), isFromNow: false });
-  drainCompanion(journal, group);
+  drainLegacyDeadGroup(journal, group);
 }
 
 /** Call this after a change that may concern more jobs than one batch can hold. */
@@ -92,33 +95,33 @@ export function declareIfPair(journal: Journal, group: Group): void {
 export function groupChanged(journal: Journal, { id, name, streams }: GroupRow, before: GroupRow | undefined): void {
   const { groups } = journal.table;
   const owner = streams.slice(deadLettersOf('').length);
-  const isCompanion = name === legacyDeadGroupName(owner) && streams === deadLettersOf(owner);
-  const group = groups.named(isCompanion ? owner : name);
+  const isLegacyDeadGroup = name === legacyDeadGroupName(owner) && streams === deadLettersOf(owner);
+  const group = groups.named(isLegacyDeadGroup ? owner : name);
   if (!group) return;
   const { queue } = group.row;
   if (!queue) return declareIfPair(journal, group);
-  if (!isCompanion) return;
+  if (!isLegacyDeadGroup) return;
   const isPaused = groups.get(id)?.row.isPaused;
   if (isPaused && !before?.isPaused) beginPhase(journal, group, 'suspended');
   else if (!isPaused && before?.isPaused && queue.phase === 'suspended') beginPhase(journal, group, 'restored');
-  else drainCompanion(journal, group);
+  else drainLegacyDeadGroup(journal, group);
 }
 
-/** A worker of 0.10.0 starts no replay while the companion has lag. The leader has recorded those deaths already. */
-export function drainCompanion(journal: Journal, group: Group): void {
+/** A worker of 0.10.0 starts no replay while the legacy dead group has lag. The leader has recorded those deaths already. */
+export function drainLegacyDeadGroup(journal: Journal, group: Group): void {
   const { name } = group.row;
-  const companion = isActive(group) ? companionIn(journal.table, name) : undefined;
-  const dead = companion && journal.table.named(deadLettersOf(name));
-  if (!companion || !dead || dead.isDeleted) return;
-  const { count, isPaused } = companion.positionIn(dead.id);
+  const legacyDeadGroup = isActive(group) ? companionIn(journal.table, name) : undefined;
+  const dead = legacyDeadGroup && journal.table.named(deadLettersOf(name));
+  if (!legacyDeadGroup || !dead || dead.isDeleted) return;
+  const { count, isPaused } = legacyDeadGroup.positionIn(dead.id);
   if (count < dead.count)
-    journal.log({ kind: 'position', position: { ...atTailOf(companion.row.id, dead), isPaused } });
+    journal.log({ kind: 'position', position: { ...atTailOf(legacyDeadGroup.row.id, dead), isPaused } });
 }
 
 const isDefault = ({ keepSeconds, keepStreams }: FinishLimits): boolean =>
   keepSeconds === defaultKeep.keepSeconds && keepStreams === defaultKeep.keepStreams;
 
-/** A worker of 0.10.0 tells its cleanup limits only with its results. They must hold for the outcomes that the leader writes too. */
+/** A worker of 0.10.0 reports its cleanup limits only with its results. They must hold for the outcomes that the leader writes too. */
 export function adoptLimits(journal: Journal, { row }: Group, keep: FinishLimits): void {
   if (isDefault(keep) || !row.queue || !isDefault(row.queue.keep) || !companionIn(journal.table, row.name)) return;
   journal.log({ kind: 'group', row: withKeep(row, keep, journal.moment), isFromNow: false });

@@ -5,7 +5,7 @@ import { folderOf, ownTimer, prefixOf, queueNameOf } from '../../schema/jobNames
 import type { StreamRow } from '../../schema/rows.ts';
 import type { Timer } from '../../schema/timers.ts';
 
-/** The record of the job that a timer is named after, if any. It has no mark yet if its queue is new (R93). */
+/** The record of the job that a timer is named after, if any. It has no metadata yet if its queue is new (R93). */
 export function recordDelayedBy(table: Table, { stream, name }: Timer): StreamRow | undefined {
   const row = table.get(stream);
   const queue = row && queueNameOf(row.name);

@@ -2,7 +2,7 @@
  * What a write means for the jobs of a queue, besides the rows that it names (R89). The leader logs that right after the write, in the
  * same batch. So it does not matter whether today's library, an older one or a shell has made the write.
  *
- *   consequencesOf --> the write is applied --> each consequence is called
+ *   consequencesOf --> the write is applied --> each follow-up is called
  */
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { deadOutcome, failedAttempt, outcomeStateOf, repeatable } from '../../reading/jobMessages.ts';
@@ -31,7 +31,7 @@ import type { QueueStats } from '../../table/jobs/stats.ts';
 import type { StreamTable } from '../../table/table.ts';
 import type { Journal } from '../streams/journal.ts';
 import { deletionOf } from '../streams/lifetime.ts';
-import { adoptLimits, drainCompanion, groupChanged, sweepAgain } from './declaring.ts';
+import { adoptLimits, drainLegacyDeadGroup, groupChanged, sweepAgain } from './declaring.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, linkCopy, linkTimer, startRun } from './lines.ts';
 import { markAppends } from './marking.ts';
@@ -47,18 +47,18 @@ interface Write {
 }
 
 export function consequencesOf(write: Write, firstAt: Lamport): FollowUp[] {
-  const consequences: { readonly rank: number; readonly consequence: FollowUp }[] = [];
+  const followUps: { readonly rank: number; readonly followUp: FollowUp }[] = [];
   let at = firstAt;
   for (const step of write.steps) {
-    const consequence = consequenceOf(write, step, at);
-    if (consequence) consequences.push({ rank: rankOf(step.head), consequence });
+    const followUp = followUpOf(write, step, at);
+    if (followUp) followUps.push({ rank: rankOf(step.head), followUp });
     at += 1 + step.messages.length;
   }
-  if (consequences.length > 1) consequences.sort((a, b) => a.rank - b.rank);
-  return consequences.map(({ consequence }) => consequence);
+  if (followUps.length > 1) followUps.sort((a, b) => a.rank - b.rank);
+  return followUps.map(({ followUp }) => followUp);
 }
 
-/** New copies must be linked to their jobs before anything advances their line, and a line must advance with its job's outcome. */
+/** New copies must be linked to their jobs before anything advances their ordered stream, and that must advance with its job's outcome. */
 const rankOf = (head: Operation): number =>
   head.kind !== 'append' ? 2 : !head.job && isOrderedFolder(folderOf(head.name)) ? 0 : 1;
 
@@ -66,12 +66,12 @@ const rankOf = (head: Operation): number =>
 export function logWithFollowUps(journal: Journal, steps: readonly Step<Operation>[]): void {
   const { table, moment } = journal;
   markAppends(table, steps, moment.at);
-  const consequences = consequencesOf({ table, steps, request: undefined }, moment.at);
+  const followUps = consequencesOf({ table, steps, request: undefined }, moment.at);
   for (const { head, messages } of steps) journal.log(head, messages);
-  for (const consequence of consequences) consequence(journal);
+  for (const followUp of followUps) followUp(journal);
 }
 
-function consequenceOf(write: Write, { head, messages }: Step<Operation>, at: Lamport): FollowUp | undefined {
+function followUpOf(write: Write, { head, messages }: Step<Operation>, at: Lamport): FollowUp | undefined {
   const { table } = write;
   switch (head.kind) {
     case 'append':
@@ -105,16 +105,16 @@ function ownerOfLetters(table: StreamTable, stream: string): Group | undefined {
 
 function ofAppend(write: Write, head: AppendOperation, messages: readonly Buffer[], at: Lamport): FollowUp | undefined {
   const { table, request } = write;
-  if (head.job && head.settings) return undefined; // A new job has its mark.
+  if (head.job && head.settings) return undefined; // A new job has its metadata.
   const group = queueOf(table, head.name);
   if (!group) {
     const owner = ownerOfLetters(table, head.name);
-    return owner && ((journal) => drainCompanion(journal, owner));
+    return owner && ((journal) => drainLegacyDeadGroup(journal, owner));
   }
   const plain = head.job && !isOpen(head.job) && request?.kind !== 'ack' ? table.streams.plainJob(head.id) : undefined;
   if (plain && !plain.keep) return () => table.jobs.statsOf(group.row.name).outcomes[head.job?.state as OutcomeState]++;
   const folder = folderOf(head.name);
-  if (isOrderedFolder(folder)) return ofAppendToLine(table, group, head, messages, at);
+  if (isOrderedFolder(folder)) return ofOrderedAppend(table, group, head, messages, at);
   if (folder === 'progress')
     return (journal) => noteSideStream(new JobLifecycle(journal, group), head.name, 'hasProgress');
   const before = asOpenJob(table.get(head.id));
@@ -129,10 +129,10 @@ function ofAppend(write: Write, head: AppendOperation, messages: readonly Buffer
 
 export function noteSideStream(lifecycle: JobLifecycle, name: string, flag: 'hasProgress' | 'hasAttempts'): void {
   const record = asJob(lifecycle.table.named(siblingOf(name)));
-  if (record && !record.job[flag]) lifecycle.mark(record, { ...record.job, [flag]: true });
+  if (record && !record.job[flag]) lifecycle.setMetadata(record, { ...record.job, [flag]: true });
 }
 
-function ofAppendToLine(
+function ofOrderedAppend(
   table: StreamTable,
   group: Group,
   head: AppendOperation,
@@ -144,14 +144,14 @@ function ofAppendToLine(
   const passed = head.finish ? [jobAt(table, position), jobAt(table, { ...position, letter: null })] : [];
   return (journal) => {
     const lifecycle = new JobLifecycle(journal, group);
-    const line = table.get(head.id) as StreamRow;
-    const appended = messagesIn(line, [{ ...head, at, messages }], at, Infinity);
+    const stream = table.get(head.id) as StreamRow;
+    const appended = messagesIn(stream, [{ ...head, at, messages }], at, Infinity);
     if (folderOf(head.name) === 'sequences') {
       for (const copy of appended) {
         const record = jobOfCopy(lifecycle, copy.value);
         if (record && !record.job.copy) linkCopy(lifecycle, record, copy);
       }
-      for (const { name } of head.timers) linkTimer(lifecycle, line, name);
+      for (const { name } of head.timers) linkTimer(lifecycle, stream, name);
     } else if (head.finish) endRuns(lifecycle, passed, messages.at(-1));
     else if (appended[0]) startRun(lifecycle, appended[0]);
     if (passed[0] && !passed[0].job.letter) lifecycle.restate(passed[0].id);
@@ -159,7 +159,7 @@ function ofAppendToLine(
   };
 }
 
-/** A worker of 0.10.0 writes the outcome of a run only into its schedule's line. */
+/** A worker of 0.10.0 writes the outcome of a run only into its schedule's stream. */
 function endRuns(lifecycle: JobLifecycle, passed: readonly (JobRow | undefined)[], outcome: Buffer | undefined): void {
   const state = outcome && outcomeStateOf(outcome);
   for (const [i, run] of passed.entries()) {
@@ -183,14 +183,14 @@ function ofPosition(write: Write, { position, finished }: PositionOperation): Fo
   const before = group.positionIn(position.stream);
   const record = jobAt(table, position.lease && !before.lease ? position : before);
   const stream = table.get(position.stream);
-  const isInLine = stream !== undefined && !stream.job && isOrderedFolder(folderOf(stream.name));
+  const isOrdered = stream !== undefined && !stream.job && isOrderedFolder(folderOf(stream.name));
   const hasPassed = finished !== undefined || position.count > before.count;
   return (journal) => {
     const lifecycle = new JobLifecycle(journal, group);
     if (record && position.lease && !before.lease) noteWait(lifecycle.stats, record, position);
     if (record && before.lease && !position.lease) noteTry(lifecycle, write, record, before, hasPassed);
     if (record && hasPassed) endPassedJob(lifecycle, write, record, before);
-    if (!isInLine) return;
+    if (!isOrdered) return;
     if (record) lifecycle.restate(record.id);
     lifecycle.advance(position.stream);
   };
@@ -205,7 +205,7 @@ function noteWait(
   if (isFirst && lease?.startedAt) stats.waiting.add(lease.startedAt - record.time);
 }
 
-/** A lease has ended. That was a try unless it was given back, or no worker has had it. */
+/** A lease has ended. That was a try unless it was released, or no worker has had it. */
 function noteTry(
   lifecycle: JobLifecycle,
   { request }: Write,
@@ -248,7 +248,7 @@ function endPassedJob(lifecycle: JobLifecycle, { table, steps }: Write, { id }: 
     );
   }
   // Its worker may still append a result, so the record gets no message.
-  lifecycle.mark(record, withOutcome(record.job, 'done'));
+  lifecycle.setMetadata(record, withOutcome(record.job, 'done'));
   lifecycle.ended(record, 'done');
 }
 
@@ -265,7 +265,7 @@ function ofDeletion(table: StreamTable, row: StreamRow | undefined): FollowUp | 
   return hasDelayedJobs || hasDueJobs ? (journal) => sweepAgain(journal, group) : undefined;
 }
 
-/** To remove the message of an open job is to cancel it. A line can hold any number of those, so the sweep does that there. */
+/** To remove the message of an open job is to cancel it. An ordered stream can hold any number of those, so the sweep does that there. */
 function ofTruncation(table: StreamTable, row: StreamRow | undefined, cut: Point): FollowUp | undefined {
   const group = row && queueOf(table, row.name);
   if (!group) return ofLostLetters(table, row, cut);

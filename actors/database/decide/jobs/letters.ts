@@ -38,7 +38,7 @@ export function jobMemberOf(source: StreamRow, first: StreamMessage, attempts: r
 
 export interface DeadJob {
   readonly id: string;
-  /** The names of the job's record, of the one that a replay uses if a newer job has that, and of the job's line. */
+  /** The names of the job's record, of the one that a replay uses if a newer job has that, and of its sequence or schedule. */
   readonly record: string;
   readonly spareRecord: string;
   readonly line: string | null;
@@ -64,9 +64,9 @@ export function deadJobIn(queue: string, letter: Buffer): DeadJob | undefined {
   const message = members.get('value') ?? `{"base64":${members.get('base64')}}`;
   const job = membersOf(members.get('job') ?? '{}');
   const isRun = place.folder === 'schedules';
-  const idInLine = (): string | undefined =>
+  const idInOrderedStream = (): string | undefined =>
     isRun ? `${place.key}@${textOf(parsed(members.get('time')))}` : textOf(parsed(membersOf(message)?.get('id')));
-  const id = place.folder ? (textOf(parsed(job?.get('id'))) ?? idInLine() ?? '') : place.key;
+  const id = place.folder ? (textOf(parsed(job?.get('id'))) ?? idInOrderedStream() ?? '') : place.key;
   const record = place.folder ? recordNameOf(queue, id, offset) : stream;
   return {
     id: keyOf(record),

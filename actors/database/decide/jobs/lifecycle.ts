@@ -2,9 +2,9 @@
  * The changes in a job's life that the leader makes itself (R89). Each logs all its operations at once.
  *
  * Invariants of an active queue, between two batches:
- * - An open job's mark has the state that `stateOf` gives.
+ * - An open job's metadata has the state that `stateOf` gives.
  * - A job that has ended has no timer, no waiting letter and no unique key.
- * - Unless a line is leased, its position stands before an open job, or at its end. So a cancelled job gets no lease.
+ * - Unless a sequence or schedule is leased, its position stands before an open job, or at its end. So a cancelled job gets no lease.
  */
 
 import { invariant } from '../../../protocol/logicalLog.ts';
@@ -37,7 +37,7 @@ import { truncate } from '../streams/lifetime.ts';
 export const noCleanup: FinishLimits = { keepSeconds: null, keepStreams: null };
 export const cleanUpAtOnce: FinishLimits = { keepSeconds: 0, keepStreams: null };
 
-/** A line is truncated once its queue has passed this many messages. */
+/** A sequence or schedule is truncated once its queue has passed this many messages. */
 const messagesPerTruncation = 64;
 
 export class JobLifecycle {
@@ -55,7 +55,7 @@ export class JobLifecycle {
     return this.table.jobs.statsOf(this.group.row.name);
   }
 
-  mark({ id }: StreamRow, job: JobMetadata): void {
+  setMetadata({ id }: StreamRow, job: JobMetadata): void {
     this.journal.log({ kind: 'mark', id, job });
   }
 
@@ -81,10 +81,10 @@ export class JobLifecycle {
     const record = asOpenJob(this.table.get(id));
     if (!record) return;
     const { job } = record;
-    // Somebody has removed the letter, or the line in which it waited.
+    // Somebody has removed the letter, or the stream in which it waited.
     if (job.letter && !this.group.letters.isReplaying(job.letter)) return this.#close(record, 'dead', [], job.letter);
     const state = stateOf(this.table, this.group, record);
-    if (state !== job.state) this.mark(record, withState(job, state, this.journal.moment.at));
+    if (state !== job.state) this.setMetadata(record, withState(job, state, this.journal.moment.at));
   }
 
   /** Gives an open job its outcome. */
@@ -102,9 +102,9 @@ export class JobLifecycle {
     this.stats.outcomes.cancelled++;
   }
   #close(record: JobRow, state: OutcomeState, messages: readonly Buffer[], letter?: Point): void {
-    const mark = withOutcome(record.job, state, letter);
+    const metadata = withOutcome(record.job, state, letter);
     const finish = (this.group.row.queue as QueueSettings).keep;
-    if (!this.append(record.name, { finish }, messages, mark)) this.mark(record, mark);
+    if (!this.append(record.name, { finish }, messages, metadata)) this.setMetadata(record, metadata);
   }
 
   /** Removes what a job has left behind. `record` is its row from when it was last open. Without a state, that has been deleted. */
@@ -153,25 +153,29 @@ export class JobLifecycle {
     const isFull = row.count >= (oldAttempts ?? row.cut).count + maxAttempts;
     if (isFull && oldAttempts && oldAttempts.offset > row.id) this.#truncate(row, oldAttempts);
     if (isFull)
-      this.mark(record, { ...record.job, hasAttempts: true, oldAttempts: { offset: row.tail, count: row.count } });
-    else if (!hasAttempts) this.mark(record, { ...record.job, hasAttempts: true });
+      this.setMetadata(record, {
+        ...record.job,
+        hasAttempts: true,
+        oldAttempts: { offset: row.tail, count: row.count },
+      });
+    else if (!hasAttempts) this.setMetadata(record, { ...record.job, hasAttempts: true });
   }
 
-  /** Call this when a line or its position has changed. `outcome` is that of a job which has just ended there. */
+  /** Call this when a sequence or schedule, or its position, has changed. `outcome` is that of a job which has just ended there. */
   advance(id: StreamId, outcome: Buffer = skippedOutcome): void {
     const { table, group } = this;
-    const line = table.get(id);
-    if (!line || line.isDeleted) return;
+    const stream = table.get(id);
+    if (!stream || stream.isDeleted) return;
     const position = group.positionIn(id);
     const current = jobAt(table, position);
     if (current) this.restate(current.id);
     // Until the sweep is done, a copy without a known record may still be that of an open job.
     if (position.lease || !isLinked(group)) return;
-    if (position.count >= line.cut.count + messagesPerTruncation) this.#truncate(line, position);
+    if (position.count >= stream.cut.count + messagesPerTruncation) this.#truncate(stream, position);
     if (current) return;
-    const next = this.#beforeNextJob(line, position);
-    const isOver = next.count === line.count && group.letters.countWaitingIn(id) === 0;
-    if (isOver && !finishOf(line)) this.#finish(line, outcome);
+    const next = this.#beforeNextJob(stream, position);
+    const isOver = next.count === stream.count && group.letters.countWaitingIn(id) === 0;
+    if (isOver && !finishOf(stream)) this.#finish(stream, outcome);
     this.reset(group.positionIn(id), next);
   }
 
@@ -183,24 +187,24 @@ export class JobLifecycle {
       this.journal.log({ kind: 'position', position: { ...startOf(group, stream, offset, count), isPaused } });
   }
 
-  #beforeNextJob(line: StreamRow, position: Position): Point {
-    for (let count = position.count; count < line.count; count++) {
-      const id = this.table.jobs.withCopy(line.id, count + 1);
+  #beforeNextJob(stream: StreamRow, position: Position): Point {
+    for (let count = position.count; count < stream.count; count++) {
+      const id = this.table.jobs.withCopy(stream.id, count + 1);
       const copy = id === undefined ? undefined : this.table.get(id)?.job?.copy;
       if (copy) return { offset: copy.offset - 1, count };
     }
-    return { offset: line.tail, count: line.count };
+    return { offset: stream.tail, count: stream.count };
   }
 
-  #finish(line: StreamRow, outcome: Buffer): void {
-    if (folderOf(line.name) === 'schedules') {
-      if (line.count > 0) this.append(line.name, { finish: noCleanup }, [repeatable(outcome)]);
+  #finish(stream: StreamRow, outcome: Buffer): void {
+    if (folderOf(stream.name) === 'schedules') {
+      if (stream.count > 0) this.append(stream.name, { finish: noCleanup }, [repeatable(outcome)]);
       return;
     }
     // A delayed job keeps its sequence from being deleted, but must not keep the values of the earlier jobs.
-    if (line.count > line.cut.count && this.table.timers.hasAny(line.id))
-      this.#truncate(line, { offset: line.tail, count: line.count });
-    this.append(line.name, { finish: cleanUpAtOnce }, []);
+    if (stream.count > stream.cut.count && this.table.timers.hasAny(stream.id))
+      this.#truncate(stream, { offset: stream.tail, count: stream.count });
+    this.append(stream.name, { finish: cleanUpAtOnce }, []);
   }
 
   #truncate({ id, name }: StreamRow, { offset, count }: Point): void {

@@ -14,35 +14,36 @@ import { type JobLifecycle, noCleanup } from './lifecycle.ts';
 export const routingOf = ({ tenant, priority }: Routing): { readonly routing?: Routing } =>
   hasRouting({ tenant, priority }) ? { routing: { tenant, priority } } : {};
 
-/** The open job with this record, if it is delivered from a line and is not being replayed. */
-function jobOfLine({ table }: JobLifecycle, name: string): JobRow | undefined {
+/** The open job with this record, if it is delivered from a sequence or schedule and is not being replayed. */
+function orderedJobNamed({ table }: JobLifecycle, name: string): JobRow | undefined {
   const record = asOpenJob(table.named(name));
   return record?.job.line === undefined || record.job.letter ? undefined : record;
 }
 
 export function jobOfCopy(lifecycle: JobLifecycle, copy: Buffer): JobRow | undefined {
   const id = textOf(objectIn(copy).id);
-  return id === undefined ? undefined : jobOfLine(lifecycle, streamOf(lifecycle.group.row.name, id));
+  return id === undefined ? undefined : orderedJobNamed(lifecycle, streamOf(lifecycle.group.row.name, id));
 }
 export const jobOfTimer = (lifecycle: JobLifecycle, name: string): JobRow | undefined =>
-  jobOfLine(lifecycle, prefixOf(lifecycle.group.row.name) + name);
+  orderedJobNamed(lifecycle, prefixOf(lifecycle.group.row.name) + name);
 
 export function linkCopy(lifecycle: JobLifecycle, record: JobRow, { row, offset, count }: StreamMessage): void {
-  const mark = {
+  const metadata = {
     ...withState(record.job, 'waiting', lifecycle.journal.moment.at),
     line: row.id,
     copy: { offset, count },
   };
   // An append sets the row's time, from which the job's wait is measured.
-  if (record.job.state !== 'delayed' || !lifecycle.append(record.name, {}, [], mark)) lifecycle.mark(record, mark);
+  if (record.job.state !== 'delayed' || !lifecycle.append(record.name, {}, [], metadata))
+    lifecycle.setMetadata(record, metadata);
 }
 
 /** Call this when a timer of a sequence has been set or removed. */
-export function linkTimer(lifecycle: JobLifecycle, line: StreamRow, name: string): void {
+export function linkTimer(lifecycle: JobLifecycle, sequence: StreamRow, name: string): void {
   const record = jobOfTimer(lifecycle, name);
   if (!record || record.job.copy) return;
-  if (lifecycle.table.timers.get(line.id, name))
-    lifecycle.mark(record, { ...record.job, state: 'delayed', line: line.id });
+  if (lifecycle.table.timers.get(sequence.id, name))
+    lifecycle.setMetadata(record, { ...record.job, state: 'delayed', line: sequence.id });
   else lifecycle.restate(record.id);
 }
 
@@ -67,8 +68,13 @@ export function startRun(lifecycle: JobLifecycle, { row, offset, count, time, du
     added_at: `"${timeText(time)}"`,
   });
   const runFlag = runFlagIn(lifecycle.journal.moment.format);
-  const mark = { state: 'waiting', line: row.id, copy: { offset, count }, digest, ...runFlag } as const;
-  lifecycle.append(freeNameOf(lifecycle, [usual]), { finish: noCleanup, ...routingOf(row.settings) }, [message], mark);
+  const metadata = { state: 'waiting', line: row.id, copy: { offset, count }, digest, ...runFlag } as const;
+  lifecycle.append(
+    freeNameOf(lifecycle, [usual]),
+    { finish: noCleanup, ...routingOf(row.settings) },
+    [message],
+    metadata,
+  );
   if (unfinished) lifecycle.cancel(unfinished);
 }
 

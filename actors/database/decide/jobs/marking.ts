@@ -1,12 +1,19 @@
 /**
- * Puts a job's mark into the append that adds or ends it, whoever has asked for that (R89). So a job that simply succeeds needs no
+ * Puts a job's metadata into the append that adds or ends it, whoever has asked for that (R89). So a job that simply succeeds needs no
  * further operation.
  */
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { objectIn } from '../../../protocol/formats/json.ts';
 import { isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { isLinked, queueOf } from '../../reading/jobState.ts';
-import { isOpen, type JobMetadata, plainMark, unknownLine, withOutcome, withState } from '../../schema/jobMetadata.ts';
+import {
+  isOpen,
+  type JobMetadata,
+  plainMetadata,
+  unknownLine,
+  withOutcome,
+  withState,
+} from '../../schema/jobMetadata.ts';
 import { folderOf, ownTimer, siblingOf } from '../../schema/jobNames.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
 import type { StreamRow } from '../../schema/rows.ts';
@@ -24,7 +31,7 @@ export function markAppends(table: StreamTable, steps: readonly Step<Operation>[
     if (folder === 'progress') tieToJob(head, table.named(siblingOf(head.name)));
     if (folder) continue;
     const before = head.settings ? undefined : table.get(head.id);
-    Object.assign(head, { job: markAfter(before, head, messages.at(-1) as Buffer, isLinked(group), at) });
+    Object.assign(head, { job: metadataAfter(before, head, messages.at(-1) as Buffer, isLinked(group), at) });
   }
 }
 
@@ -34,29 +41,31 @@ function tieToJob(progress: AppendOperation, record: StreamRow | undefined): voi
   else if (!record && progress.finish) Object.assign(progress, { finish: cleanUpAtOnce });
 }
 
-function markAfter(
+function metadataAfter(
   before: StreamRow | undefined,
   head: AppendOperation,
   message: Buffer,
   isSwept: boolean,
   at: Lamport,
 ): JobMetadata | undefined {
-  const mark = before?.job;
+  const metadata = before?.job;
   const outcome = outcomeStateOf(message);
-  if (outcome) return withOutcome(mark, outcome, outcome === 'dead' ? mark?.letter : undefined);
+  if (outcome) return withOutcome(metadata, outcome, outcome === 'dead' ? metadata?.letter : undefined);
   // Only its first message can tell whether an older job has a sequence.
-  if (!mark) return before?.count && !isSwept ? undefined : markOfNewJob(head, message);
-  if (!isOpen(mark)) return { ...mark, ...markOfNewJob(head, message), since: at, letter: undefined };
-  const due = mark.state === 'delayed' ? withState(mark, 'waiting', at) : mark;
+  if (!metadata) return before?.count && !isSwept ? undefined : metadataOfNewJob(head, message);
+  if (!isOpen(metadata)) return { ...metadata, ...metadataOfNewJob(head, message), since: at, letter: undefined };
+  const due = metadata.state === 'delayed' ? withState(metadata, 'waiting', at) : metadata;
   // A job runs where its copy arrives, even if it names a sequence.
-  return mark.line !== undefined && !mark.copy && !mark.letter && !head.finish && !isWake(message)
+  return metadata.line !== undefined && !metadata.copy && !metadata.letter && !head.finish && !isWake(message)
     ? { ...due, line: undefined }
     : due;
 }
 
 /** The record of a job with a delay or a sequence is finished from the start, so that no worker takes the job from there. */
-export function markOfNewJob({ finish, timers }: AppendOperation, message: Buffer): JobMetadata {
-  if (!finish) return plainMark('waiting');
+export function metadataOfNewJob({ finish, timers }: AppendOperation, message: Buffer): JobMetadata {
+  if (!finish) return plainMetadata('waiting');
   const state = timers.some(({ name, value }) => name === ownTimer && value !== null) ? 'delayed' : 'waiting';
-  return timers.length === 0 || textOf(objectIn(message).sequence) ? { state, line: unknownLine } : plainMark(state);
+  return timers.length === 0 || textOf(objectIn(message).sequence)
+    ? { state, line: unknownLine }
+    : plainMetadata(state);
 }

@@ -1,5 +1,5 @@
 /**
- * The chore that keeps finished dead letters from counting as kept bytes (R74).
+ * The background task that keeps finished dead letters from counting as kept bytes (R74).
  *
  * A copy replaces a finished letter with a stub, so that is all that it should add to the kept bytes. The table does not know the
  * sizes of single messages. So the leader reads the other letters, and logs the row's `settledBytes` in a truncation that removes nothing.

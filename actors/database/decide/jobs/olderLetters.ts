@@ -68,14 +68,15 @@ export function adoptLetter(lifecycle: JobLifecycle, match: LetterMatch): boolea
   }
   if (isReplaying) return isOpen(linked?.job) || adoptReplay(lifecycle, record, match);
   if (!record || linked) return true;
-  const mark = withOutcome(record.job, 'dead', letter);
+  const metadata = withOutcome(record.job, 'dead', letter);
   const outcome = deadOutcome(
     { failures: Number(dead.failures) || 0, error: textOf(parsed(dead.error)) ?? null },
     letter,
   );
   const finish = (group.row.queue as QueueSettings).keep;
-  const isAppended = (isOpen(record.job) || isUnrecorded) && lifecycle.append(record.name, { finish }, [outcome], mark);
-  if (!isAppended) lifecycle.mark(record, mark);
+  const isAppended =
+    (isOpen(record.job) || isUnrecorded) && lifecycle.append(record.name, { finish }, [outcome], metadata);
+  if (!isAppended) lifecycle.setMetadata(record, metadata);
   return true;
 }
 

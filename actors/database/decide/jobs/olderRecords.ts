@@ -1,10 +1,10 @@
-/** Classifies a record that the sweep has found without a mark, from its messages (R93). */
+/** Classifies a record that the sweep has found without metadata, from its messages (R93). */
 import { objectIn } from '../../../protocol/formats/json.ts';
 import type { Task } from '../../../protocol/task.ts';
 import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { digestOf, isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { type JobRow, stateOf, timerOf } from '../../reading/jobState.ts';
-import { type JobMetadata, plainMark, unknownLine } from '../../schema/jobMetadata.ts';
+import { type JobMetadata, plainMetadata, unknownLine } from '../../schema/jobMetadata.ts';
 import { lastPartOf, type OutcomeState, siblingOf, streamOf } from '../../schema/jobNames.ts';
 import { maxTextBytes } from '../../schema/limits.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
@@ -15,7 +15,7 @@ import type { JobLifecycle } from './lifecycle.ts';
 /** What the messages of a record say. */
 interface Findings {
   readonly outcome?: OutcomeState;
-  /** The name of the job's line. */
+  /** The name of the job's sequence or schedule. */
   readonly line?: string | undefined;
   readonly digest?: number | undefined;
   readonly unique?: string | undefined;
@@ -25,7 +25,7 @@ interface Findings {
 /** The id of a run is `NAME@TIME`, or `~NUMBER` if that is too long or taken. */
 const possibleRunId = /@\d|^~/;
 
-/** Returns undefined if the record has a mark, or if none of its messages is left. */
+/** Returns undefined if the record has metadata, or if none of its messages is left. */
 export function* findingsOf(
   { committed, read }: BackgroundTaskPorts,
   queue: string,
@@ -47,7 +47,7 @@ export function* findingsOf(
   const isRun = Boolean(schedule);
   if (outcome) return { outcome, isRun };
   if (!first) return finish?.count === count ? undefined : {};
-  // A record that a replay has created gets its line from its letter.
+  // A record that a replay has created gets its sequence or schedule from its letter.
   if (textOf(fields.replay_of)) return { isRun };
   if (schedule) return { line: streamOf(queue, schedule, 'schedules'), digest: digestOf(first.value), isRun };
   const unique = textOf(fields.unique);
@@ -57,24 +57,24 @@ export function* findingsOf(
   return { line: streamOf(queue, sequence ?? '', 'sequences'), unique };
 }
 
-export function markFor({ table, group, journal }: JobLifecycle, row: StreamRow, found: Findings): JobMetadata {
+export function metadataFor({ table, group, journal }: JobLifecycle, row: StreamRow, found: Findings): JobMetadata {
   const runFlag = found.isRun && runFlagIn(journal.moment.format);
-  if (found.outcome) return runFlag ? { state: found.outcome, ...runFlag } : plainMark(found.outcome);
+  if (found.outcome) return runFlag ? { state: found.outcome, ...runFlag } : plainMetadata(found.outcome);
   const { digest, unique } = found;
-  const lineRow = found.line === undefined ? undefined : table.named(found.line);
-  const line = found.line === undefined ? undefined : (lineRow?.id ?? unknownLine);
-  // A schedule has only one unfinished run, which is the next message in its line.
-  const position = digest !== undefined && lineRow ? group.positionIn(lineRow.id) : undefined;
+  const orderedRow = found.line === undefined ? undefined : table.named(found.line);
+  const line = found.line === undefined ? undefined : (orderedRow?.id ?? unknownLine);
+  // A schedule has only one unfinished run, which is the next message in its stream.
+  const position = digest !== undefined && orderedRow ? group.positionIn(orderedRow.id) : undefined;
   const copy =
-    position && position.count < (lineRow?.count ?? 0)
+    position && position.count < (orderedRow?.count ?? 0)
       ? { offset: position.offset + 1, count: position.count + 1 }
       : undefined;
-  const mark: JobMetadata = { state: 'waiting', line, copy, digest, ...runFlag };
-  const record: JobRow = { ...row, job: mark };
+  const metadata: JobMetadata = { state: 'waiting', line, copy, digest, ...runFlag };
+  const record: JobRow = { ...row, job: metadata };
   const state =
     line === undefined && !timerOf(table, record) ? stateAt(group.positionIn(row.id)) : stateOf(table, group, record);
   const hasStarted = (state !== 'waiting' && state !== 'delayed') || table.named(siblingOf(row.name, 'attempts'));
   const isFree =
     unique && Buffer.byteLength(unique) <= maxTextBytes && table.jobs.withKey(group.row.name, unique) === undefined;
-  return { ...mark, state, unique: isFree && !hasStarted ? unique : undefined };
+  return { ...metadata, state, unique: isFree && !hasStarted ? unique : undefined };
 }

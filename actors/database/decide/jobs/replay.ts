@@ -1,10 +1,10 @@
-/** Makes a dead job open again, after creating its record and its line if they have been cleaned up (R91). */
+/** Makes a dead job open again, after creating its record and its sequence or schedule if they have been cleaned up (R91). */
 
 import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { asJob, type JobRow, type Table } from '../../reading/jobState.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
 import type { Point } from '../../schema/groupRows.ts';
-import { plainMark } from '../../schema/jobMetadata.ts';
+import { plainMetadata } from '../../schema/jobMetadata.ts';
 import { folderOf, keyOf } from '../../schema/jobNames.ts';
 import type { TakenLetter } from '../../schema/letters.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
@@ -12,7 +12,7 @@ import { type DeadJob, recreatedMessageOf } from './letters.ts';
 import { type JobLifecycle, noCleanup } from './lifecycle.ts';
 import { freeNameOf, routingOf } from './lines.ts';
 
-/** Once a schedule has ended, its line expires after this long. */
+/** Once a schedule has ended, its stream expires after this long. */
 const scheduleTtlSeconds = 86_400;
 
 /** The record that belongs to a letter. One with the same name may be that of a newer job. */
@@ -28,7 +28,7 @@ export function recordOfLetter(table: Table, dead: DeadJob, { offset }: Point): 
 const plainStart = /^\{"stream":"([^"\\]+)","offset":"[\d_]+","time":"[^"]+","value":/;
 const startBytes = 512;
 
-/** The letter's record, if its job was delivered from there and not from a line. The letter's start says so, and the rest is not parsed. */
+/** The letter's record, unless its job has a sequence or a schedule. The letter's start says so, and the rest is not parsed. */
 export function plainRecordOf(
   table: Table,
   { offset, value }: Pick<StreamMessage, 'offset' | 'value'>,
@@ -51,7 +51,7 @@ export function asListed(table: Table, dead: DeadJob, record: JobRow | undefined
 export function recreateRecord(lifecycle: JobLifecycle, dead: DeadJob): JobRow | undefined {
   const name = freeNameOf(lifecycle, [dead.record, dead.spareRecord]);
   const fields = { finish: noCleanup, ...routingOf(dead.routing) };
-  const row = lifecycle.append(name, fields, [recreatedMessageOf(dead, name)], plainMark('dead'));
+  const row = lifecycle.append(name, fields, [recreatedMessageOf(dead, name)], plainMetadata('dead'));
   if (row && dead.attempts.length > 0)
     lifecycle.addAttempts(
       row.id,
@@ -64,13 +64,13 @@ export function recreateRecord(lifecycle: JobLifecycle, dead: DeadJob): JobRow |
 export function reopen(
   lifecycle: JobLifecycle,
   record: JobRow,
-  lineName: string | null,
+  orderedName: string | null,
   { offset, count }: Point,
 ): TakenLetter {
-  const line = lineName === null ? undefined : lineFor(lifecycle, lineName, record);
+  const line = orderedName === null ? undefined : orderedStreamFor(lifecycle, orderedName, record);
   const { at: since, format } = lifecycle.journal.moment;
   const { oldAttempts, hasProgress, hasAttempts } = record.job;
-  lifecycle.mark(record, {
+  lifecycle.setMetadata(record, {
     state: 'waiting',
     since,
     line,
@@ -78,14 +78,14 @@ export function reopen(
     oldAttempts,
     hasProgress,
     hasAttempts,
-    ...(folderOf(lineName ?? '') === 'schedules' && runFlagIn(format)),
+    ...(folderOf(orderedName ?? '') === 'schedules' && runFlagIn(format)),
   });
   return { waitsIn: line ?? record.id, offset, count };
 }
 
-/** Returns undefined if the name belongs to a deleted stream that still has forks. No other job can be in that line. */
-function lineFor(lifecycle: JobLifecycle, name: string, { settings }: StreamRow): StreamId | undefined {
+/** Returns undefined if the name belongs to a deleted stream that still has forks. No other job can be in that stream. */
+function orderedStreamFor(lifecycle: JobLifecycle, name: string, { settings }: StreamRow): StreamId | undefined {
   const ttlSeconds = folderOf(name) === 'schedules' ? scheduleTtlSeconds : null;
-  const line = lifecycle.table.named(name) ?? lifecycle.append(name, { ttlSeconds, ...routingOf(settings) }, []);
-  return line?.isDeleted ? undefined : line?.id;
+  const stream = lifecycle.table.named(name) ?? lifecycle.append(name, { ttlSeconds, ...routingOf(settings) }, []);
+  return stream?.isDeleted ? undefined : stream?.id;
 }

@@ -9,7 +9,7 @@ import { isActive, queueOf } from '../../reading/jobState.ts';
 import { offsetText } from '../../schema/envelopes.ts';
 import type { PassRequest, ShortcutRequest, TakeRequest } from '../../schema/groupRequests.ts';
 import { covers, startOf } from '../../schema/groupRows.ts';
-import { plainMark } from '../../schema/jobMetadata.ts';
+import { plainMetadata } from '../../schema/jobMetadata.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
 import { keptAppend } from '../../schema/requests.ts';
 import type { Step } from '../../schema/steps.ts';
@@ -50,7 +50,7 @@ function take(
   const { id, settings, job } = append;
   const { queue } = group.row;
   if (!settings || table.get(id)?.count !== 1 || group.positionIn(id).count > 0) return undefined;
-  if (queue && !(isActive(group) && job === plainMark('waiting'))) return undefined;
+  if (queue && !(isActive(group) && job === plainMetadata('waiting'))) return undefined;
   if ((queue || !request.isOutOfTurn) && group.nextTurn(moment.clock)?.stream !== id) return undefined;
   return {
     head: leaseOn(group, { stream: id, allowance: 1 }, { worker: request.worker, max: 1, isSupervised: true }, moment),

@@ -1,10 +1,11 @@
 /**
- * The chore that gives marks to the jobs that a queue had before it was declared, or that a restore has written (R93).
+ * The background task that gives metadata to the jobs that a queue had before it was declared, or that a restore has written (R93).
  *
- *   the records --> their progress and attempts --> the lines --> the dead letters --> `linked`: advance the lines --> `active`
+ *   the records --> their progress and attempts --> sequences and schedules --> the dead letters
+ *     --> `linked`: advance the sequences and schedules --> `active`
  *
- * Clients go on writing meanwhile, and their writes have their usual consequences. So each step reads the committed log, and looks at
- * the rows again when it writes. A new leader starts from the beginning, but does not read the records that have marks.
+ * Clients go on writing meanwhile, and their writes have their usual follow-ups. So each step reads the committed log, and looks at
+ * the rows again when it writes. A new leader starts from the beginning, but does not read the records that have metadata.
  */
 
 import { all, run, type Task } from '../../../protocol/task.ts';
@@ -29,7 +30,7 @@ import { logWithFollowUps, noteSideStream } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, jobOfTimer, linkCopy, linkTimer, startRun } from './lines.ts';
 import { adoptLetter, matchLetter, recordedIn } from './olderLetters.ts';
-import { findingsOf, markFor } from './olderRecords.ts';
+import { findingsOf, metadataFor } from './olderRecords.ts';
 
 /** How long the sweep waits before it looks again at a letter that a worker has. */
 const leasedLetterMs = 100;
@@ -56,11 +57,11 @@ export class Sweep {
 
   /** Takes the queue to its next phase. */
   run(): Task {
-    return this.#row.queue?.phase === 'linked' ? this.#advanceLines() : this.#link();
+    return this.#row.queue?.phase === 'linked' ? this.#advanceOrderedStreams() : this.#link();
   }
 
   *#link(): Task {
-    yield* this.#pages(undefined, (rows) => this.#markRecords(rows.filter(({ name }) => !folderOf(name))));
+    yield* this.#pages(undefined, (rows) => this.#classifyRecords(rows.filter(({ name }) => !folderOf(name))));
     for (const folder of ['progress', 'attempts'] as const)
       yield* this.#pages(folder, (rows) => this.#each(rows, (lifecycle, row) => this.#adoptSideStream(lifecycle, row)));
     yield* this.#pages('sequences', (rows) => this.#linkSequences(rows));
@@ -70,7 +71,7 @@ export class Sweep {
     yield* this.#write(({ journal, group }) => beginPhase(journal, group, 'linked'));
   }
 
-  *#advanceLines(): Task {
+  *#advanceOrderedStreams(): Task {
     const { committed, pause } = this.#ports;
     yield* this.#pages(undefined, (rows) => {
       const removed = rows.filter((row) => hasLostItsCopy(committed, row));
@@ -81,7 +82,7 @@ export class Sweep {
       );
     });
     for (const folder of ['sequences', 'schedules'] as const)
-      yield* this.#pages(folder, (rows) => this.#each(rows, advanceLine));
+      yield* this.#pages(folder, (rows) => this.#each(rows, advanceOrderedStream));
     yield* this.#write(({ journal, group }) => beginPhase(journal, group, 'active'));
   }
 
@@ -123,7 +124,7 @@ export class Sweep {
 
   // -------------------------------------------------------------------------------------------------------- records
 
-  *#markRecords(rows: readonly StreamRow[]): Task {
+  *#classifyRecords(rows: readonly StreamRow[]): Task {
     const findings = yield* this.#readEach(rows, ({ id }) =>
       findingsOf(this.#ports, this.#row.name, id, this.#isRestored),
     );
@@ -132,37 +133,37 @@ export class Sweep {
       const found = findings[i];
       if (row.job) lifecycle.restate(row.id);
       else if (found?.line !== undefined && row.tail !== rows[i]?.tail) changed.push(row);
-      else if (found) lifecycle.mark(row, markFor(lifecycle, row, found));
+      else if (found) lifecycle.setMetadata(row, metadataFor(lifecycle, row, found));
       condemnIfSpent(lifecycle, row.id);
     });
     // A timer has fired since the read, and its message decides where the job runs.
-    if (changed.length > 0) yield* this.#markRecords(changed);
+    if (changed.length > 0) yield* this.#classifyRecords(changed);
   }
 
   #adoptSideStream(lifecycle: JobLifecycle, row: StreamRow): void {
     const { table, journal } = lifecycle;
     const record = table.named(siblingOf(row.name));
     const flag = folderOf(row.name) === 'progress' ? 'hasProgress' : 'hasAttempts';
-    // The job may come from an earlier restore, so its mark overrules the offsets.
+    // The job may come from an earlier restore, so its metadata overrules the offsets.
     if (record?.job?.[flag]) return;
     // An earlier job may have had the same id.
     if (record && (this.#isRestored || row.tail > record.first)) noteSideStream(lifecycle, row.name, flag);
     else if (finishOf(row)) journal.log(deletionOf(table, row, journal.moment.now));
   }
 
-  // ---------------------------------------------------------------------------------------------------------- lines
+  // ---------------------------------------------------------------------------------------- sequences and schedules
 
-  *#linkSequences(lines: readonly StreamRow[]): Task {
+  *#linkSequences(sequences: readonly StreamRow[]): Task {
     const { read, sizes } = this.#ports;
     let copies: StreamMessage[] = [];
     let bytes = 0;
-    for (const line of lines) {
-      yield* this.#linkTimers(line);
-      for (let after = 0; after < line.tail && !this.#isOutdated; ) {
-        after = Math.max(after, this.#firstNeededIn(line.id));
-        const messages = (yield* read(line.id, after, sizes.partBytes)).slice(0, jobsInStep(sizes));
-        // A worker may have truncated the line during the read.
-        after = messages.at(-1)?.offset ?? (this.#firstNeededIn(line.id) > after ? after : line.tail);
+    for (const sequence of sequences) {
+      yield* this.#linkTimers(sequence);
+      for (let after = 0; after < sequence.tail && !this.#isOutdated; ) {
+        after = Math.max(after, this.#firstNeededIn(sequence.id));
+        const messages = (yield* read(sequence.id, after, sizes.partBytes)).slice(0, jobsInStep(sizes));
+        // A worker may have truncated the sequence during the read.
+        after = messages.at(-1)?.offset ?? (this.#firstNeededIn(sequence.id) > after ? after : sequence.tail);
         copies.push(...messages);
         for (const { value } of messages) bytes += value.length;
         if (copies.length < jobsInStep(sizes) && bytes < sizes.partBytes) continue;
@@ -173,8 +174,8 @@ export class Sweep {
     }
     yield* this.#linkCopies(copies);
   }
-  #firstNeededIn(line: StreamId): number {
-    return Math.max(this.#group.positionIn(line).offset, this.#ports.committed.get(line)?.cut.offset ?? 0);
+  #firstNeededIn(id: StreamId): number {
+    return Math.max(this.#group.positionIn(id).offset, this.#ports.committed.get(id)?.cut.offset ?? 0);
   }
 
   /** The id of a cancelled job may have been used again, so only the last copy in the job's own sequence counts. */
@@ -185,10 +186,10 @@ export class Sweep {
         const record = jobOfCopy(lifecycle, copy.value);
         const position = group.positionIn(copy.row.id);
         if (!record || copy.count <= position.count || copy.offset < (record.job.copy?.offset ?? 0)) continue;
-        const isOwnLine = (table.get(record.job.line ?? unknownLine) ?? copy.row).id === copy.row.id;
+        const isOwnSequence = (table.get(record.job.line ?? unknownLine) ?? copy.row).id === copy.row.id;
         const isDue = !timerOf(table, record) && group.positionIn(record.id).count === record.count;
-        if (isOwnLine && isDue && copy.offset !== record.job.copy?.offset) linkCopy(lifecycle, record, copy);
-        if (copy.count === position.count + 1) advanceLine(lifecycle, copy.row);
+        if (isOwnSequence && isDue && copy.offset !== record.job.copy?.offset) linkCopy(lifecycle, record, copy);
+        if (copy.count === position.count + 1) advanceOrderedStream(lifecycle, copy.row);
       }
     });
   }
@@ -208,13 +209,13 @@ export class Sweep {
     }
   }
 
-  *#linkRuns(lines: readonly StreamRow[]): Task {
-    for (const { id } of lines) {
+  *#linkRuns(schedules: readonly StreamRow[]): Task {
+    for (const { id } of schedules) {
       const [next] = yield* this.#ports.read(id, this.#firstNeededIn(id), 1);
       if (!next) continue;
-      yield* this.#each([next.row], (lifecycle, line) => {
+      yield* this.#each([next.row], (lifecycle, schedule) => {
         if (lifecycle.table.jobs.withCopy(id, next.count) === undefined) startRun(lifecycle, next);
-        advanceLine(lifecycle, line);
+        advanceOrderedStream(lifecycle, schedule);
       });
     }
   }
@@ -255,28 +256,28 @@ function condemnIfSpent({ journal, table, group }: JobLifecycle, stream: StreamI
     logWithFollowUps(journal, [{ head: { kind: 'position', position: dying(position) }, messages: [] }]);
 }
 
-/** Whether this is an open job whose line has been deleted, or truncated past its copy. */
+/** Whether this is an open job whose sequence or schedule has been deleted, or truncated past its copy. */
 function hasLostItsCopy(table: Table, row: StreamRow): boolean {
   const { line: id, copy, letter } = row.job ?? {};
-  // A large delayed job still has to join its line, and creates that again.
+  // A large delayed job still has to join its sequence, and creates that again.
   if (!id || letter || table.timers.hasAny(row.id) || (!copy && !finishOf(row))) return false;
-  const line = table.get(id);
-  return !line || line.isDeleted || (copy !== undefined && copy.count <= line.cut.count);
+  const stream = table.get(id);
+  return !stream || stream.isDeleted || (copy !== undefined && copy.count <= stream.cut.count);
 }
 
-function advanceLine(lifecycle: JobLifecycle, { id }: StreamRow): void {
+function advanceOrderedStream(lifecycle: JobLifecycle, { id }: StreamRow): void {
   lifecycle.advance(id);
   condemnIfSpent(lifecycle, id);
 }
 
 /** A timer may have any name, so the id in its message decides whether it has an open job. */
-function linkOrRemove(lifecycle: JobLifecycle, line: StreamId, names: readonly string[]): void {
+function linkOrRemove(lifecycle: JobLifecycle, sequence: StreamId, names: readonly string[]): void {
   const strays = names.filter((name) => {
-    const timer = lifecycle.table.timers.get(line, name);
+    const timer = lifecycle.table.timers.get(sequence, name);
     const record = timer && (jobOfTimer(lifecycle, name) ?? jobOfCopy(lifecycle, Buffer.from(timer.value)));
-    return timer && (!record || (record.job.line !== unknownLine && record.job.line !== line));
+    return timer && (!record || (record.job.line !== unknownLine && record.job.line !== sequence));
   });
-  if (strays.length > 0) lifecycle.removeTimers(line, strays);
-  const row = lifecycle.table.get(line);
-  for (const name of names) if (row && lifecycle.table.timers.get(line, name)) linkTimer(lifecycle, row, name);
+  if (strays.length > 0) lifecycle.removeTimers(sequence, strays);
+  const row = lifecycle.table.get(sequence);
+  for (const name of names) if (row && lifecycle.table.timers.get(sequence, name)) linkTimer(lifecycle, row, name);
 }

@@ -17,9 +17,9 @@ import type { DecisionContext } from '../streams/lifetime.ts';
 import { declarationOf } from './declaring.ts';
 import type { FollowUp } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
-import { markOfNewJob } from './marking.ts';
+import { metadataOfNewJob } from './marking.ts';
 
-/** The operations of a write, and what the leader logs after them and their consequences. */
+/** The operations of a write, and what the leader logs after them and their follow-ups. */
 export interface Decision {
   readonly steps: Step<Operation>[];
   readonly afterwards?: FollowUp;
@@ -37,7 +37,7 @@ const declaring = (name: string) => ({ name, keep: null, isRestoring: null });
 export function decideUnique(
   table: StreamTable,
   requests: readonly Step<StreamRequest>[],
-  moment: DecisionContext,
+  context: DecisionContext,
   limits: StreamLimits,
 ): Decision {
   /** The record that holds each key after the earlier requests of this write, and the one that each duplicate has met. */
@@ -53,7 +53,7 @@ export function decideUnique(
     const group = queueNamed(table, queue);
     if (!group) undeclared.add(queue);
     else if (group.row.queue?.phase === 'restored' || !keepsJobs(group)) return refused(table, head, 'queueNotReady');
-    if (!group && !canDeclare(table, queue, undeclared, moment)) return refused(table, head, 'queueUnavailable');
+    if (!group && !canDeclare(table, queue, undeclared, context)) return refused(table, head, 'queueUnavailable');
     const key = prefixOf(queue) + head.unique.key;
     const holder = holders.get(key) ?? table.get(table.jobs.withKey(queue, head.unique.key) ?? 0)?.name;
     if (holder && !head.unique.replaces) duplicates.set(head.name, holder);
@@ -64,14 +64,17 @@ export function decideUnique(
   const steps = decide(
     table,
     requests.map((step) => withoutDuplicates(step, duplicates)),
-    moment,
+    context,
     limits,
   );
   if (steps[0]?.head.kind === 'refused') return { steps };
   for (const [i, { head: request }] of requests.entries()) {
     if (!isUnique(request)) continue;
     const { head, messages } = steps[i] as Step<Operation>;
-    const job = head.kind === 'append' && { ...markOfNewJob(head, messages[0] as Buffer), unique: request.unique.key };
+    const job = head.kind === 'append' && {
+      ...metadataOfNewJob(head, messages[0] as Buffer),
+      unique: request.unique.key,
+    };
     steps[i] = { head: job ? { ...head, job } : { kind: 'reply' }, messages };
   }
   const afterwards: FollowUp = (journal) => {
@@ -88,10 +91,10 @@ export function decideUnique(
   return { steps, afterwards };
 }
 
-function canDeclare(table: StreamTable, queue: string, all: ReadonlySet<string>, moment: DecisionContext): boolean {
+function canDeclare(table: StreamTable, queue: string, all: ReadonlySet<string>, context: DecisionContext): boolean {
   const newGroups = [...all].filter((name) => !table.groups.named(name)).length;
-  const hasRoom = newGroups === 0 || table.groups.size + newGroups <= roomIn(moment.format).forProducers;
-  return hasRoom && typeof declarationOf(table, declaring(queue), moment) !== 'string';
+  const hasCapacity = newGroups === 0 || table.groups.size + newGroups <= roomIn(context.format).forProducers;
+  return hasCapacity && typeof declarationOf(table, declaring(queue), context) !== 'string';
 }
 
 /** Each step keeps its number of messages, because the offsets of the later ones follow from that. */

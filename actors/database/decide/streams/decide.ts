@@ -42,21 +42,21 @@ import { isSameSchedule, nextTimeOf } from './schedules.ts';
 const binary = 'application/octet-stream';
 
 /**
- * Every request is decided against the table before the write, so no two may change the same stream, group or position. The moment is
+ * Every request is decided against the table before the write, so no two may change the same stream, group or position. The context is
  * that of the write's first content.
  */
 export function decide(
   table: StreamTable,
   requests: readonly Step<StreamRequest>[],
-  moment: DecisionContext,
+  context: DecisionContext,
   limits: StreamLimits = streamLimits,
 ): Step<Operation>[] {
   const steps: Step<Operation>[] = [];
-  let { at } = moment;
+  let { at } = context;
   let streams = table.size;
   let newTimers = 0;
   for (const { head: request, messages } of requests) {
-    let result = decideOne(table, request, messages, at === moment.at ? moment : { ...moment, at }, limits);
+    let result = decideOne(table, request, messages, at === context.at ? context : { ...context, at }, limits);
     if (typeof result !== 'string' && result.kind === 'append') {
       if (result.settings) streams++;
       for (const { name, value } of result.timers)
@@ -75,35 +75,35 @@ function decideOne(
   table: StreamTable,
   request: StreamRequest,
   messages: readonly Buffer[],
-  moment: DecisionContext,
+  context: DecisionContext,
   limits: StreamLimits,
 ): Operation | RefusalReason {
-  if (request.kind === 'touch') return { ...request, usedAt: moment.clock };
-  if (isGroupRequest(request)) return decideForGroup(table, request, moment);
+  if (request.kind === 'touch') return { ...request, usedAt: context.clock };
+  if (isGroupRequest(request)) return decideForGroup(table, request, context);
   if (isJobRequest(request)) return 'receiptInvalid'; // jobs/decide.ts has taken those that stand in their right place.
   const row = table.named(request.name);
   if (row?.isDeleted) return 'deleted';
-  if (request.kind === 'create') return create(table, row, request, moment);
-  if (!row) return request.kind === 'append' ? appendToMissing(request, messages.length > 0, moment) : 'notFound';
-  if (request.kind === 'delete') return deleteIfIdle(table, row, request.idleSince ?? 0, moment);
-  if (request.kind === 'change') return changeOf(table, row, request, moment, limits);
-  if (request.kind === 'truncate') return truncate(table, row, request, moment.now);
+  if (request.kind === 'create') return create(table, row, request, context);
+  if (!row) return request.kind === 'append' ? appendToMissing(request, messages.length > 0, context) : 'notFound';
+  if (request.kind === 'delete') return deleteIfIdle(table, row, request.idleSince ?? 0, context);
+  if (request.kind === 'change') return changeOf(table, row, request, context, limits);
+  if (request.kind === 'truncate') return truncate(table, row, request, context.now);
   const known = request.producer ? table.producersOf(row.id).get(request.producer.id) : undefined;
   const { close, producer, seq, routing, finish } = request;
-  const keeps = moment.now > 0 && !!request.ifMissing?.keep && !row.settings.keep;
+  const keeps = context.now > 0 && !!request.ifMissing?.keep && !row.settings.keep;
   const reason =
-    obstacle(row, known, request, messages.length > 0) ?? (keeps ? obstacleToKeeping(table, row, moment) : null);
+    obstacle(row, known, request, messages.length > 0) ?? (keeps ? obstacleToKeeping(table, row, context) : null);
   if (reason) return reason;
   if (routing && changesTenant(row, routing)) return 'tenantDiffers';
   if (request.expectedTimers?.some((name) => !table.timers.get(row.id, name))) return 'timerNotPending';
-  const timers = timersOf(request, moment, (name) => table.timers.get(row.id, name));
-  return appendOf(row, moment, { close, producer, seq, timers, keeps, routing, finish });
+  const timers = timersOf(request, context, (name) => table.timers.get(row.id, name));
+  return appendOf(row, context, { close, producer, seq, timers, keeps, routing, finish });
 }
 
 /** An append to a row. For a new stream, the row is what it begins with, and `fields` has its settings too. */
 const appendOf = (
   { name, id, tail, count, settings }: Pick<StreamRow, 'name' | 'id' | 'tail' | 'count' | 'settings'>,
-  moment: DecisionContext,
+  context: DecisionContext,
   fields: Partial<AppendOperation>,
 ): AppendOperation => ({
   kind: 'append',
@@ -115,8 +115,8 @@ const appendOf = (
   close: fields.close ?? false,
   producer: fields.producer ?? null,
   seq: fields.seq ?? null,
-  time: moment.now,
-  usedAt: usedAtOf(settings, moment),
+  time: context.now,
+  usedAt: usedAtOf(settings, context),
   timers: fields.timers ?? noTimers,
   keeps: fields.keeps ?? false,
   routing: fields.routing,
@@ -127,10 +127,10 @@ const appendOf = (
 
 const timersOf = (
   { timers }: AppendRequest,
-  moment: DecisionContext,
+  context: DecisionContext,
   pending: (name: string) => Timer | undefined,
 ): readonly TimerChange[] =>
-  timers?.length ? timers.map((timer) => changeFor(timer, moment, timer.schedule && pending(timer.name))) : noTimers;
+  timers?.length ? timers.map((timer) => changeFor(timer, context, timer.schedule && pending(timer.name))) : noTimers;
 
 /** Setting the same schedule again keeps its next time, even if that is overdue (R85). */
 function changeFor(
@@ -150,13 +150,13 @@ const lastDate = Date.UTC(9999, 11, 31, 23, 59, 59, 999);
 export function firingOf(
   table: StreamTable,
   { stream, name, dueAt, value, repeats }: Timer,
-  moment: DecisionContext,
+  context: DecisionContext,
 ): AppendOperation {
   const row = table.get(stream) as StreamRow;
-  if (!repeats) return appendOf(row, moment, { timers: [{ name, dueAt: 0, value: null }] });
+  if (!repeats) return appendOf(row, context, { timers: [{ name, dueAt: 0, value: null }] });
   const { schedule } = repeats;
-  const next = { name, dueAt: nextTimeOf(schedule, dueAt, moment.now), value, repeats: { schedule, lastAt: dueAt } };
-  return appendOf(row, moment, { timers: [next], due: dueAt });
+  const next = { name, dueAt: nextTimeOf(schedule, dueAt, context.now), value, repeats: { schedule, lastAt: dueAt } };
+  return appendOf(row, context, { timers: [next], due: dueAt });
 }
 
 // ------------------------------------------------------------------------------------------------------ appending
@@ -196,19 +196,19 @@ function isTypeOf({ settings }: StreamRow, { contentType, ifMissing }: AppendReq
 function appendToMissing(
   request: AppendRequest,
   hasMessages: boolean,
-  moment: DecisionContext,
+  context: DecisionContext,
 ): Operation | RefusalReason {
   const { name, contentType, ifMissing, ttlSeconds = null, expected, close, producer, seq, finish } = request;
   if (request.expectedTimers?.length) return 'timerNotPending';
   if (!ifMissing || (expected !== null && expected !== noMessage)) return 'notFound';
   if (producer && producer.sequence > 0) return 'sequenceGap';
-  const [{ keep }, { at }, timers] = [ifMissing, moment, timersOf(request, moment, () => undefined)];
+  const [{ keep }, { at }, timers] = [ifMissing, context, timersOf(request, context, () => undefined)];
   // To cancel timers or to finish a stream is no reason to create it.
   if (!hasMessages && (timers.length > 0 || finish) && timers.every(({ value }) => value === null))
     return { kind: 'touch', id: 0, usedAt: 0 };
   const plain = { contentType: contentType ?? binary, keep, ttlSeconds, expiresAt: null, fork: null };
   const settings = request.routing ? withRouting(plain, request.routing) : plain;
-  return appendOf({ name, id: at, tail: at, count: 0, settings }, moment, {
+  return appendOf({ name, id: at, tail: at, count: 0, settings }, context, {
     settings,
     close,
     producer,
@@ -224,7 +224,7 @@ function create(
   table: StreamTable,
   row: StreamRow | undefined,
   request: CreateRequest,
-  moment: DecisionContext,
+  context: DecisionContext,
 ): AppendOperation | RefusalReason {
   if (row) return isRepeat(table, row, request) ? 'alreadyCreated' : 'settingsDiffer';
   const source = request.fork ? table.named(request.fork.source) : undefined;
@@ -232,8 +232,8 @@ function create(
   if (typeof fork === 'string') return fork;
   const settings = { ...settingsOf(request, source), fork };
   if (source && mediaTypeOf(settings.contentType) !== mediaTypeOf(source.settings.contentType)) return 'typeDiffers';
-  const [{ name, close }, { at }] = [request, moment];
-  return appendOf({ name, id: at, tail: fork?.upTo ?? at, count: 0, settings }, moment, { settings, close });
+  const [{ name, close }, { at }] = [request, context];
+  return appendOf({ name, id: at, tail: fork?.upTo ?? at, count: 0, settings }, context, { settings, close });
 }
 
 /** A fork inherits its source's type and `keep`, and also its expiry unless it is given one (R48). */

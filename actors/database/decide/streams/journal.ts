@@ -14,7 +14,7 @@ import type { DecisionContext } from './lifetime.ts';
 export interface Journal {
   /** The table with all that has been logged so far. */
   readonly table: StreamTable;
-  /** The moment of the next operation. */
+  /** The context of the next operation. */
   readonly moment: DecisionContext;
   readonly limits: StreamLimits;
   log(head: Operation, messages?: readonly Buffer[]): void;
@@ -34,7 +34,7 @@ export function appendIn(
 /** Yields about `maxBytes` of a stream's committed messages after an offset. There are none if the next one is not in the local log. */
 export type ReadMessages = (id: StreamId, after: Lamport, maxBytes: number) => Task<readonly StreamMessage[]>;
 
-/** What a *chore* can do. That is work of the leader for which it must read messages, and which so takes several turns. */
+/** What a *background task* can do. That is work of the leader for which it must read messages, and which so takes several turns. */
 export interface BackgroundTaskPorts {
   readonly committed: StreamTable;
   readonly sizes: StreamSizes;

@@ -18,7 +18,7 @@ export interface DecisionContext extends DecisionTime {
   readonly latest?: number | undefined;
 }
 
-/** The same moment for another step of a batch. Every field is named, because spreading takes several times as long. */
+/** The same context for another step of a batch. Every field is named, because spreading takes several times as long. */
 export function momentAt({ now, format, clock, start, latest }: DecisionContext, at: Lamport): DecisionContext {
   return { at, now, format, clock, start, latest };
 }
@@ -48,16 +48,16 @@ export function changeOf(
   table: StreamTable,
   row: StreamRow,
   { keep, ttl, routing = {} }: ChangeRequest,
-  moment: DecisionContext,
+  context: DecisionContext,
   limits: StreamLimits,
 ): Operation | RefusalReason {
   const expiry = ttl && { ttlSeconds: ttl.seconds, expiresAt: null };
   if (changesTenant(row, routing)) return 'tenantDiffers';
   const settings = { ...withRouting(row.settings, routing), ...expiry, keep: keep ?? row.settings.keep };
-  const change = { kind: 'change', id: row.id, settings, usedAt: usedAtOf(settings, moment) } as const;
+  const change = { kind: 'change', id: row.id, settings, usedAt: usedAtOf(settings, context) } as const;
   if (settings.keep === row.settings.keep) return change;
   if (!settings.keep) return sharesMessages(table, row) ? 'hasForks' : change;
-  return obstacleToKeeping(table, row, moment) ?? (row.bytes > limits.keptBytes ? 'streamFull' : change);
+  return obstacleToKeeping(table, row, context) ?? (row.bytes > limits.keptBytes ? 'streamFull' : change);
 }
 
 export function truncate(

@@ -18,11 +18,11 @@ import { bytesOf } from '../../schema/steps.ts';
 
 /** The approximate sizes of a write without its contents, of a chunk without its messages, and of a part in a row. */
 const overheadBytes = { write: 40, chunk: 16, part: 10 };
-/** A long copy takes effect now and then, so that a crash wastes little room. That may add this share to its size. */
+/** A long copy takes effect now and then, so that a crash wastes little space. That may add this share to its size. */
 const shareForProgress = 1 / 256;
 
 export interface CopyWrite {
-  readonly head: (moment: { readonly at: Lamport }) => Operation;
+  readonly head: (decisionTime: { readonly at: Lamport }) => Operation;
   readonly messages: readonly Buffer[];
   readonly bytes: number;
 }

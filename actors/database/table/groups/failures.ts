@@ -33,13 +33,13 @@ export function afterFailure(
   position: Position,
   suspects: number,
   { error, retryAfterMs, isPermanent = false }: Failure,
-  moment: DecisionTime,
+  decisionTime: DecisionTime,
 ): Position {
   const isSpared = suspects > 1 && isLastFailure(settings, position.failures + 1);
   const failures = isSpared ? position.failures : position.failures + 1;
-  const hasCrashed = moment.format < formatOfSharedLeases && isCrashBeforeFormat7(error);
+  const hasCrashed = decisionTime.format < formatOfSharedLeases && isCrashBeforeFormat7(error);
   const failed = { ...position, failures, error, hasCrashed, isDead: isPermanent };
-  return backingOff(settings, failed, suspects, moment, retryAfterMs);
+  return backingOff(settings, failed, suspects, decisionTime, retryAfterMs);
 }
 
 /** Ends the lease of a position whose failure has been counted. The suspects are then leased one by one (R55). */
@@ -110,35 +110,36 @@ export const hasUsedAllTries = (settings: GroupSettings, { failures, isDead }: P
   isDead || isLastFailure(settings, failures);
 
 /** What the leader logs when a position's deadline has passed: its lease has run out, or its back-off is over (R55). */
-export function afterDeadline(settings: GroupSettings, position: Position, moment: DecisionTime): Position {
+export function afterDeadline(settings: GroupSettings, position: Position, decisionTime: DecisionTime): Position {
   const { lease, error, failures } = position;
   // A stream that has rested after a hold is not a retry, so it does not go ahead of the others (R84).
   if (!lease) return { ...position, isBackingOff: false, ...(failures === 0 && error === null && { backoff: null }) };
-  if (lease.isRevoked) return givenBack(position, lease);
+  if (lease.isRevoked) return releasedInPlace(position, lease);
   // No worker got this lease: a node was going to write the dead letter (R56). That must still name the worker's last error.
   if (hasUsedAllTries(settings, position)) return { ...position, lease: null, place: 0 };
   const crashed = {
     ...position,
     ...countsAfterCrash(settings, position, lease),
     error: crashErrorOf(position),
-    hasCrashed: moment.format >= formatOfSupervision && hasCrashedAlone(position, lease) ? ('alone' as const) : true,
+    hasCrashed:
+      decisionTime.format >= formatOfSupervision && hasCrashedAlone(position, lease) ? ('alone' as const) : true,
   };
   // A long back-off is meant for a job that fails. This one was probably a bystander, so it need not wait as long (R87).
   const isBystander = lease.isSupervised && lease.sharing !== 'alone';
   const brief = { ...settings, backoffMs: Math.min(settings.backoffMs, defaultSettings.backoffMs) };
-  const waitMs = isBystander ? backoffMsOf(brief, Math.max(1, crashed.unchargedCrashes), moment.at) : null;
-  return backingOff(settings, crashed, lease.size, moment, waitMs);
+  const waitMs = isBystander ? backoffMsOf(brief, Math.max(1, crashed.unchargedCrashes), decisionTime.at) : null;
+  return backingOff(settings, crashed, lease.size, decisionTime, waitMs);
 }
 
 /** The worker has been restarted since its crash. That was pause enough, unless the message is proven to be the cause. */
-export function afterKnownCrash(settings: GroupSettings, position: Position, moment: DecisionTime): Position {
-  const crashed = afterDeadline(settings, position, moment);
+export function afterKnownCrash(settings: GroupSettings, position: Position, decisionTime: DecisionTime): Position {
+  const crashed = afterDeadline(settings, position, decisionTime);
   const isBystander = crashed.isBackingOff === true && position.lease?.sharing !== 'alone';
-  return isBystander ? withoutBackoff(crashed, moment.now) : crashed;
+  return isBystander ? withoutBackoff(crashed, decisionTime.now) : crashed;
 }
 
 /** The stream returns to its place in the ready queue (R72). A suspect that has run without a crash is a suspect no longer (R87). */
-export function givenBack(position: Position, { number, sharing, isSupervised }: Lease): Position {
+export function releasedInPlace(position: Position, { number, sharing, isSupervised }: Lease): Position {
   const hasCrashed = isSupervised && sharing !== 'shared' ? false : position.hasCrashed;
   return { ...position, lease: null, place: position.place || number, hasCrashed };
 }
@@ -159,7 +160,7 @@ function countsAfterCrash(
     const counts = unchargedCrashes < max && !(isSupervised && hasCrashed === 'alone');
     return { failures, unchargedCrashes: unchargedCrashes + Number(counts) };
   }
-  // Only a message that ran by itself can lose its last try. If the worker has not said so, we trust that it heeded the mark.
+  // Only a message that ran by itself can lose its last try. If the worker has not said so, we trust that it heeded the request to run it alone.
   const ranAlone = sharing === 'alone' ? size === 1 : mustRunAlone(settings, position);
   const maxFailures = settings.tries === 0 ? Number.POSITIVE_INFINITY : settings.tries - (ranAlone ? 0 : 1);
   if (sharing === 'unstated') return { failures: Math.min(failures + 1, maxFailures), unchargedCrashes };

@@ -19,7 +19,7 @@ const lookEveryMs = 500;
 const leastGraceMs = 2000;
 
 export class LeaseAges {
-  /** The time during which workers could renew: this node had a leader, and the disks had room. */
+  /** The time during which workers could renew: this node had a leader, and the disks had free space. */
   #countedMs = 0;
   #lookedAt = 0;
   readonly #ages = new WeakMap<Position, Age>();

@@ -2,11 +2,11 @@
  * The streams of a group that can be leased, and whose turn it is (R83). The best priority goes first. Within it, the tenants take turns,
  * one lease each. The streams without a tenant count as one tenant, whose name is empty.
  *
- * Only the leader's draft checks limits. It *parks* a lane whose tenant is at its limit, so that it need not look at that lane again
+ * Only the leader's draft checks limits. It *parks* the queue of a tenant that is at its limit, so that it need not look at that queue again
  * until one of the tenant's leases has changed, or its time has come.
  *
  * Invariants:
- * - A lane that has streams is either parked or in the turns of its priority. An empty lane is in neither, and has no backlog.
+ * - A tenant queue that has streams is either parked or in the turns of its priority. An empty one is in neither, and has no backlog.
  * - `#tenants` has only tenants with lag, leases or ready streams, besides the one without a name.
  */
 
@@ -15,16 +15,16 @@ import { invariant } from '../../../protocol/logicalLog.ts';
 import { Heap } from '../../collections/heap.ts';
 import type { Usage } from '../../schema/groupLimits.ts';
 import { defaultPriority, type Routing, type StreamId, worstPriority } from '../../schema/rows.ts';
-import { type LaneImage, Line, TenantQueue } from './tenantQueue.ts';
+import { FifoList, TenantQueue, type TenantQueueImage } from './tenantQueue.ts';
 
 export class Tenant implements Usage {
   readonly name: string;
-  /** By priority. */
+  /** Its tenant queues, by priority. */
   readonly lanes: (TenantQueue | undefined)[] = [];
   lag = 0;
   leased = 0;
   reserved = 0;
-  /** While any lane is parked, when to look at it again. */
+  /** While any of its queues is parked, when to look at it again. */
   wakesAt: number | undefined;
 
   constructor(name: string) {
@@ -34,14 +34,14 @@ export class Tenant implements Usage {
 
 export interface ReadyImage {
   readonly tenants: readonly (readonly [name: string, lag: number])[];
-  readonly lanes: readonly LaneImage[];
+  readonly lanes: readonly TenantQueueImage[];
 }
 
 export class ReadyQueue {
   size = 0;
   readonly #nameless = new Tenant('');
   readonly #tenants = new Map([['', this.#nameless]]);
-  readonly #turns = Array.from({ length: worstPriority + 1 }, () => new Line<TenantQueue>());
+  readonly #turns = Array.from({ length: worstPriority + 1 }, () => new FifoList<TenantQueue>());
   readonly #alarms = new Heap<{ readonly tenant: Tenant; readonly at: number }>(
     (a, b) => a.at < b.at,
     ({ tenant, at }) => tenant.wakesAt === at,
@@ -49,15 +49,15 @@ export class ReadyQueue {
 
   image(): ReadyImage {
     const tenants = Array.from(this.#tenants.values(), ({ name, lag }) => [name, lag] as const);
-    return { tenants, lanes: Array.from(this.lanes(), (lane) => lane.image()) };
+    return { tenants, lanes: Array.from(this.lanes(), (queue) => queue.image()) };
   }
   load({ tenants, lanes }: ReadyImage): void {
     for (const [name, lag] of tenants) this.tenantOf({ tenant: name }).lag = lag;
     for (const image of lanes) {
-      const lane = this.queueOf(image);
-      lane.load(image);
-      this.size += lane.size;
-      this.#turnsOf(lane).add(lane);
+      const queue = this.queueOf(image);
+      queue.load(image);
+      this.size += queue.size;
+      this.#turnsOf(queue).add(queue);
     }
   }
 
@@ -94,22 +94,23 @@ export class ReadyQueue {
     return lanes[priority];
   }
   tidy(tenant: Tenant): void {
-    if (tenant === this.#nameless || tenant.lag + tenant.leased > 0 || tenant.lanes.some((lane) => lane?.size)) return;
+    if (tenant === this.#nameless || tenant.lag + tenant.leased > 0 || tenant.lanes.some((queue) => queue?.size))
+      return;
     tenant.wakesAt = undefined;
     this.#tenants.delete(tenant.name);
   }
 
-  /** The lanes that have streams: first in the order of their turns, and then those that are parked. */
+  /** The tenant queues that have streams: first in the order of their turns, and then those that are parked. */
   *lanes(): Iterable<TenantQueue> {
     for (const turns of this.#turns) yield* turns.items;
     for (const { lanes, wakesAt } of this.#tenants.values())
       if (wakesAt !== undefined)
-        for (const lane of lanes) if (lane?.size && !this.#turnsOf(lane).items.has(lane)) yield lane;
+        for (const queue of lanes) if (queue?.size && !this.#turnsOf(queue).items.has(queue)) yield queue;
   }
   *[Symbol.iterator](): Iterator<StreamId> {
-    for (const lane of this.lanes()) yield* lane;
+    for (const queue of this.lanes()) yield* queue;
   }
-  /** The lane whose turn it is. */
+  /** The tenant queue whose turn it is. */
   get firstQueue(): TenantQueue | undefined {
     for (const turns of this.#turns) if (turns.items.size > 0) return turns.first;
     return undefined;
@@ -121,32 +122,32 @@ export class ReadyQueue {
     return this.#turns.some((turns, each) => each > priority && turns.items.size > 0);
   }
 
-  add(lane: TenantQueue, id: StreamId, isRetry: boolean, place: Lamport): void {
-    const before = lane.size;
-    lane.add(id, isRetry, place);
-    this.size += lane.size - before;
-    if (before === 0) this.#turnsOf(lane).add(lane);
+  add(queue: TenantQueue, id: StreamId, isRetry: boolean, place: Lamport): void {
+    const before = queue.size;
+    queue.add(id, isRetry, place);
+    this.size += queue.size - before;
+    if (before === 0) this.#turnsOf(queue).add(queue);
   }
-  /** A lane that has got a lease goes to the back. */
-  remove(lane: TenantQueue, id: StreamId, isLeased: boolean): void {
-    lane.remove(id);
+  /** A tenant queue that has got a lease goes to the back. */
+  remove(queue: TenantQueue, id: StreamId, isLeased: boolean): void {
+    queue.remove(id);
     this.size--;
-    const turns = this.#turnsOf(lane);
-    if (lane.size === 0) turns.remove(lane);
-    else if (isLeased && turns.items.size > 1 && turns.remove(lane)) turns.add(lane);
+    const turns = this.#turnsOf(queue);
+    if (queue.size === 0) turns.remove(queue);
+    else if (isLeased && turns.items.size > 1 && turns.remove(queue)) turns.add(queue);
   }
 
   /** @param until On the stream clock. With Infinity, only a change of the tenant's leases wakes it. */
-  park(lane: TenantQueue, until: number): void {
-    const tenant = this.tenantOf(lane);
-    this.#turnsOf(lane).remove(lane);
+  park(queue: TenantQueue, until: number): void {
+    const tenant = this.tenantOf(queue);
+    this.#turnsOf(queue).remove(queue);
     tenant.wakesAt = until;
     if (until < Infinity) this.#alarms.add({ tenant, at: until });
   }
   wake(tenant: Tenant): void {
     if (tenant.wakesAt === undefined) return;
     tenant.wakesAt = undefined;
-    for (const lane of tenant.lanes) if (lane?.size) this.#turnsOf(lane).add(lane);
+    for (const queue of tenant.lanes) if (queue?.size) this.#turnsOf(queue).add(queue);
   }
   wakeDue(clock: number): void {
     for (let next = this.#alarms.first; next && next.at <= clock; next = this.#alarms.first) this.wake(next.tenant);
@@ -155,7 +156,7 @@ export class ReadyQueue {
     return this.#alarms.first?.at ?? Infinity;
   }
 
-  #turnsOf({ priority }: TenantQueue): Line<TenantQueue> {
-    return this.#turns[priority] as Line<TenantQueue>;
+  #turnsOf({ priority }: TenantQueue): FifoList<TenantQueue> {
+    return this.#turns[priority] as FifoList<TenantQueue>;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The part of the stream table that holds consumer groups. `StreamTable` owns it, and tells it of every change to a stream.
+ * The part of the stream table that holds consumer groups. `StreamTable` owns it, and notifies it of every change to a stream.
  *
  * Invariant: `#byId` and `#byName` hold the same groups, and the other fields are computed from those by `#index`, except for the shortlists.
  */

@@ -2,10 +2,10 @@
  * The ready streams of one tenant and one priority, in the order in which they will be leased (R72):
  *
  * 1. retries, whose back-off has ended;
- * 2. streams that were given back and keep their place, in the order of their first lease;
+ * 2. streams whose leases were released and that keep their place, in the order of their first lease;
  * 3. all others, in the order in which they became ready. Those that the group does not track wait in the backlog.
  *
- * Invariant: a stream is in at most one of the three lines.
+ * Invariant: a stream is in at most one of the three lists.
  */
 
 import type { Lamport } from '../../../protocol/epoch.ts';
@@ -16,8 +16,8 @@ import { Backlog, type BacklogImage } from './backlog.ts';
 /** After this many retries in a row, another stream gets a turn. Otherwise streams that keep failing could starve the rest. */
 const maxRetriesInRow = 8;
 
-/** A new iterator of a set must skip all the entries that were deleted from its front, so a line keeps one with its current value. */
-export class Line<T> {
+/** A new iterator of a set must skip all the entries that were deleted from its front, so this list keeps one with its current value. */
+export class FifoList<T> {
   readonly items = new Set<T>();
   #iterator: Iterator<T, undefined> | undefined;
   #first: T | undefined;
@@ -38,7 +38,7 @@ export class Line<T> {
 }
 
 /** Streams sorted by their place. Workers held all of them a moment ago, so there are few enough for an array. */
-class SortedLine {
+class SortedList {
   readonly streams: StreamId[] = [];
   readonly places = new Map<StreamId, Lamport>();
 
@@ -67,7 +67,7 @@ class SortedLine {
   }
 }
 
-export interface LaneImage {
+export interface TenantQueueImage {
   readonly tenant: string;
   readonly priority: number;
   readonly retries: readonly StreamId[];
@@ -76,14 +76,14 @@ export interface LaneImage {
   readonly backlog: BacklogImage;
 }
 
-/** A group may have 100,000 lanes, so each makes its rarer lines only when it needs them. */
+/** A group may have 100,000 tenant queues, so each makes its rarer lists only when it needs them. */
 export class TenantQueue {
   readonly tenant: string;
   readonly priority: number;
   backlog: Backlog | undefined;
-  #retries: Line<StreamId> | undefined;
-  #givenBack: SortedLine | undefined;
-  readonly #others = new Line<StreamId>();
+  #retries: FifoList<StreamId> | undefined;
+  #released: SortedList | undefined;
+  readonly #others = new FifoList<StreamId>();
   #retriesInRow = 0;
 
   constructor(tenant: string, priority: number) {
@@ -91,17 +91,17 @@ export class TenantQueue {
     this.priority = priority;
   }
 
-  image(): LaneImage {
+  image(): TenantQueueImage {
     return {
       tenant: this.tenant,
       priority: this.priority,
       retries: [...(this.#retries?.items ?? [])],
-      givenBack: [...(this.#givenBack?.places ?? [])],
+      givenBack: [...(this.#released?.places ?? [])],
       others: [...this.#others.items],
       backlog: this.backlog?.image() ?? { streams: [], since: [] },
     };
   }
-  load({ retries, givenBack, others, backlog }: LaneImage): void {
+  load({ retries, givenBack, others, backlog }: TenantQueueImage): void {
     for (const id of retries) this.add(id, true, 0);
     for (const [id, place] of givenBack) this.add(id, false, place);
     for (const id of others) this.#others.add(id);
@@ -114,35 +114,35 @@ export class TenantQueue {
 
   /** The number of streams, without the backlog. */
   get size(): number {
-    return this.#retryCount + (this.#givenBack?.streams.length ?? 0) + this.#others.items.size;
+    return this.#retryCount + (this.#released?.streams.length ?? 0) + this.#others.items.size;
   }
   get #retryCount(): number {
     return this.#retries?.items.size ?? 0;
   }
   get first(): StreamId | undefined {
-    const other = this.#givenBack?.streams[0] ?? this.#others.first;
+    const other = this.#released?.streams[0] ?? this.#others.first;
     return this.#retriesInRow >= maxRetriesInRow && other !== undefined ? other : (this.#retries?.first ?? other);
   }
   *[Symbol.iterator](): Iterator<StreamId> {
     yield* this.#retries?.items ?? [];
-    yield* this.#givenBack?.streams ?? [];
+    yield* this.#released?.streams ?? [];
     yield* this.#others.items;
   }
 
-  /** A stream that is in the right line already stays where it is. `place` is 0 unless the stream was given back. */
+  /** A stream that is in the right list already stays where it is. `place` is 0 unless the stream keeps its place. */
   add(id: StreamId, isRetry: boolean, place: Lamport): void {
-    const isGivenBack = !isRetry && place > 0;
-    if (isRetry) this.#retries ??= new Line();
-    if (isGivenBack) this.#givenBack ??= new SortedLine();
+    const isReleased = !isRetry && place > 0;
+    if (isRetry) this.#retries ??= new FifoList();
+    if (isReleased) this.#released ??= new SortedList();
     if (isRetry) this.#retries?.add(id);
     else this.#retries?.remove(id);
-    if (isGivenBack) this.#givenBack?.add(id, place);
-    else this.#givenBack?.remove(id);
-    if (isRetry || isGivenBack) this.#others.remove(id);
+    if (isReleased) this.#released?.add(id, place);
+    else this.#released?.remove(id);
+    if (isRetry || isReleased) this.#others.remove(id);
     else this.#others.add(id);
   }
   remove(id: StreamId): void {
-    if (this.#others.remove(id) || this.#givenBack?.remove(id)) this.#retriesInRow = 0;
+    if (this.#others.remove(id) || this.#released?.remove(id)) this.#retriesInRow = 0;
     else if (this.#retries?.remove(id)) this.#retriesInRow = this.size > this.#retryCount ? this.#retriesInRow + 1 : 0;
   }
 }

@@ -52,8 +52,8 @@ class Series {
   }
 
   get(number: number): ActivityStep | undefined {
-    const slot = this.#ring[number % this.#range.steps];
-    return slot?.number === number ? slot.step : undefined;
+    const entry = this.#ring[number % this.#range.steps];
+    return entry?.number === number ? entry.step : undefined;
   }
   stepAt(time: number): ActivityStep {
     const number = Math.floor(time / this.#range.stepMs);

@@ -1,9 +1,9 @@
 /**
- * The part of the stream table that follows from the marks of jobs. `StreamTable` owns it, and tells it of every change to a mark.
+ * The part of the stream table that follows from the metadata of jobs. `StreamTable` owns it, and notifies it of every change to that.
  *
  * Invariants, over the rows that this node knows (R49):
- * - `#counts` has the number of marks in each state, for exactly the queues that have any.
- * - `#index` leads to an open job from its unique key, from its copy in a line, and from the letter that is replayed in a line.
+ * - `#counts` has the number of jobs in each state, for exactly the queues that have any.
+ * - `#index` leads to an open job from its unique key, from its copy in a sequence or schedule, and from the letter that is replayed in one.
  */
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
@@ -13,7 +13,7 @@ import type { Position } from '../../schema/groupRows.ts';
 import { isOpen, type StoredState, storedStates, withState } from '../../schema/jobMetadata.ts';
 import { queueNameOf } from '../../schema/jobNames.ts';
 import { compareTextAt, textAt } from '../../schema/packing.ts';
-import { type StreamId, type StreamRow, withMark } from '../../schema/rows.ts';
+import { type StreamId, type StreamRow, withMetadata } from '../../schema/rows.ts';
 import { rangeBelow, type StreamMap } from '../streams/streamMap.ts';
 import { QueueStats } from './stats.ts';
 
@@ -29,7 +29,7 @@ export function rowAt(row: StreamRow, position: Position, at: Lamport): StreamRo
   const { job } = row;
   if (!job || !isOpen(job) || job.line !== undefined || job.state === 'delayed') return row;
   const state = stateAt(position);
-  return state === job.state ? row : withMark(row, withState(job, state, at));
+  return state === job.state ? row : withMetadata(row, withState(job, state, at));
 }
 
 interface IndexEntry {
@@ -45,7 +45,7 @@ const indexPacking: Packing<string, IndexEntry> = {
 };
 
 const uniqueKeyOf = (queue: string, unique: string): string => `${queue}/${unique}`;
-const copyKeyOf = (line: StreamId, count: number): string => `${line.toString(36)} ${count.toString(36)}`;
+const copyKeyOf = (stream: StreamId, count: number): string => `${stream.toString(36)} ${count.toString(36)}`;
 const letterKeyOf = (offset: Lamport): string => offset.toString(36);
 
 const noKeys: readonly string[] = [];
@@ -119,8 +119,8 @@ export class JobTable {
   withKey(queue: string, unique: string): StreamId | undefined {
     return this.#index.get(uniqueKeyOf(queue, unique))?.record;
   }
-  withCopy(line: StreamId, count: number): StreamId | undefined {
-    return this.#index.get(copyKeyOf(line, count))?.record;
+  withCopy(stream: StreamId, count: number): StreamId | undefined {
+    return this.#index.get(copyKeyOf(stream, count))?.record;
   }
   withLetter(offset: Lamport): StreamId | undefined {
     return this.#index.get(letterKeyOf(offset))?.record;

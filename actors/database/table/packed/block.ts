@@ -1,10 +1,10 @@
 /**
- * Up to about a thousand slots of one queue, as columns of numbers. A slot's *place* is its index in these columns.
+ * Up to about a thousand packed jobs of one queue, as columns of numbers. A *slot* is a numbered place in these columns, and holds one job.
  *
  * Invariants:
- * - Ids ascend with the places. A place is used once: a slot that leaves is only marked as gone.
- * - `#order` has all used places, sorted by their keys. A slot's *rank* is its index there.
- * - All slots that have ended have the limits `keep`.
+ * - Ids ascend with the slots. A slot is used once: a job that leaves is only marked as gone.
+ * - `#order` has all used slots, sorted by their keys. A slot's *rank* is its index there.
+ * - All jobs that have ended have the limits `keep`.
  */
 
 import { invariant } from '../../../protocol/logicalLog.ts';
@@ -18,9 +18,9 @@ const firstEnded = packedStates.indexOf('done');
 /** The columns of the sizes and of the distances to the tails have 32 bits. */
 const maxUint32 = 2 ** 32 - 1;
 /** The widths of the columns add up to this. */
-export const bytesPerPlace = 31;
+export const bytesPerSlot = 31;
 
-/** A block as an image of the table stores it (R79). It is full, and none of its slots is gone. */
+/** A block as an image of the table stores it (R79). It is full, and none of its jobs is gone. */
 export interface BlockImage {
   readonly columns: Buffer;
   readonly keys: Buffer;
@@ -29,7 +29,7 @@ export interface BlockImage {
 
 export class Block {
   readonly capacity: number;
-  /** The number of places that have been used, and of the slots that are not gone. */
+  /** The number of slots that have been used, and of the jobs that are not gone. */
   used = 0;
   size = 0;
   /** A block that a snapshot may still read must be copied before it is changed. */
@@ -46,7 +46,7 @@ export class Block {
   #keys: Buffer;
 
   constructor(capacity: number, keyBytes: number) {
-    const columns = new ArrayBuffer(bytesPerPlace * capacity);
+    const columns = new ArrayBuffer(bytesPerSlot * capacity);
     this.capacity = capacity;
     this.#ids = new Float64Array(columns, 0, capacity);
     this.#times = new Float64Array(columns, 8 * capacity, capacity);
@@ -59,7 +59,7 @@ export class Block {
   }
 
   static of({ columns, keys, keep }: BlockImage): Block {
-    const block = new Block(columns.length / bytesPerPlace, keys.length);
+    const block = new Block(columns.length / bytesPerSlot, keys.length);
     new Uint8Array(block.#ids.buffer).set(columns);
     block.#keys.set(keys);
     block.#keep = keep;
@@ -67,34 +67,34 @@ export class Block {
     block.size = block.capacity;
     return block;
   }
-  /** It has nothing of the slots that are gone, whose jobs may have been erased (R78). */
+  /** It has nothing of the jobs that are gone, which may have been erased (R78). */
   image(): BlockImage {
     if (this.size < this.capacity) return this.copy(this.size).image();
     const keys = this.#keys.subarray(0, this.keyStartAt(this.used));
     return { columns: Buffer.from(this.#ids.buffer), keys, keep: this.#keep };
   }
 
-  /** A block with room for `capacity` slots, which has those of this one that are not gone. */
+  /** A block with `capacity` slots, which has the jobs of this one that are not gone. */
   copy(capacity: number): Block {
     const copy = new Block(capacity, Math.ceil((capacity * this.keyStartAt(this.used)) / this.used));
-    const newPlaces = new Uint16Array(this.used);
-    for (let place = 0; place < this.used; place++) {
-      if (this.isGone(place)) continue;
+    const newSlots = new Uint16Array(this.used);
+    for (let slot = 0; slot < this.used; slot++) {
+      if (this.isGone(slot)) continue;
       const to = copy.used++;
-      const start = this.keyStartAt(place);
-      const length = this.keyLengthAt(place);
+      const start = this.keyStartAt(slot);
+      const length = this.keyLengthAt(slot);
       const at = copy.#reserveKey(to, length);
       for (let i = 0; i < length; i++) copy.#keys[at + i] = this.#keys[start + i] as number;
-      copy.#ids[to] = this.idAt(place);
-      copy.#times[to] = this.#times[place] as number;
-      copy.#tails[to] = this.#tails[place] as number;
-      copy.#bytes[to] = this.#bytes[place] as number;
-      copy.#states[to] = this.#states[place] as number;
-      newPlaces[place] = to;
+      copy.#ids[to] = this.idAt(slot);
+      copy.#times[to] = this.#times[slot] as number;
+      copy.#tails[to] = this.#tails[slot] as number;
+      copy.#bytes[to] = this.#bytes[slot] as number;
+      copy.#states[to] = this.#states[slot] as number;
+      newSlots[slot] = to;
     }
     for (let rank = 0; rank < this.used; rank++) {
-      const place = this.placeAtRank(rank);
-      if (!this.isGone(place)) copy.#order[copy.size++] = newPlaces[place] as number;
+      const slot = this.slotAtRank(rank);
+      if (!this.isGone(slot)) copy.#order[copy.size++] = newSlots[slot] as number;
     }
     copy.#keep = this.#keep;
     return copy;
@@ -104,47 +104,47 @@ export class Block {
     const { used } = this;
     invariant(this.size <= used && used <= this.capacity, 'R96', 'a block has used more than its capacity');
     const order = this.#order.subarray(0, used);
-    const isComplete = new Set(order).size === used && order.every((place) => place < used);
+    const isComplete = new Set(order).size === used && order.every((slot) => slot < used);
     invariant(isComplete, 'R96', "a block's order does not have each of its slots once");
     for (let rank = 1; rank < used; rank++) {
-      const isSorted = this.compare(this.keyAt(this.placeAtRank(rank)), this.placeAtRank(rank - 1)) >= 0;
+      const isSorted = this.compare(this.keyAt(this.slotAtRank(rank)), this.slotAtRank(rank - 1)) >= 0;
       invariant(isSorted, 'R96', "a block's order is not sorted by key");
     }
   }
 
   // -------------------------------------------------------------------------------------------------------- reading
 
-  idAt(place: number): StreamId {
-    return this.#ids[place] as StreamId;
+  idAt(slot: number): StreamId {
+    return this.#ids[slot] as StreamId;
   }
-  isGone(place: number): boolean {
-    return this.#states[place] === gone;
+  isGone(slot: number): boolean {
+    return this.#states[slot] === gone;
   }
-  stateAt(place: number): PackedState | undefined {
-    return packedStates[this.#states[place] as number];
+  stateAt(slot: number): PackedState | undefined {
+    return packedStates[this.#states[slot] as number];
   }
   hasAny(state: PackedState): boolean {
     return this.#states.subarray(0, this.used).includes(packedStates.indexOf(state));
   }
-  /** `running` has the positions of the slots that run. */
-  slotAt(place: number, prefix: string, running: ReadonlyMap<StreamId, Position>): PackedJob {
-    const id = this.idAt(place);
-    const code = this.#states[place] as number;
+  /** `running` has the positions of the jobs that run. */
+  jobAt(slot: number, prefix: string, running: ReadonlyMap<StreamId, Position>): PackedJob {
+    const id = this.idAt(slot);
+    const code = this.#states[slot] as number;
     const state = packedStates[code] as PackedState;
     return {
       prefix,
       id,
       state,
-      time: this.#times[place] as number,
-      bytes: this.#bytes[place] as number,
-      tail: id + (this.#tails[place] as number),
+      time: this.#times[slot] as number,
+      bytes: this.#bytes[slot] as number,
+      tail: id + (this.#tails[slot] as number),
       position: state === 'running' ? running.get(id) : undefined,
       keep: code >= firstEnded ? this.#keep : undefined,
     };
   }
 
-  /** Returns -1 if no slot has this id. Neighbours are often wanted one after another, so the places around `near` come first. */
-  placeOf(id: StreamId, near: number): number {
+  /** Returns -1 if no job has this id. Neighbours are often wanted one after another, so the slots around `near` come first. */
+  slotOf(id: StreamId, near: number): number {
     const ids = this.#ids;
     let low = ids[near + 1] === id ? near + 1 : near;
     if (ids[low] !== id) {
@@ -163,16 +163,16 @@ export class Block {
   get keys(): Buffer {
     return this.#keys;
   }
-  keyStartAt(place: number): number {
-    return place === 0 ? 0 : (this.#keyEnds[place - 1] as number);
+  keyStartAt(slot: number): number {
+    return slot === 0 ? 0 : (this.#keyEnds[slot - 1] as number);
   }
-  keyLengthAt(place: number): number {
-    return this.keyStartAt(place + 1) - this.keyStartAt(place);
+  keyLengthAt(slot: number): number {
+    return this.keyStartAt(slot + 1) - this.keyStartAt(slot);
   }
-  keyAt(place: number): string {
-    return this.#keys.toString('latin1', this.keyStartAt(place), this.keyStartAt(place + 1));
+  keyAt(slot: number): string {
+    return this.#keys.toString('latin1', this.keyStartAt(slot), this.keyStartAt(slot + 1));
   }
-  placeAtRank(rank: number): number {
+  slotAtRank(rank: number): number {
     return this.#order[rank] as number;
   }
 
@@ -181,20 +181,20 @@ export class Block {
     let low = 0;
     let high = this.used;
     // Generated ids begin with their time, so a text usually comes after all keys of a block, or before them.
-    if (high === 0 || this.compare(text, this.placeAtRank(high - 1)) > 0) return high;
-    if (this.compare(text, this.placeAtRank(0)) <= 0) return 0;
+    if (high === 0 || this.compare(text, this.slotAtRank(high - 1)) > 0) return high;
+    if (this.compare(text, this.slotAtRank(0)) <= 0) return 0;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.compare(text, this.placeAtRank(middle)) > 0) low = middle + 1;
+      if (this.compare(text, this.slotAtRank(middle)) > 0) low = middle + 1;
       else high = middle;
     }
     return low;
   }
-  /** Negative if the text comes before the key at this place, positive if it comes after it, and otherwise 0. */
-  compare(text: string, place: number): number {
+  /** Negative if the text comes before the key in this slot, positive if it comes after it, and otherwise 0. */
+  compare(text: string, slot: number): number {
     const keys = this.#keys;
-    const start = this.keyStartAt(place);
-    const length = this.keyLengthAt(place);
+    const start = this.keyStartAt(slot);
+    const length = this.keyLengthAt(slot);
     for (let i = 0; i < length && i < text.length; i++) {
       const order = text.charCodeAt(i) - (keys[start + i] as number);
       if (order !== 0) return order;
@@ -202,15 +202,15 @@ export class Block {
     return text.length - length;
   }
 
-  /** Returns where the key of a new place begins. */
-  #reserveKey(place: number, length: number): number {
-    const start = this.keyStartAt(place);
+  /** Returns where the key of a new slot begins. */
+  #reserveKey(slot: number, length: number): number {
+    const start = this.keyStartAt(slot);
     if (start + length > this.#keys.length) {
       const keys = Buffer.allocUnsafeSlow(Math.ceil(1.25 * (start + length)));
       this.#keys.copy(keys, 0, 0, start);
       this.#keys = keys;
     }
-    this.#keyEnds[place] = start + length;
+    this.#keyEnds[slot] = start + length;
     return start;
   }
 
@@ -222,27 +222,27 @@ export class Block {
     return !keep || !own || (keep.keepSeconds === own.keepSeconds && keep.keepStreams === own.keepStreams);
   }
 
-  /** The block must have room, and only lower ids. */
-  add(key: string, slot: PackedJob): void {
+  /** The block must have a free slot, and only lower ids. */
+  add(key: string, job: PackedJob): void {
     const rank = this.rankOf(key);
-    const place = this.used++;
-    const start = this.#reserveKey(place, key.length);
+    const slot = this.used++;
+    const start = this.#reserveKey(slot, key.length);
     for (let i = 0; i < key.length; i++) this.#keys[start + i] = key.charCodeAt(i);
-    if (rank < place) this.#order.copyWithin(rank + 1, rank, place);
-    this.#order[rank] = place;
-    this.#ids[place] = slot.id;
+    if (rank < slot) this.#order.copyWithin(rank + 1, rank, slot);
+    this.#order[rank] = slot;
+    this.#ids[slot] = job.id;
     this.size++;
-    this.put(place, slot);
+    this.put(slot, job);
   }
-  put(place: number, { id, state, time, bytes, tail, keep }: PackedJob): void {
-    this.#states[place] = packedStates.indexOf(state);
-    this.#times[place] = time;
-    this.#bytes[place] = bytes;
-    this.#tails[place] = tail - id;
+  put(slot: number, { id, state, time, bytes, tail, keep }: PackedJob): void {
+    this.#states[slot] = packedStates.indexOf(state);
+    this.#times[slot] = time;
+    this.#bytes[slot] = bytes;
+    this.#tails[slot] = tail - id;
     if (keep) this.#keep ??= { keepSeconds: keep.keepSeconds, keepStreams: keep.keepStreams };
   }
-  remove(place: number): void {
-    this.#states[place] = gone;
+  remove(slot: number): void {
+    this.#states[slot] = gone;
     this.size--;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Hashes the key of a slot to a positive integer of 52 bits. Users choose these keys, so each process has a secret seed. Without that,
+ * Hashes the key of a packed job to a positive integer of 52 bits. Users choose these keys, so each process has a secret seed. Without that,
  * somebody could fill one corner of a hash table, and slow down every search in it.
  */
 

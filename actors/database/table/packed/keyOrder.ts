@@ -1,12 +1,12 @@
-/** Walks the slots of many blocks in the order of their keys. Each block is sorted, so this merges them. */
+/** Walks the jobs of many blocks in the order of their keys. Each block is sorted, so this merges them. */
 import { Heap } from '../../collections/heap.ts';
 import type { PackedState } from '../../schema/packedJob.ts';
 import type { Block } from './block.ts';
 
-/** The next slot of one block. */
+/** The next job of one block. */
 export class Cursor {
   readonly block: Block;
-  place = 0;
+  slot = 0;
   key = '';
   #rank: number;
 
@@ -15,20 +15,20 @@ export class Cursor {
     this.#rank = block.rankOf(low);
   }
 
-  /** Moves to the next slot that is not gone and, if a state is given, has that. Returns false if there is none. */
+  /** Moves to the next job that is not gone and, if a state is given, has that. Returns false if there is none. */
   advance(state: PackedState | undefined): boolean {
     const { block } = this;
     while (this.#rank < block.used) {
-      this.place = block.placeAtRank(this.#rank++);
-      if (state ? block.stateAt(this.place) !== state : block.isGone(this.place)) continue;
-      this.key = block.keyAt(this.place);
+      this.slot = block.slotAtRank(this.#rank++);
+      if (state ? block.stateAt(this.slot) !== state : block.isGone(this.slot)) continue;
+      this.key = block.keyAt(this.slot);
       return true;
     }
     return false;
   }
 }
 
-/** Yields a cursor at each slot from the key `low` on. It stays there only until the next one is asked for. */
+/** Yields a cursor at each job from the key `low` on. It stays there only until the next one is asked for. */
 export function* inKeyOrder(blocks: readonly Block[], low: string, state?: PackedState): Iterable<Cursor> {
   const cursors = blocks
     .filter((block) => !state || block.hasAny(state))

@@ -1,27 +1,27 @@
 /**
- * The slots of all queues: a compact form in which the committed table holds the records of plain jobs (R96). It is much cheaper to
- * change than a packed row. Nodes may differ in which jobs are slots, because nothing that they answer depends on it.
+ * The packed jobs of all queues. A *packed job* is a compact form in which the committed table holds the record of a plain job (R96). It is
+ * much cheaper to change than an encoded row. Nodes may differ in which jobs they pack, because nothing that they answer depends on it.
  *
  * Invariant: `#queues` and `#byName` have the same queues, and none of those is empty.
  */
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { prefixOf, queueNameOf } from '../../schema/jobNames.ts';
-import { isSlotKey, type PackedJob, type PackedState, packedJobOf } from '../../schema/packedJob.ts';
+import { isPackableKey, type PackedJob, type PackedState, packedJobOf } from '../../schema/packedJob.ts';
 import type { Stream } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import { PackedQueue, type PackedQueueImage, type SlotSizes } from './packedQueue.ts';
+import { PackedQueue, type PackedQueueImage, type PackedSizes } from './packedQueue.ts';
 
 export class PackedJobs {
-  readonly #sizes: SlotSizes;
+  readonly #sizes: PackedSizes;
   readonly #byName = new Map<string | undefined, PackedQueue>();
   /** An id does not say which queue has it. So the queues that were used last come first here. */
   readonly #queues: PackedQueue[] = [];
 
-  constructor(sizes: SlotSizes) {
+  constructor(sizes: PackedSizes) {
     this.#sizes = sizes;
   }
 
-  /** The slots as they are now. Call `release` on it afterwards. */
+  /** The packed jobs as they are now. Call `release` on it afterwards. */
   snapshot(): PackedJobs {
     const copy = new PackedJobs(this.#sizes);
     for (const queue of this.#queues) copy.#adopt(queue.snapshot());
@@ -55,11 +55,11 @@ export class PackedJobs {
   get queues(): readonly PackedQueue[] {
     return this.#queues;
   }
-  /** The slots of the queue that a name, or a prefix, belongs to. */
+  /** The packed jobs of the queue that a name, or a prefix, belongs to. */
   queueOf(name: string): PackedQueue | undefined {
     return this.#byName.get(queueNameOf(name));
   }
-  /** The slots of the queue that has a slot with this id. */
+  /** The packed jobs of the queue that has a job with this id. */
   queueWith(id: StreamId): PackedQueue | undefined {
     const queues = this.#queues;
     for (let at = 0; at < queues.length; at++) {
@@ -71,34 +71,34 @@ export class PackedJobs {
     return undefined;
   }
 
-  /** Makes a new stream a slot. Returns false if it cannot be one. */
+  /** Packs a new stream. Returns false if it is no plain job, or cannot be packed. */
   addStream(stream: Stream): boolean {
     const { name, job } = stream.row;
     const queue = job?.state === 'waiting' ? queueNameOf(name) : undefined;
     if (queue === undefined) return false;
     const prefix = prefixOf(queue);
     const key = name.slice(prefix.length);
-    const slot = isSlotKey(key) && packedJobOf(prefix, stream);
-    return !!slot && this.add(key, slot);
+    const packed = isPackableKey(key) && packedJobOf(prefix, stream);
+    return !!packed && this.add(key, packed);
   }
   packedJobOf({ row }: Stream): PackedJob | undefined {
-    return this.queueOf(row.name)?.slot(row.id);
+    return this.queueOf(row.name)?.packedJob(row.id);
   }
 
-  /** The slot's prefix must be that of a queue. */
-  add(key: string, slot: PackedJob): boolean {
+  /** The job's prefix must be that of a queue. */
+  add(key: string, packed: PackedJob): boolean {
     if (this.#sizes.slotsInBlock === 0) return false;
-    return (this.#queueWithPrefix(slot.prefix) ?? this.#adopt(new PackedQueue(slot.prefix, this.#sizes))).add(
+    return (this.#queueWithPrefix(packed.prefix) ?? this.#adopt(new PackedQueue(packed.prefix, this.#sizes))).add(
       key,
-      slot,
+      packed,
     );
   }
   put(before: PackedJob, after: PackedJob): boolean {
     return (this.#queueWithPrefix(before.prefix) as PackedQueue).put(before, after);
   }
-  remove(slot: PackedJob): void {
-    const queue = this.#queueWithPrefix(slot.prefix) as PackedQueue;
-    queue.remove(slot);
+  remove(packed: PackedJob): void {
+    const queue = this.#queueWithPrefix(packed.prefix) as PackedQueue;
+    queue.remove(packed);
     if (queue.size > 0) return;
     this.#byName.delete(queueNameOf(queue.prefix));
     this.#queues.splice(this.#queues.indexOf(queue), 1);
@@ -108,7 +108,7 @@ export class PackedJobs {
     return last?.prefix === prefix ? last : this.queueOf(prefix);
   }
 
-  /** Puts the slots from the name `low` on between rows that are sorted by name. With a state, it takes only the slots that have it. */
+  /** Puts the packed jobs from the name `low` on between rows that are sorted by name. With a state, it takes only the jobs that have it. */
   *among(rows: Iterable<Stream>, low: string, state?: PackedState): Iterable<Stream> {
     const queues = this.#queues.filter(({ prefix }) => prefix >= low || low.startsWith(prefix));
     const unread = rows[Symbol.iterator]();
@@ -116,9 +116,9 @@ export class PackedJobs {
     for (const queue of queues.sort((a, b) => (a.prefix < b.prefix ? -1 : 1))) {
       // A reader may stop before it reaches this queue, and starting to read that takes a look at each of its blocks.
       for (; next && next.row.name < queue.prefix; next = unread.next().value) yield next;
-      for (const slot of queue.from(low, state)) {
-        for (; next && next.row.name < slot.row.name; next = unread.next().value) yield next;
-        yield slot;
+      for (const stream of queue.from(low, state)) {
+        for (; next && next.row.name < stream.row.name; next = unread.next().value) yield next;
+        yield stream;
       }
     }
     for (; next; next = unread.next().value) yield next;

@@ -1,10 +1,10 @@
 /**
- * The slots of one queue, by id and by key.
+ * The packed jobs of one queue, by id and by key.
  *
  * Invariants:
  * - Ids ascend from each block to the next, and no block is empty.
- * - `#idByHash` leads from the hash of each slot's key to its id, so no two slots have the same hash. Its other hashes are in `#oldHashes`.
- * - `#running` has the positions of exactly the slots that run, and `#totals` are sums over all slots.
+ * - `#idByHash` leads from the hash of each job's key to its id, so no two jobs have the same hash. Its other hashes are in `#oldHashes`.
+ * - `#running` has the positions of exactly the jobs that run, and `#totals` are sums over all jobs.
  */
 
 import { invariant } from '../../../protocol/logicalLog.ts';
@@ -18,16 +18,16 @@ import { Block } from './block.ts';
 import { hashOfBytes, hashOfKey } from './keyHash.ts';
 import { inKeyOrder } from './keyOrder.ts';
 
-export interface SlotSizes {
+export interface PackedSizes {
   readonly slotsInBlock: number;
   readonly hashSeed: number;
 }
 
 /** A quiet queue gets small blocks. */
 const minSlotsInBlock = 16;
-/** A full block is replaced by a smaller one when no more than this share of its slots is left. */
+/** A full block is replaced by a smaller one when no more than this share of its jobs is left. */
 const minShareLeft = 1 / 4;
-/** What a slot's row takes in a checkpoint besides its name, in a log with up to some billion entries. */
+/** What a job's row takes in a checkpoint besides its name, in a log with up to some billion entries. */
 const packedBytes: Readonly<Record<PackedState, number>> = { waiting: 22, running: 96, done: 40, cancelled: 40 };
 
 interface Totals {
@@ -53,38 +53,38 @@ export function isWellFormed({ running, blocks }: PackedQueueImage): boolean {
   const unmatched = new Set(running.map(({ stream }) => stream));
   let previous = 0;
   for (const block of blocks)
-    for (let place = 0; place < block.used; place++) {
-      const id = block.idAt(place);
-      if (!(id > previous) || (block.stateAt(place) === 'running' && !unmatched.delete(id))) return false;
+    for (let slot = 0; slot < block.used; slot++) {
+      const id = block.idAt(slot);
+      if (!(id > previous) || (block.stateAt(slot) === 'running' && !unmatched.delete(id))) return false;
       previous = id;
     }
   return unmatched.size === 0;
 }
 
 export class PackedQueue {
-  /** The names of the slots are this, followed by their keys. */
+  /** The names of the jobs are this, followed by their keys. */
   readonly prefix: string;
   size = 0;
-  readonly #sizes: SlotSizes;
+  readonly #sizes: PackedSizes;
   #blocks: Block[] = [];
   #idByHash = new NumberMap();
-  /** Snapshots share `#idByHash`, so the hashes of removed slots stay there until none is open. */
+  /** Snapshots share `#idByHash`, so the hashes of removed jobs stay there until none is open. */
   #snapshots = { open: 0 };
   readonly #oldHashes: number[] = [];
   #running = new Map<StreamId, Position>();
   #totals = emptyTotals();
   /** Where the last search by id has ended. */
   #at = 0;
-  #place = 0;
-  /** The stream that was built last, unless a slot has changed since. One write asks several times for the same. */
+  #slot = 0;
+  /** The stream that was built last, unless a job has changed since. One write asks several times for the same. */
   #built: Stream | undefined;
 
-  constructor(prefix: string, sizes: SlotSizes) {
+  constructor(prefix: string, sizes: PackedSizes) {
     this.prefix = prefix;
     this.#sizes = sizes;
   }
 
-  /** The slots as they are now, for reading. Call `release` on it afterwards. */
+  /** The jobs as they are now, for reading. Call `release` on it afterwards. */
   snapshot(): PackedQueue {
     const copy = new PackedQueue(this.prefix, this.#sizes);
     copy.size = this.size;
@@ -113,11 +113,11 @@ export class PackedQueue {
     this.#blocks = blocks.slice();
     this.#idByHash = new NumberMap(this.#blocks.reduce((sum, { size }) => sum + size, 0));
     for (const block of this.#blocks) {
-      for (let place = 0; place < block.used; place++) {
-        if (block.isGone(place)) continue;
-        this.#totals.keyBytes += block.keyLengthAt(place);
-        this.#idByHash.set(this.#hashAt(block, place), block.idAt(place));
-        this.#count(block.slotAt(place, this.prefix, positions), 1);
+      for (let slot = 0; slot < block.used; slot++) {
+        if (block.isGone(slot)) continue;
+        this.#totals.keyBytes += block.keyLengthAt(slot);
+        this.#idByHash.set(this.#hashAt(block, slot), block.idAt(slot));
+        this.#count(block.jobAt(slot, this.prefix, positions), 1);
       }
     }
   }
@@ -129,17 +129,13 @@ export class PackedQueue {
       block.check();
       invariant(block.size > 0, 'R96', 'a queue has kept an empty block');
       size += block.size;
-      for (let place = 0; place < block.used; place++) {
-        if (block.isGone(place)) continue;
-        const { id, state, bytes } = block.slotAt(place, this.prefix, this.#running);
-        invariant(
-          this.#idByHash.get(this.#hashAt(block, place)) === id,
-          'R96',
-          "a key's hash does not lead to its job",
-        );
+      for (let slot = 0; slot < block.used; slot++) {
+        if (block.isGone(slot)) continue;
+        const { id, state, bytes } = block.jobAt(slot, this.prefix, this.#running);
+        invariant(this.#idByHash.get(this.#hashAt(block, slot)) === id, 'R96', "a key's hash does not lead to its job");
         totals.byState[state]++;
         totals.bytes += bytes;
-        totals.keyBytes += block.keyLengthAt(place);
+        totals.keyBytes += block.keyLengthAt(slot);
       }
     }
     const isCounted = size === this.size && JSON.stringify(totals) === JSON.stringify(this.#totals);
@@ -153,24 +149,21 @@ export class PackedQueue {
   has(id: StreamId): boolean {
     return this.#find(id) !== undefined;
   }
-  slot(id: StreamId): PackedJob | undefined {
-    return this.#find(id)?.slotAt(this.#place, this.prefix, this.#running);
+  packedJob(id: StreamId): PackedJob | undefined {
+    return this.#find(id)?.jobAt(this.#slot, this.prefix, this.#running);
   }
   get(id: StreamId): Stream | undefined {
     if (this.#built?.row.id === id) return this.#built;
     const block = this.#find(id);
     if (!block) return undefined;
-    this.#built = streamOf(
-      this.prefix + block.keyAt(this.#place),
-      block.slotAt(this.#place, this.prefix, this.#running),
-    );
+    this.#built = streamOf(this.prefix + block.keyAt(this.#slot), block.jobAt(this.#slot, this.prefix, this.#running));
     return this.#built;
   }
   named(name: string): Stream | undefined {
     const key = name.slice(this.prefix.length);
     const block = this.#find(this.#idByHash.get(hashOfKey(key, this.#sizes.hashSeed)) ?? 0);
-    return block?.compare(key, this.#place) === 0
-      ? streamOf(name, block.slotAt(this.#place, this.prefix, this.#running))
+    return block?.compare(key, this.#slot) === 0
+      ? streamOf(name, block.jobAt(this.#slot, this.prefix, this.#running))
       : undefined;
   }
 
@@ -179,11 +172,11 @@ export class PackedQueue {
     const { prefix } = this;
     const low = name.startsWith(prefix) ? name.slice(prefix.length) : '';
     if ((low === '' && name > prefix) || (state && this.#totals.byState[state] === 0)) return;
-    for (const { block, place, key } of inKeyOrder(this.#blocks, low, state))
-      yield streamOf(prefix + key, block.slotAt(place, this.prefix, this.#running));
+    for (const { block, slot, key } of inKeyOrder(this.#blocks, low, state))
+      yield streamOf(prefix + key, block.jobAt(slot, this.prefix, this.#running));
   }
 
-  /** Adds the slots from the name `low` up to but not including `high` to the sums of a range of streams. */
+  /** Adds the jobs from the name `low` up to but not including `high` to the sums of a range of streams. */
   addTo(sums: number[], low: string, high: string): void {
     if (low <= this.prefix && high > `${this.prefix}\x80`) return this.#addAllTo(sums);
     for (const stream of high > this.prefix ? this.from(low) : []) {
@@ -214,39 +207,39 @@ export class PackedQueue {
 
   // ------------------------------------------------------------------------------------------------------- changing
 
-  /** Returns false if the job cannot be a slot, because its id is not the highest, or its key has another one's hash. */
-  add(key: string, slot: PackedJob): boolean {
+  /** Returns false if the job cannot be packed, because its id is not the highest, or its key has another one's hash. */
+  add(key: string, job: PackedJob): boolean {
     const last = this.#blocks.at(-1);
     const hash = hashOfKey(key, this.#sizes.hashSeed);
-    if (last && (last.idAt(last.used - 1) >= slot.id || this.#idByHash.get(hash) !== undefined)) return false;
+    if (last && (last.idAt(last.used - 1) >= job.id || this.#idByHash.get(hash) !== undefined)) return false;
     if (!last || last.used === last.capacity) {
       const capacity = Math.min(this.#sizes.slotsInBlock, Math.max(minSlotsInBlock, this.size));
       this.#blocks.push(new Block(capacity, capacity * key.length));
     }
-    this.#editable(this.#blocks.length - 1).add(key, slot);
-    this.#idByHash.set(hash, slot.id);
+    this.#editable(this.#blocks.length - 1).add(key, job);
+    this.#idByHash.set(hash, job.id);
     this.#totals.keyBytes += key.length;
-    this.#count(slot, 1);
+    this.#count(job, 1);
     return true;
   }
 
-  /** Returns false, and changes nothing, if the block cannot hold the new slot. */
-  put(before: PackedJob, slot: PackedJob): boolean {
-    const block = this.#findEditable(slot.id);
-    if (!block?.canHold(slot)) return false;
+  /** Returns false, and changes nothing, if the block cannot hold the changed job. */
+  put(before: PackedJob, job: PackedJob): boolean {
+    const block = this.#findEditable(job.id);
+    if (!block?.canHold(job)) return false;
     this.#count(before, -1);
-    block.put(this.#place, slot);
-    this.#count(slot, 1);
+    block.put(this.#slot, job);
+    this.#count(job, 1);
     return true;
   }
 
-  remove(slot: PackedJob): void {
-    const block = this.#findEditable(slot.id) as Block;
-    const place = this.#place;
-    this.#count(slot, -1);
-    this.#totals.keyBytes -= block.keyLengthAt(place);
-    this.#forgetHash(this.#hashAt(block, place));
-    block.remove(place);
+  remove(job: PackedJob): void {
+    const block = this.#findEditable(job.id) as Block;
+    const slot = this.#slot;
+    this.#count(job, -1);
+    this.#totals.keyBytes -= block.keyLengthAt(slot);
+    this.#forgetHash(this.#hashAt(block, slot));
+    block.remove(slot);
     if (block.size === 0) this.#blocks.splice(this.#at, 1);
     else if (block.used === block.capacity && block.size <= minShareLeft * block.capacity)
       this.#blocks[this.#at] = block.copy(block.size);
@@ -267,11 +260,11 @@ export class PackedQueue {
     // A long backup may have left millions, so they go one at a time.
     if (this.#oldHashes.length > 0) this.#idByHash.delete(this.#oldHashes.pop() as number);
   }
-  #hashAt(block: Block, place: number): number {
-    return hashOfBytes(block.keys, block.keyStartAt(place), block.keyStartAt(place + 1), this.#sizes.hashSeed);
+  #hashAt(block: Block, slot: number): number {
+    return hashOfBytes(block.keys, block.keyStartAt(slot), block.keyStartAt(slot + 1), this.#sizes.hashSeed);
   }
 
-  /** Returns the block that has the slot with this id, and leaves the slot's place in `#place`. */
+  /** Returns the block that has the job with this id, and leaves the job's slot in `#slot`. */
   #find(id: StreamId): Block | undefined {
     const blocks = this.#blocks;
     let block = blocks[this.#at];
@@ -286,9 +279,9 @@ export class PackedQueue {
       if (!block || id < block.idAt(0) || id > block.idAt(block.used - 1)) return undefined;
       this.#at = low;
     }
-    const place = block.placeOf(id, this.#place);
-    if (place < 0) return undefined;
-    this.#place = place;
+    const slot = block.slotOf(id, this.#slot);
+    if (slot < 0) return undefined;
+    this.#slot = slot;
     return block;
   }
   #findEditable(id: StreamId): Block | undefined {

@@ -2,13 +2,13 @@
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { Changes } from '../../collections/overlay.ts';
 import { addTo, type ReadonlySortedMap } from '../../collections/packedMap.ts';
-import { type PackedJob, type SlotStore, streamOf } from '../../schema/packedJob.ts';
+import { type PackedJob, type PackedJobStore, streamOf } from '../../schema/packedJob.ts';
 import { type Stream, streamPacking } from '../../schema/packing.ts';
 import type { StreamId } from '../../schema/rows.ts';
 import type { StoredStreams } from './storedStreams.ts';
 import { type PlainJob, SortedStreams, type StreamMap } from './streamMap.ts';
 
-/** A stream keeps its name, so only a new one is noted by that. A change is a slot only if the committed table has the stream. */
+/** A stream keeps its name, so only a new one is noted by that. A change is a packed job only if the committed table has the stream. */
 class ChangedStreams implements ReadonlySortedMap<string, Stream> {
   readonly byId = new Changes<StreamId, Stream | PackedJob>();
   readonly created = new Changes<string, StreamId>();
@@ -61,7 +61,7 @@ class ChangedStreams implements ReadonlySortedMap<string, Stream> {
   }
 }
 
-export class DraftStreams extends SortedStreams implements StreamMap, SlotStore {
+export class DraftStreams extends SortedStreams implements StreamMap, PackedJobStore {
   readonly #below: StoredStreams;
   readonly #changed: ChangedStreams;
 
@@ -80,7 +80,7 @@ export class DraftStreams extends SortedStreams implements StreamMap, SlotStore 
     return this.#changed.withId(id);
   }
   plainJob(id: StreamId): PlainJob | undefined {
-    return this.slot(id);
+    return this.packedJob(id);
   }
   add(stream: Stream): void {
     this.#changed.created.change(stream.row.name, stream.row.id);
@@ -95,19 +95,19 @@ export class DraftStreams extends SortedStreams implements StreamMap, SlotStore 
     this.#changed.byId.change(row.id, undefined);
   }
 
-  slot(id: StreamId): PackedJob | undefined {
+  packedJob(id: StreamId): PackedJob | undefined {
     const change = this.#changed.byId.of(id);
-    if (!change) return this.#below.slot(id);
+    if (!change) return this.#below.packedJob(id);
     return change.value && !('row' in change.value) ? change.value : undefined;
   }
-  addSlot(): boolean {
+  addPacked(): boolean {
     return false;
   }
-  putSlot(_before: PackedJob, after: PackedJob): boolean {
+  putPacked(_before: PackedJob, after: PackedJob): boolean {
     this.#changed.byId.change(after.id, after);
     return true;
   }
-  removeSlot({ id }: PackedJob): void {
+  removePacked({ id }: PackedJob): void {
     this.#changed.byId.change(id, undefined);
   }
 }

@@ -98,7 +98,7 @@ export class PackedStreams extends SortedStreams implements StreamMap {
     return this.#stored.withId(id);
   }
   plainJob(id: StreamId): PlainJob | undefined {
-    return this.#stored.slot(id);
+    return this.#stored.packedJob(id);
   }
   /** Whether there is a stream with exactly this encoding. */
   holds(encoded: Buffer): boolean {
