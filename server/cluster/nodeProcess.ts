@@ -1,7 +1,7 @@
 /**
  * Child processes, for `npm start`, the experiments and the tests.
  *
- * A node reports the leader over an IPC channel, and shuts down gracefully when that channel closes (node/main.ts). This works
+ * A node reports the leader over an IPC channel, and shuts down gracefully when that channel closes (../main.ts). This works
  * whether its parent stops the node or is killed itself, and also on Windows, where a process cannot catch a termination signal.
  */
 import { type ChildProcess, spawn } from 'node:child_process';

@@ -34,6 +34,7 @@ const pages = [
   ...pagesIn('docs'),
   'docs/monitoring/README.md',
   'CHANGELOG.md',
+  'CONTRIBUTING.md',
   'examples/README.md',
   'gcp/README.md',
   'report/README.md',

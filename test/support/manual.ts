@@ -15,7 +15,7 @@ export interface Example {
   readonly output: string | RegExp | undefined;
 }
 
-/** A block that starts with a comment such as `// src/main.ts` is a file of the reader's project, and not a whole program. */
+/** A block that starts with a comment such as `// main.ts` is a file of the reader's project, and not a whole program. */
 const fileNameOf = (code: string): string | undefined => /^\/\/ (\S+\.ts)\n/.exec(code)?.[1];
 
 /** The files that a page shows below one of its headings, by their paths. */

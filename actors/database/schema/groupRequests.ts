@@ -1,4 +1,4 @@
-/** What a client asks of a consumer group. These travel to the leader like the requests to streams (streams/requests.ts). */
+/** What a client asks of a consumer group. These travel to the leader like the requests to streams (requests.ts). */
 
 import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 import {

@@ -19,7 +19,7 @@ import { ByteReader, ByteWriter } from './bytes.ts';
 export const maxMessagesInWrite = 10_000;
 export const maxStreamBytes = 255;
 export const defaultStream = 'messages';
-/** In place of a stream's name, this marks a write to named streams. Its contents are steps (streams/steps.ts). */
+/** In place of a stream's name, this marks a write to named streams. Its contents are steps (database/schema/steps.ts). */
 export const streamsMark = '*';
 
 /** Identifies one send of a client write. A resend has the same key but a different `n`. */
