@@ -52,6 +52,7 @@ function filesForTracers(): unknown[] {
   return [
     // @vercel/nft, which Nitro and Next.js with webpack use, understands these. Next.js ignores them in a chunk that webpack splits off.
     readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../server/embedded/threadEntry.js')),
+    readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../testing/threadEntry.js')),
     readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../library/serveNode.cjs')),
     readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../ui')),
     readFileSync(join(dirname(fileURLToPath(import.meta.url)), '../../package.json')),
@@ -59,6 +60,7 @@ function filesForTracers(): unknown[] {
     readFileSync(join(process.cwd(), 'node_modules/distributed-log/package.json')),
     // Turbopack understands only these.
     readFileSync(join(__dirname, '../server/embedded/threadEntry.js')),
+    readFileSync(join(__dirname, '../testing/threadEntry.js')),
     readFileSync(join(__dirname, '../library/serveNode.cjs')),
     readFileSync(join(__dirname, '../ui')),
     readFileSync(join(__dirname, '../../package.json')),

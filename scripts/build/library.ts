@@ -9,7 +9,7 @@
  */
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { isBuiltin } from 'node:module';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type Plugin, transform } from 'esbuild';
 
@@ -67,6 +67,13 @@ async function commonJsOf(code: string): Promise<string> {
   return converted.code;
 }
 
+/**
+ * From Node 20.19, `require` loads an entry point's ES module. A tracer that runs on Node 20 does not know that, and would deploy
+ * only the CommonJS file. So that file names the ES module, in a function that nothing calls.
+ */
+const hintForTracers = (path: string): string =>
+  `function fileForTracers() {\n  return __dirname + "/${basename(path)}";\n}\n`;
+
 async function writeCode(): Promise<string[]> {
   const { outputFiles, metafile } = await build({
     entryPoints: Object.entries(entries).map(([out, module]) => ({ in: join(dist, `${module}.js`), out })),
@@ -85,7 +92,9 @@ async function writeCode(): Promise<string[]> {
   });
   for (const { path, text } of outputFiles) {
     await writeFile(path, text);
-    await writeFile(path.replace(/\.mjs$/, '.cjs'), await commonJsOf(text));
+    const name = basename(path, '.mjs');
+    const hint = name in entries && name !== 'portable' ? hintForTracers(path) : '';
+    await writeFile(join(library, `${name}.cjs`), (await commonJsOf(text)) + hint);
   }
   return Object.keys(metafile.inputs);
 }

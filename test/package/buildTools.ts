@@ -11,20 +11,32 @@ import { emptyFolder, installTools, root, runProgram } from './project.ts';
 const nodeFiles = /(?:threadEntry\.js|serveNode\.cjs)$/;
 
 export function testBuildTools(test: Test, folder: string): void {
-  test('runs a job and both kinds of node from only the files that a tracer finds', async () => {
-    const program = "import { run } from './deployed.mjs'; console.log(await run(process.env.FREE_PORTS.split(' ')));";
-    writeFileSync(join(folder, 'traced.mjs'), program);
+  /** Traces a program, and runs it in a folder that has only the files that the tracer has found. */
+  async function runTraced(name: string, program: string, ownFiles: readonly string[]) {
+    writeFileSync(join(folder, name), program);
     const { nodeFileTrace } = createRequire(installTools()('nft'))('@vercel/nft');
     const readFile = async (path: string) => (nodeFiles.test(path) ? '' : existsSync(path) ? readFileSync(path) : null);
     const options = { base: folder, processCwd: folder, ...(!isSoak && { readFile }) };
-    const files: string[] = [...(await nodeFileTrace([join(folder, 'traced.mjs')], options)).fileList];
-    const ownFiles = files.filter((file) => !/^(?:node_modules\/|package\.json)/.test(file));
-    assert.equal(ownFiles.sort(), ['deployed.mjs', 'traced.mjs']);
+    const files: string[] = [...(await nodeFileTrace([join(folder, name)], options)).fileList];
+    assert.equal(files.filter((file) => !/^(?:node_modules\/|package\.json)/.test(file)).sort(), ownFiles);
 
     const deployed = emptyFolder();
     for (const file of files) cpSync(join(folder, file), join(deployed, file));
-    const output = await runProgram(deployed, process.execPath, 'traced.mjs');
+    return runProgram(deployed, process.execPath, name);
+  }
+
+  test('runs a job and both kinds of node from only the files that a tracer finds', async () => {
+    const program = "import { run } from './deployed.mjs'; console.log(await run(process.env.FREE_PORTS.split(' ')));";
+    const output = await runTraced('traced.mjs', program, ['deployed.mjs', 'traced.mjs']);
     assert.equal(output, { stdout: 'sent to ann@example.com\n', stderr: '' });
+  });
+
+  test('can be required, and starts its test kit, from only the files that a tracer finds', async () => {
+    const program = `
+      const { connect } = require('distributed-log/client');
+      const { testLog } = require('distributed-log/testing');
+      testLog().then((kit) => kit.close()).then(() => console.log(typeof connect));`;
+    assert.equal(await runTraced('traced.cjs', program, ['traced.cjs']), { stdout: 'function\n', stderr: '' });
   });
 
   test('says once that a hot reload has left a worker behind, but not of workers that were started on purpose', async () => {

@@ -3,6 +3,11 @@ import type { Reason } from './change.ts';
 
 export const reasons: readonly Reason[] = [
   {
+    lines: ['that was traced on Node 20'],
+    reason:
+      'Those programs did not start. The tests of the package check that it has every file that an entry point loads.',
+  },
+  {
     lines: ['could miss one that had just died'],
     reason:
       'These calls could already fail with that code, and now do so only if no letter is committed for a whole timeout. A test checks that they still go on while the disks are full.',
