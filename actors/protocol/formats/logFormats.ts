@@ -6,7 +6,7 @@
  */
 
 /** The newest format that this release knows. */
-export const newestFormat = 9;
+export const newestFormat = 10;
 
 /** The log holds configurations, so the members can change. */
 export const formatOfChanges = 2;
@@ -55,6 +55,9 @@ export const formatOfQueueCleanup = 9;
 export const formatOfManyGroups = 9;
 /** The log can say whether a job's worker has chosen its back-off. */
 export const formatOfChosenWaits = 9;
+
+/** A worker can say that it never began a job that it releases. */
+export const formatOfUnstartedJobs = 10;
 
 // These depend on the newest format that a peer's release knows, whichever format the cluster has agreed on.
 
