@@ -142,6 +142,8 @@ class Run implements FaultContext {
       membership: this.#peers,
       // A cluster with older founders can stay on format 1, and is then upgraded while the faults strike (R40).
       ...(Number(this.#seed) % 5 === 0 && { foundersFormat: 7 }),
+      // One that the last release has founded starts in that release's format.
+      ...(Number(this.#seed) % 10 === 9 && { foundersFormat: 9 }),
       ...(keyMemory && { keyMemory }),
       ...(namedStreams && { streamSizes: namedStreams.sizes }),
       ...(archive && { archive }),

@@ -156,7 +156,7 @@ export const reasons: readonly Reason[] = [
       'Another user could not use such a log before either, because its token was private. Whoever makes the folder first still chooses its mode.',
   },
   {
-    lines: ['to enable log format 9'],
+    lines: ['to enable log format 9', 'to enable log format 10'],
     reason: 'It is an instruction. All programs here run on the new format, and the tests of upgrades go through it.',
   },
   {

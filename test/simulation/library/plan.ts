@@ -71,7 +71,7 @@ export type LibraryFaultName = (typeof libraryFaultNames)[number];
 export const arrivals = ['trickle', 'burst', 'backlog', 'bulky'] as const;
 export type Arrival = (typeof arrivals)[number];
 
-type Format = 7 | 8 | 9;
+export type Format = 7 | 8 | 9 | 10;
 
 export interface Plan {
   readonly faults: readonly LibraryFaultName[];
@@ -96,7 +96,7 @@ export interface Plan {
   readonly hasShop: boolean;
   /** Overrides parts of what the seed chooses for that shop. */
   readonly shop?: Partial<ShopPlan>;
-  /** The log formats of a run with a queue or a shop. It starts in the first, and is upgraded to the others while the faults strike. */
+  /** The run starts in the first log format, and is upgraded to the others while the faults strike. Only a queue or a shop meets one before 9. */
   readonly formats: readonly [Format, ...Format[]];
   /** Whether a web server adds jobs to that queue in bursts. The nodes then need tokens. */
   readonly hasBursts: boolean;
@@ -106,6 +106,12 @@ export interface Plan {
   readonly hasSmallSteps: boolean;
   /** The latency between the nodes. */
   readonly peerLatencyMs: number;
+}
+
+function drawFormats(random: SeededRandom): Plan['formats'] {
+  const formats = random.pick([[7], [7, 10], [7, 8, 10], [8], [8, 10], [10], [10], [10]] as const);
+  const ofLastRelease = random.fork('format 9');
+  return ofLastRelease.chance(0.25) ? ofLastRelease.pick([[9], [9, 10]] as const) : formats;
 }
 
 export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultName[]): Plan {
@@ -139,7 +145,7 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasGeneratedWorkflows: random.chance(0.3),
     hasLimits: random.chance(0.3),
     hasQueue: random.chance(0.4),
-    formats: random.pick([[7], [7, 9], [7, 8, 9], [8], [8, 9], [9], [9], [9]] as const),
+    formats: drawFormats(random),
     hasOldLibrary: random.chance(0.35),
     hasSmallSteps: random.chance(0.6),
     hasBursts: random.chance(0.7),
@@ -175,13 +181,15 @@ export function withRoomForQueue(plan: Plan): Plan {
   const isMixed = plan.formats[0] === 7 || plan.hasOldLibrary;
   if (plan.hasQueue) return { ...plan, ...(isMixed && onlyQueue), ...noPlainJobs, hasShop: false };
   const plain = { ...plan, hasSmallSteps: false, hasBursts: false };
-  if (!plan.hasShop) return { ...plain, formats: [9], hasOldLibrary: false };
+  const isRecent = plan.formats[0] >= 9;
+  if (!plan.hasShop) return { ...plain, formats: isRecent ? plan.formats : [10], hasOldLibrary: false };
+  const olderFormats: Plan['formats'] = plan.formats.length > 1 ? [8, 10] : [10];
   return {
     ...plain,
     ...onlyQueue,
     ...noPlainJobs,
     workers: Math.max(plan.workers, plan.hasOldLibrary ? 2 : 1),
     hasJointWrites: false,
-    formats: plan.formats.length > 1 ? [8, 9] : [9],
+    formats: isRecent ? plan.formats : olderFormats,
   };
 }

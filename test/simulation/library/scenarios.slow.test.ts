@@ -52,7 +52,7 @@ Scenarios(
     const mixed = {
       hasQueue: true,
       hasOldLibrary: true,
-      formats: [7, 8, 9],
+      formats: [7, 8, 10],
       hasBursts: true,
       workers: 3,
       faultyMs: 2500,

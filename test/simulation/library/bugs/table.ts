@@ -668,7 +668,7 @@ const small = {
   hasJointWrites: false,
   hasQueue: false,
   hasShop: false,
-  formats: [9],
+  formats: [10],
   hasBursts: false,
   hasOldLibrary: false,
 } as const;

@@ -2,12 +2,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { heavy } from '../../../support/seeds.ts';
-import { type EmbeddedFaultName, embeddedFaultNames } from '../plan.ts';
+import { type EmbeddedFaultName, embeddedFaultNames, type Format } from '../plan.ts';
 import { runLibrary } from '../run.ts';
 
 const Embedded = suite('the embedded world');
 
-const run = (seed: number, format: 8 | 9, faults: readonly EmbeddedFaultName[]) =>
+const run = (seed: number, format: Format, faults: readonly EmbeddedFaultName[]) =>
   runLibrary({
     seed,
     faults,
@@ -15,7 +15,7 @@ const run = (seed: number, format: 8 | 9, faults: readonly EmbeddedFaultName[]) 
   });
 
 Embedded('ends the leases of a dead owner, and gives back those whose answers have died with it', async () => {
-  const { broken, counts } = await run(1, 9, ['leaseAnswerLost']);
+  const { broken, counts } = await run(1, 10, ['leaseAnswerLost']);
   assert.equal(broken, []);
   assert.ok(counts.leasesOfCrashed > 0, 'no owner has died with a lease');
   assert.ok(counts.leasesUnanswered > 0, 'no lease was given back');
@@ -28,8 +28,8 @@ Embedded('keeps the leases of an opening at a breakpoint, in log format 8', asyn
 });
 
 heavy(Embedded)('replays exactly', async () => {
-  const first = await run(1, 9, embeddedFaultNames);
-  assert.equal([first.broken, await run(1, 9, embeddedFaultNames)], [[], first]);
+  const first = await run(1, 10, embeddedFaultNames);
+  assert.equal([first.broken, await run(1, 10, embeddedFaultNames)], [[], first]);
 });
 
 Embedded.run();

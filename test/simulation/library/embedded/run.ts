@@ -117,7 +117,8 @@ export class EmbeddedRun implements Folder {
     const { agreed } = this.nodes.cluster.node(nodeId).facade.cluster().format;
     if (agreed !== this.#format) throw new Error(`the log has started in format ${agreed}`);
 
-    const upgrading = this.#plan.formats.at(-1) === 9 && this.#upgrade();
+    const lastFormat = Math.max(...this.#plan.formats);
+    const upgrading = lastFormat > 8 && this.#upgrade(lastFormat);
     const striking = this.#strike();
     while (application.isBusy) {
       await application.look(observer).catch(unlessBug);
@@ -134,9 +135,9 @@ export class EmbeddedRun implements Folder {
     this.#supervisor.setTimer(tickMs, () => this.#tick());
   }
 
-  async #upgrade(): Promise<void> {
+  async #upgrade(format: number): Promise<void> {
     await this.#supervisor.sleep(this.#random.between(0, this.#plan.faultyMs));
-    await this.nodes.upgrade(9, this.#supervisor);
+    await this.nodes.upgrade(format, this.#supervisor);
   }
 
   // ------------------------------------------------------------------------------------------------------ processes

@@ -1,7 +1,7 @@
 /**
  * An application with a job queue (L20 to L39, L45, L46): starts its parts, aims the cancellations, and makes the final checks.
  *
- * Some queues stay in log format 7 or 8, and some are upgraded from those while the faults strike. In about a third, a producer, a
+ * Some queues stay in log format 7, 8 or 9, and some are upgraded from those while the faults strike. In about a third, a producer, a
  * caller and half of the workers use the library of 0.10.0. That library and format 7 are held to what 0.10.0 promised: a status may
  * be joined from several reads (statusChecks.ts), and leases are not supervised (../leaseChecks.ts).
  */
