@@ -15,11 +15,17 @@ export const realRuntime: Runtime = {
   ...nodeRuntime,
   now: realDateNow,
   monotonicNow: () => process.uptime() * 1000,
-  setTimer: setRealTimer,
+  setTimer,
   afterTurn: setImmediate,
   fetch: httpFetch,
   openSocket,
 };
+
+/** The timer fires in another thread, whose messages do not bring the async context with them. */
+function setTimer(ms: number, callback: () => void, isBackground?: boolean): () => void {
+  const inContext = nodeRuntime.captureContext();
+  return setRealTimer(ms, () => inContext(callback), isBackground);
+}
 
 /**
  * Opens a socket that closes without a handshake. `ws` times the handshake with the global timers, and may clear that timer only

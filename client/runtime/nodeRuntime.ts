@@ -1,4 +1,6 @@
 /** The runtime on Node. Its WebSockets come from the `ws` package and can carry headers. */
+import { AsyncResource } from 'node:async_hooks';
+import { contextsOf } from './asyncContext.ts';
 import { socketOpener } from './nodeSocket.ts';
 import { noteWorkerStart } from './reloads.ts';
 import { bufferedRandom, type Runtime, standardRuntime } from './runtime.ts';
@@ -9,6 +11,7 @@ const openBunSocket: OpenSocket = (url, headers) => Reflect.construct(WebSocket,
 
 export const nodeRuntime: Runtime = {
   ...standardRuntime,
+  ...contextsOf({ AsyncResource }),
   random: bufferedRandom,
   openSocket: 'Bun' in globalThis ? openBunSocket : socketOpener(),
   noteWorkerStart,

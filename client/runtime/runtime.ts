@@ -2,11 +2,12 @@
  * The library's one port. Time, randomness and connections enter only through it, so the simulator can run the real library from
  * a seed. No other file of the client may use the globals that `standardRuntime` wraps.
  */
+import { type AsyncContexts, contextsOf, type InContext } from './asyncContext.ts';
 import { processOfNode, soon } from './soon.ts';
 import { type OpenSocket, openWebSocket } from './webSocket.ts';
 
 /** Each process has one runtime, which all its clients share. */
-export interface Runtime {
+export interface Runtime extends AsyncContexts {
   /** The wall clock, in milliseconds. Deadlines use it, so that time during which the machine was suspended counts too. */
   now(): number;
   /** A clock that never goes back, in milliseconds. It measures durations. */
@@ -40,7 +41,9 @@ export function bufferedRandom(): number {
 /** `queueMicrotask` is taken now, because a test may fake it later. */
 const inMicrotask = queueMicrotask.bind(globalThis);
 
-/** A page has neither `nextTick` nor `setImmediate`, so its bundle leaves out the search for them. */
+const directly: InContext = (callback) => callback();
+
+/** A page has no `nextTick`, `setImmediate` or async contexts, so its bundle leaves out the search for them. */
 export const pageRuntime: Runtime = {
   now: () => Date.now(),
   monotonicNow: () => performance.now(),
@@ -51,6 +54,8 @@ export const pageRuntime: Runtime = {
   },
   soon: inMicrotask,
   afterTurn: inMicrotask,
+  captureContext: () => directly,
+  detached: directly,
   random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
   fetch: (url, init) => fetch(url, init),
   openSocket: openWebSocket,
@@ -63,7 +68,14 @@ function withTurnsOfNode(runtime: Runtime): Runtime {
   const atEndOfTurn: typeof soon = (processOfNode() && Reflect.get(globalThis, 'setImmediate')) || soon;
   return { ...runtime, soon: (callback) => soon(callback), afterTurn: (callback) => atEndOfTurn(callback) };
 }
-export const standardRuntime: Runtime = /* @__PURE__ */ withTurnsOfNode(pageRuntime);
+/** Bun, Deno and Cloudflare Workers offer Node's module too. An import of it would fail on the platforms that do not. */
+function withContextsOfNode(runtime: Runtime): Runtime {
+  const hooks = processOfNode()?.getBuiltinModule?.('node:async_hooks');
+  return hooks ? { ...runtime, ...contextsOf(hooks) } : runtime;
+}
+export const standardRuntime: Runtime = /* @__PURE__ */ withContextsOfNode(
+  /* @__PURE__ */ withTurnsOfNode(pageRuntime),
+);
 
 /** Returns 32 random bits for each of `words`, as letters and digits. */
 export const randomName = (runtime: Runtime, words = 4): string =>

@@ -1,7 +1,10 @@
 /** Defers work to the end of the current tick, so that the calls of one tick can share a frame. */
+import type { AsyncHooks } from './asyncContext.ts';
+
 interface Process {
   readonly versions?: { readonly node?: string };
   nextTick(run: () => void): void;
+  getBuiltinModule?(name: 'node:async_hooks'): AsyncHooks | undefined;
 }
 
 /** Other runtimes may only imitate `process`: in the Edge runtime of Next.js, `nextTick` exists but throws. Those name no version of Node. */

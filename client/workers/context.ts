@@ -1,5 +1,6 @@
 /** What the parts of a worker know of each other. */
 import type { LogError } from '../common/errors.ts';
+import type { InContext } from '../runtime/asyncContext.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Signal } from '../runtime/waiting.ts';
 import type { Reservation } from '../streams/shortcuts.ts';
@@ -15,6 +16,8 @@ import type { Yielding } from './yielding.ts';
 /** What the claims, leases and runs of a worker share. */
 export interface LeaseContext {
   readonly runtime: Runtime;
+  /** Enters the async context in which the program has started the worker. Its handlers, callbacks and calls all run there (R120). */
+  readonly inContext: InContext;
   readonly calls: GroupCalls;
   readonly completions: Completions;
   readonly work: GroupWork;

@@ -97,7 +97,7 @@ export class LeaseRun implements LeaseControl {
   async #handleAll(): Promise<void> {
     const held = this.#held;
     const { lease, settlement } = held;
-    const { runtime, work, handlerMs, stopping, closing, yielding } = held.context;
+    const { runtime, inContext, work, handlerMs, stopping, closing, yielding } = held.context;
     if (needsShare(lease) && !(await held.confirmSuspect())) return this.#end();
     const isSuspect = needsShare(lease) || lease.alone;
     // A suspect has just been confirmed, however long it had to wait for that.
@@ -110,7 +110,7 @@ export class LeaseRun implements LeaseControl {
         if (stopping.aborted || this.#interruption || now >= sliceEndsAt) break;
         this.#moveTo({ name: 'handling', deadline: now + handlerMs });
         this.starts?.expect(message);
-        const handling = work.handle(deliveryOf(message, this), this);
+        const handling = inContext(() => work.handle(deliveryOf(message, this), this));
         this.starts?.noteUnlessDelayed();
         const returned = await handling;
         if (this.#interruption) break;
@@ -163,7 +163,8 @@ export class LeaseRun implements LeaseControl {
       this.#moveTo({ name: 'stopping', leaveAt: Math.min(earlier.leaveAt, now + waitMs), slotEndsAt });
       if (waitMs === 0) this.#leave(slotEndsAt);
     }
-    this.#stop?.abort(this.#interruption.reason);
+    // The signal's listeners are the handler's code.
+    context.inContext(() => this.#stop?.abort(this.#interruption?.reason));
   }
   /** Like `interrupt`, when the client is closing and its time is up. */
   close(reason: Error, waitMs: number): void {

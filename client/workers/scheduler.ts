@@ -6,6 +6,7 @@
  *   reservations.ts --'                     '---- released unstarted ----^
  *
  * Invariant: only `#advance` starts leases and sends claims. Every change schedules it as a microtask.
+ * A caller's write or another worker can cause such a change, so whatever they set off first enters this worker's async context.
  */
 
 import type { LogError } from '../common/errors.ts';
@@ -97,10 +98,12 @@ export class Scheduler implements Neighbour, ClaimerOwner, ReservationsOwner, Tr
     this.#held += claim.leases.size;
     // A stale lease has waited so long to be read that it may have run out.
     const isStale = ageMs > claim.leaseMs / 3;
-    for (const held of claim.leases) {
-      if (isStale) void this.settle(held);
-      else this.#triage.admit(held);
-    }
+    this.#context.inContext(() => {
+      for (const held of claim.leases) {
+        if (isStale) void this.settle(held);
+        else this.#triage.admit(held);
+      }
+    });
   }
 
   async settle(held: HeldLease): Promise<void> {
@@ -125,7 +128,7 @@ export class Scheduler implements Neighbour, ClaimerOwner, ReservationsOwner, Tr
     this.advanceSoon();
   }
   advanceSoon(): void {
-    if (!this.#isDue) queueMicrotask(this.#advance);
+    if (!this.#isDue) queueMicrotask(() => this.#context.inContext(this.#advance));
     this.#isDue = true;
   }
 
@@ -174,6 +177,6 @@ export class Scheduler implements Neighbour, ClaimerOwner, ReservationsOwner, Tr
   hurryRenewals(now: number): void {
     // While the event loop is blocked, a socket may seem silent only because nobody reads it.
     for (const socket of this.#nodes.sockets?.open ?? []) socket.heardAt = this.#context.runtime.now();
-    for (const claim of this.#claims) claim.hurry(now);
+    for (const claim of this.#claims) this.#context.inContext(() => claim.hurry(now));
   }
 }

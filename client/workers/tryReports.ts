@@ -57,10 +57,13 @@ export function notifyObserver(held: Held, isStored: boolean): void {
   const { observer, failure, handled } = held.settlement;
   if (!observer) return;
   const { done, failed } = observer;
-  const { callbacks, reporter } = held.context;
+  const { callbacks, inContext, reporter } = held.context;
   const report = (name: string) => (error: unknown) =>
     reporter.warn(`has a callback ${name} that has thrown`, subjectOf(held), error);
-  if (!failure && isStored && done && handled > 0) callbacks.run(done, report('onDone'));
+  if (!failure && isStored && done && handled > 0) callbacks.run(() => inContext(done), report('onDone'));
   if (failure && !failure.fields.hold && failed)
-    callbacks.run(() => failed(failure.cause, isStored && isLastTry(held, failure)), report('onFailed'));
+    callbacks.run(
+      () => inContext(() => failed(failure.cause, isStored && isLastTry(held, failure))),
+      report('onFailed'),
+    );
 }

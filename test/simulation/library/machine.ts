@@ -3,6 +3,7 @@ import { type IncomingMessage, request } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { LogError } from '../../../client/common/errors.ts';
+import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
 import { socketOpener } from '../../../client/runtime/nodeSocket.ts';
 import type { Runtime } from '../../../client/runtime/runtime.ts';
 import { soon } from '../../../client/runtime/soon.ts';
@@ -109,6 +110,8 @@ export class AppProcess {
       monotonicNow: this.host.monotonicNow,
       setTimer: this.host.setTimer,
       soon,
+      captureContext: nodeRuntime.captureContext,
+      detached: nodeRuntime.detached,
       afterTurn: (callback) => void this.host.setTimer(0, callback),
       random: () => dice.next(),
       warn: (text) => journal.tell(`${name} prints: ${text}`),

@@ -1,0 +1,46 @@
+/**
+ * Controls the async context, in which `AsyncLocalStorage` and tracers keep a request's user or span (R120).
+ *
+ * Left alone, a context flows into whatever a call sets off: a worker that it wakes, a batch that it opens, or a socket. So code that runs
+ * for somebody else first enters the context that it belongs to. An `await` needs no such care, because it resumes in its own context.
+ */
+import { isWorker } from './cloudflare.ts';
+
+/** Calls back at once, in a certain context. What the callback changes with `enterWith` does not reach the caller, or the next callback. */
+export type InContext = <R>(callback: () => R) => R;
+
+export interface AsyncContexts {
+  /** Returns the function that runs callbacks in the context that is current now. */
+  captureContext(): InContext;
+  /** Runs what several callers share in the context of none. No API gives an empty context, so it is the one that has loaded the library. */
+  readonly detached: InContext;
+}
+
+/** The part of `node:async_hooks` that we use. Unlike `createHook` or a storage of our own, it does not slow down promises. */
+export interface AsyncHooks {
+  readonly AsyncResource: new (type: string) => { runInAsyncScope<R>(callback: () => R): R };
+}
+
+const resourceType = 'distributed-log';
+
+export function contextsOf({ AsyncResource }: AsyncHooks): AsyncContexts {
+  const capture = (): InContext => {
+    const captured = new AsyncResource(resourceType);
+    // Up to Node 22, `enterWith` changes the current resource, so each callback gets a copy.
+    return (callback) => captured.runInAsyncScope(() => new AsyncResource(resourceType).runInAsyncScope(callback));
+  };
+  const detached = capture();
+  return { captureContext: isWorker ? () => whileUsable(capture(), detached) : capture, detached };
+}
+
+/** A Cloudflare Worker refuses to enter the context of another request. */
+const whileUsable =
+  (inContext: InContext, otherwise: InContext): InContext =>
+  (callback) => {
+    try {
+      inContext(() => {});
+    } catch {
+      return otherwise(callback);
+    }
+    return inContext(callback);
+  };
