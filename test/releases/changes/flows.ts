@@ -107,4 +107,16 @@ export const flows: readonly Program[] = [
       assert.not.match(stored, /48291377|hunter2/);
     },
   },
+  {
+    lines: ['reading the instance counted as the start'],
+    name: 'a task that hangs still times out',
+    async run({ log, library: { workflows } }) {
+      let runs = 0;
+      const hangOnce = (): Promise<number> => (++runs === 1 ? new Promise(() => {}) : Promise.resolve(runs));
+      const flow = workflows(log, 'hanging', withTask(hangOnce), v1);
+      flow.work({ taskMs: 500, leaseMs: 1_000 });
+      await flow.start('a', 0);
+      assert.ok(Number(await flow.result('a')) > 1);
+    },
+  },
 ];
