@@ -7,7 +7,7 @@ import { roomIn } from '../../actors/database/decide/groups/room.ts';
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import { storedStates } from '../../actors/database/schema/jobMetadata.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
-import { formatOfManyGroups, formatOfTimers } from '../../actors/protocol/formats/logFormats.ts';
+import { formatOfThreeGroupsPerQueue, formatOfTimers } from '../../actors/protocol/formats/logFormats.ts';
 
 type Table = StreamsView['table'];
 
@@ -23,7 +23,7 @@ const fewerQueues =
   'Instead of a queue for each customer, use one queue and give each job a `tenant`. To delete a queue that is no longer needed: distributed-log group QUEUE --delete.';
 
 const upgradeHint = (format: number): string =>
-  format < formatOfManyGroups ? ' For more room, run distributed-log upgrade.' : '';
+  format < formatOfThreeGroupsPerQueue ? ' For more room, run distributed-log upgrade.' : '';
 /** What to do when the cluster has no capacity for more queues. */
 export const remedyForQueues = (format: number): string => fewerQueues + upgradeHint(format);
 
@@ -71,12 +71,12 @@ function useOfTimers({ table, limits: { timers: limit } }: StreamsView): LimitUs
 
 function usesOfGroups({ table, format }: StreamsView): LimitUse[] {
   const used = table.groups.size;
-  const { groups: limit, forProducers } = roomIn(format);
+  const { groups: limit, forProducers, groupsPerQueue } = roomIn(format);
   const ofAll = (): string => {
     const queues = queueCountOf(table);
     if (queues < shareOfCause * used)
       return usualWarning(used, 'groups', limit, `Delete the groups that are no longer needed.${upgradeHint(format)}`);
-    const left = Math.max(0, Math.floor((limit - used) / 2));
+    const left = Math.max(0, Math.floor((limit - used) / groupsPerQueue));
     return `The cluster has ${queues} queues, and room for ${left} more with workers. ${remedyForQueues(format)}`;
   };
   const ofProducers = (): string =>

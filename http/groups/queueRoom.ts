@@ -29,6 +29,6 @@ export function noRoomForQueue({ node }: Pick<Edge, 'node'>, name: string): Http
   const reason =
     table.groups.size < room.groups && room.forProducers < room.groups
       ? `the cluster has ${queueCountOf(table)} queues, and keeps the rest of its room for queues whose worker starts first`
-      : `the cluster is full. It is made for ${room.groups / 2} queues with workers, or fewer beside workflows and consumer groups`;
+      : `the cluster is full. It is made for ${room.groups / room.groupsPerQueue} queues with workers, or fewer beside workflows and consumer groups${room.groupsPerQueue < 3 ? ', or with onDead' : ''}`;
   return refusal(reason, remedyForQueues(format));
 }

@@ -2,7 +2,7 @@
  * Formats metrics in the text exposition formats of Prometheus (0.0.4) and OpenMetrics (1.0). Pure.
  *
  * - Each family appears once, with all its samples directly after its HELP and TYPE lines.
- * - Label cardinality is bounded: the values are routes, status classes, configured peers, roles and up to 2,400 consumer groups.
+ * - Label cardinality is bounded: the values are routes, status classes, configured peers, roles and up to 3,600 consumer groups.
  */
 import type { Histogram } from '../../actors/facade.ts';
 

@@ -32,7 +32,7 @@ export const defaultSettings: GroupSettings = { leaseMs: 30_000, backoffMs: 1_00
 
 export const groupLimits = {
   /** Older log formats allow fewer (room.ts). */
-  groups: 2_400,
+  groups: 3_600,
   /** The most groups that may cover any one name. Every append updates each of them. */
   groupsOnStream: 16,
   minLeaseMs: 1_000,

@@ -58,6 +58,8 @@ export const formatOfChosenWaits = 9;
 
 /** A worker can say that it never began a job that it releases. */
 export const formatOfUnstartedJobs = 10;
+/** All leaders allow enough groups for the third one of each queue, which `onDead` takes. */
+export const formatOfThreeGroupsPerQueue = 10;
 
 // These depend on the newest format that a peer's release knows, whichever format the cluster has agreed on.
 

@@ -200,7 +200,7 @@ Groups('deleting a stream or a group ends its leases, even if the name is used a
   assert.is(world.write(toGroup({ kind: 'ack', group, receipt })), 'groupNotFound');
 });
 
-Groups('there are at most 2,400 groups, 256 before log format 9, and 16 for any one name', () => {
+Groups('there are at most 3,600 groups, 2,400 in log format 9 and 256 before, and 16 for any one name', () => {
   const world = new StreamWorld();
   world.format = 8;
   const put = (name: string, streams: string): string => world.write(putGroup(name, streams));
@@ -210,6 +210,9 @@ Groups('there are at most 2,400 groups, 256 before log format 9, and 16 for any 
   assert.equal([put('more', 'z'), put('g0', 'a/*')], ['tooManyGroups', 'done']);
   world.format = 9;
   for (let i = 256; i < 2_400; i++) assert.is(put(`g${i}`, `b/${i}`), 'done');
+  assert.is(put('more', 'z'), 'tooManyGroups');
+  world.format = 10;
+  for (let i = 2_400; i < 3_600; i++) assert.is(put(`g${i}`, `b/${i}`), 'done');
   assert.is(put('more', 'z'), 'tooManyGroups');
 });
 

@@ -8,6 +8,10 @@ export const reasons: readonly Reason[] = [
       'Those programs did not start. The tests of the package check that it has every file that an entry point loads.',
   },
   {
+    lines: ['Only 800 queues could have workers'],
+    reason: 'Only a refusal comes later. The tests of groups check that the older formats keep their limits.',
+  },
+  {
     lines: ['could miss one that had just died'],
     reason:
       'These calls could already fail with that code, and now do so only if no letter is committed for a whole timeout. A test checks that they still go on while the disks are full.',
