@@ -18,8 +18,12 @@ docs/guides/other-languages.md is the guide to this file.
 
 from __future__ import annotations
 
+import asyncio
+import atexit
 import collections
+import concurrent.futures
 import contextlib
+import functools
 import http.client
 import inspect
 import json
@@ -33,8 +37,8 @@ import threading
 import time
 import traceback
 import uuid
-from datetime import datetime
-from typing import Any, Callable, Iterable, Iterator, NamedTuple
+from datetime import datetime, timezone
+from typing import Any, Awaitable, Callable, Coroutine, Iterable, Iterator, NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
 
 logger = logging.getLogger("distributed_log")
@@ -52,6 +56,8 @@ CLAIM_SECONDS = 2
 TICK_SECONDS = 0.1
 # Nodes remember an idempotency key for ten minutes, and this file relies on half of that.
 KEY_SECONDS = 300
+# A connection is used again only within this time, so that no node or proxy has dropped it as idle.
+IDLE_SECONDS = 1
 
 
 # ------------------------------------------------------------------------------------------ errors
@@ -121,14 +127,16 @@ class Queue:
         if urls is None:
             urls = os.environ.get("DISTRIBUTED_LOG_URLS") or "http://127.0.0.1:8001"
         if isinstance(urls, str):
-            urls = urls.replace(",", " ").split()
-        token = token or os.environ.get("API_TOKEN")
-        self._nodes = _Nodes(urls, f"/v1/queues/{quote(name, safe='')}", token, timeout_ms / 1000)
+            urls = _trim(urls).replace(",", " ").split()
+        token = _parse_token(token or os.environ.get("API_TOKEN", ""))
+        path = f"/v1/queues/{quote(name, safe='')}"
+        self._nodes = _Nodes(_parse_urls(urls), path, token, timeout_ms / 1000)
 
     def add(self, value: Any, **options: Any) -> Added:
         """Adds a job, and returns once a majority of the nodes has it on disk.
 
         The options are id, unique, replace, after_ms, at, sequence, tenant, priority and headers.
+        Give the datetime `at` a time zone, or it counts as local time.
         """
         return self._add_alone(_new_job(value, options))
 
@@ -186,7 +194,10 @@ class Queue:
         Up to `concurrency` handlers run at once, each in a thread. A try fails after `handler_ms`.
         When the worker stops, its handlers get `grace_ms` to finish, and their jobs are then given
         back. `worker` is its name in the status of a job. The `settings` are those of the whole
-        queue, such as tries, backoff_ms and lease_ms.
+        queue, such as tries, backoff_ms, lease_ms and keep_finished.
+
+        If the handler is `async def` or returns an awaitable, that runs on the worker's own event
+        loop, and is cancelled when `job.aborted` is set.
 
         To serve several queues, call `work` in the main thread for one of them, and in other threads
         for the rest. A signal stops them all, and the call in the main thread returns last.
@@ -194,10 +205,17 @@ class Queue:
         An outage does not end a worker. If it cannot go on, for example because its token lacks a
         right, it raises a QueueError.
         """
-        if not callable(handler) or inspect.iscoroutinefunction(handler):
-            raise TypeError("the handler must be a plain function; it can call asyncio.run")
+        if not callable(handler):
+            raise TypeError("the handler must be a function that takes a job")
+        if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
+            raise TypeError("the handler must not use yield, because its code would never run")
         if concurrency < 1:
             raise ValueError(f"concurrency must be at least 1, not {concurrency}")
+        if _is_in_event_loop():
+            logger.warning(
+                "work() blocks the running event loop until the worker stops. Call it outside "
+                "that loop, or as: await asyncio.to_thread(queue.work, handler, stop=event)"
+            )
         name = worker or f"{socket.gethostname()}:{os.getpid()}"
         _Worker(self._nodes, name, handler, handler_ms / 1000, stop).run(
             settings, concurrency, grace_ms / 1000
@@ -228,8 +246,22 @@ def _new_job(value: Any, options: dict) -> dict:
     if "unique" not in job:
         job.setdefault("id", f"{time.time_ns():x}-{os.urandom(8).hex()}")
     if isinstance(job.get("at"), datetime):
-        job["at"] = job["at"].astimezone().isoformat(timespec="milliseconds")
+        job["at"] = _format_time(job["at"])
     return _copy_of({**job, "value": value})
+
+
+def _format_time(at: datetime) -> str:
+    if at.utcoffset() is None:
+        _warn_once(
+            "`at` has no time zone, so it counts as local time, even if it comes from utcnow(). "
+            "Use datetime.now(timezone.utc), or call astimezone() on a local time"
+        )
+    return at.astimezone(timezone.utc).isoformat(timespec="milliseconds")
+
+
+@functools.cache
+def _warn_once(message: str) -> None:
+    logger.warning(message)
 
 
 def _batches_of(jobs: list[dict]) -> Iterator[list[dict]]:
@@ -347,18 +379,42 @@ class _Worker:
         self.stop = stop or threading.Event()
         self.grace_is_over = threading.Event()
         self.error: Exception | None = None
+        self.loop = _EventLoop()
 
     def run(self, settings: dict, concurrency: int, grace: float) -> None:
         with _process.running(self):
             with _process.stopping_on_signals():
-                self._ask("PUT", "", settings)
+                self._declare(settings)
                 threads = [_start(self._run_jobs) for _ in range(concurrency)]
                 self._wait_for_stop()
             _join(threads, grace)
             self.grace_is_over.set()
             _join(threads, ATTEMPT_SECONDS)
+            self.loop.close()
         if self.error:
             raise self.error
+
+    def _declare(self, settings: dict) -> None:
+        before = self._ask("PUT", "", {}) if settings.get("keep_finished") else None
+        after = self._ask("PUT", "", settings)
+        if not before or not after:
+            return
+        old, new = before["keep_finished"], after["keep_finished"]
+        if any(new[limit] < old[limit] for limit in old) and self._has_finished_jobs():
+            logger.warning(
+                "keep_finished was lowered from %s to %s, but not for the jobs that have finished "
+                "already. To delete all finished jobs now, run: distributed-log jobs %s --clean",
+                old,
+                new,
+                after["queue"],
+            )
+
+    def _has_finished_jobs(self) -> bool:
+        try:
+            counts = self.nodes.call("GET", "", retry_for=0)["counts"]
+        except QueueError:  # A mere warning must not stop the worker.
+            return False
+        return counts["done"] + counts["cancelled"] > 0
 
     def _wait_for_stop(self) -> None:
         # The main thread gets a second to start its own worker.
@@ -442,7 +498,13 @@ class _Try:
 
     def _call_handler(self) -> None:
         try:
-            self.result = self.worker.handler(self.job)
+            returned = self.worker.handler(self.job)
+            if isinstance(returned, concurrent.futures.Future):
+                returned = returned.result()
+            if inspect.isawaitable(returned):
+                self.result = self.worker.loop.run(_await_result(returned), self.job.aborted)
+            else:
+                self.result = _copy_result(returned)
         except BaseException as error:  # Even sys.exit() only fails the job.
             self.error = error
         self.has_ended.set()
@@ -517,23 +579,14 @@ class _Try:
                 raise
 
     def _complete(self) -> None:
-        """If the result can never be stored, another try would only repeat the job's effects."""
         try:
-            result = _copy_of(self.result)
-        except Exception as error:
-            return self._give_up(error)
-        try:
-            self._send("/complete", {"result": result})
+            self._send("/complete", {"result": self.result})
         except RecursionError as error:  # The request is one level deeper than the result.
-            self._give_up(error)
+            self._fail(_unstorable(error))
         except QueueError as error:
             if error.code not in ("BODY_TOO_LARGE", "MESSAGE_TOO_LARGE", "STREAM_FULL"):
                 raise
-            self._give_up(error)
-
-    def _give_up(self, cause: Exception) -> None:
-        reason = f"the handler has run, but its result cannot be stored: {cause}"
-        self._fail(PermanentFailure(f"{reason}. Make it return plain data of under 4 MiB, or None"))
+            self._fail(_unstorable(error))
 
     def _fail(self, error: BaseException) -> None:
         details = _details_of(error)
@@ -547,6 +600,15 @@ class _Try:
                 stack = "".join(traceback.TracebackException.from_exception(error).format())
             logger.error("the job %s has failed:\n%s", self.job.id, stack.rstrip())
         self._send("/fail", failure)
+        if isinstance(error, RetryLater) and not error.hold and self._is_dead():
+            logger.error("the job %s is dead, because RetryLater has used its last try", self.job.id)
+
+    def _is_dead(self) -> bool:
+        try:
+            job = self.worker.nodes.call("GET", "/job", query={"id": self.job.id}, retry_for=0)
+        except QueueError:
+            return False
+        return job["state"] == "dead"
 
     def _abort(self, patience: float) -> None:
         """Asks the handler to end, and waits for that. Python cannot end a thread by force."""
@@ -567,6 +629,24 @@ class _Try:
         return self.worker.nodes.call(
             "POST", route, body, key=key, attempt=attempt, retry_for=retry_for
         )
+
+
+def _copy_result(returned: Any) -> Any:
+    """Copies it at once, because other handlers may go on to change the same object."""
+    if inspect.isgenerator(returned) or inspect.isasyncgen(returned):
+        raise PermanentFailure(
+            "the handler has returned a generator, whose code has not run. Make it return a list"
+        )
+    try:
+        return _copy_of(returned)
+    except Exception as error:
+        raise _unstorable(error) from None
+
+
+def _unstorable(cause: Exception) -> PermanentFailure:
+    """If the result can never be stored, another try would only repeat the job's effects."""
+    reason = f"the handler has run, but its result cannot be stored: {cause}"
+    return PermanentFailure(f"{reason}. Make it return plain data of under 4 MiB, or None")
 
 
 def _details_of(error: BaseException) -> dict:
@@ -606,6 +686,73 @@ def _wait_until(is_reached: Callable[[], bool], seconds: float = math.inf) -> bo
     return is_reached()
 
 
+# -------------------------------------------------------------------------------------- coroutines
+
+
+class _EventLoop:
+    """Runs all coroutines of a worker, so that they can share locks and connection pools.
+
+    It starts with the first of them, in a thread of its own.
+    """
+
+    def __init__(self) -> None:
+        self.lock = threading.Lock()
+        self.thread: threading.Thread | None = None
+
+    def run(self, coroutine: Coroutine, aborted: threading.Event) -> Any:
+        """Runs it with a copy of this thread's context variables, and waits for its outcome."""
+        with self.lock:
+            if not self.thread:
+                self.loop = asyncio.new_event_loop()
+                self.closing = self.loop.create_future()
+                self.thread = _start(self._serve)
+        ended = asyncio.run_coroutine_threadsafe(_run_task(coroutine, aborted), self.loop)
+        return ended.result().result()
+
+    def close(self) -> None:
+        """The tasks that handlers have left behind are cancelled, and get a second to clean up."""
+        if self.thread:
+            self.loop.call_soon_threadsafe(self.closing.set_result, None)
+            _join([self.thread], 1)
+
+    def _serve(self) -> None:
+        while not self.closing.done():
+            with contextlib.suppress(BaseException):  # A task's sys.exit() interrupts the loop.
+                self.loop.run_until_complete(self.closing)
+        with contextlib.closing(self.loop):
+            if tasks := asyncio.all_tasks(self.loop):
+                for task in tasks:
+                    task.cancel()
+                self.loop.run_until_complete(asyncio.wait(tasks))
+            self.loop.run_until_complete(self.loop.shutdown_asyncgens())
+
+
+async def _run_task(coroutine: Coroutine, aborted: threading.Event) -> asyncio.Task:
+    """Returns the task once it has ended. Its `finally` blocks may go on after a cancellation."""
+    task = asyncio.create_task(coroutine)
+    while not task.done() and not aborted.is_set():
+        await asyncio.wait([task], timeout=TICK_SECONDS)
+    if task.cancel():
+        await asyncio.wait([task])
+    return task
+
+
+async def _await_result(returned: Awaitable) -> Any:
+    """A coroutine can return another awaitable, as it does behind some decorators."""
+    while inspect.isawaitable(returned):
+        returned = await returned
+        if isinstance(returned, concurrent.futures.Future):
+            returned = asyncio.wrap_future(returned)
+    return _copy_result(returned)
+
+
+def _is_in_event_loop() -> bool:
+    try:
+        return asyncio.get_running_loop().is_running()
+    except RuntimeError:
+        return False
+
+
 # ------------------------------------------------------------------------------- signals and forks
 
 
@@ -616,7 +763,6 @@ class _Process:
 
     def __init__(self) -> None:
         self.workers: set[_Worker] = set()
-        self.connections: set[http.client.HTTPConnection] = set()
         # What the signals did before a worker took them over.
         self.earlier_handlers: dict[int, Any] = {}
         self.is_signalled = False
@@ -675,10 +821,7 @@ class _Process:
         self.workers.clear()
         self.is_signalled = False
         # A claim that stayed open here could get a job after the parent has gone.
-        while self.connections:
-            if inherited := self.connections.pop().sock:
-                with contextlib.suppress(OSError):
-                    os.close(inherited.detach())
+        _connections.drop_inherited()
 
 
 def _is_main_thread() -> bool:
@@ -700,16 +843,15 @@ if hasattr(os, "register_at_fork"):  # Windows cannot fork.
 class _Nodes:
     """Sends each call to one node, and moves to another if that one fails or says that it is sick."""
 
-    def __init__(self, urls: Iterable[str], path: str, token: str | None, timeout: float):
+    def __init__(self, urls: list[str], path: str, token: str, timeout: float):
         # When each node was last left. Calls go to the one for which that is longest ago.
-        self.left_at = {url.rstrip("/"): -math.inf for url in urls}
-        if not self.left_at or not all(map(_is_address, self.left_at)):
-            raise ValueError(f"urls must be addresses such as http://127.0.0.1:8001, not {urls!r}")
+        self.left_at = {url: -math.inf for url in urls}
         self.path = path
+        self.token = token
         self.timeout = timeout
         self.headers = {"Content-Type": "application/json"}
         if token:
-            self.headers["Authorization"] = f"Bearer {token.strip()}"
+            self.headers["Authorization"] = f"Bearer {token}"
 
     def write(self, route: str, body: dict) -> Any:
         """All attempts have the same key, so the write is made only once, whichever nodes get it."""
@@ -762,13 +904,9 @@ class _Nodes:
     def _send(
         self, url: str, method: str, target: str, data: bytes | None, headers: dict, timeout: float
     ) -> Any:
-        scheme, host, prefix, *_ = urlsplit(url)
-        connect = http.client.HTTPSConnection if scheme == "https" else http.client.HTTPConnection
-        connection = connect(host, timeout=timeout)
-        _process.connections.add(connection)
         try:
-            with contextlib.closing(connection):
-                connection.request(method, prefix + target, data, headers)
+            with _connections.borrow(url, timeout) as connection:
+                connection.request(method, urlsplit(url).path + target, data, headers)
                 response = connection.getresponse()
                 text = response.read()
             if sickness := response.getheader("Node-Sick"):
@@ -778,9 +916,7 @@ class _Nodes:
                 return None if response.status == 204 else _decode(text.decode(errors="replace"))
         except (OSError, http.client.HTTPException, ValueError) as error:
             raise Unavailable("NO_ANSWER", f"{type(error).__name__}: {error}") from error
-        finally:
-            _process.connections.discard(connection)
-        raise _error_of(response.status, text)
+        raise _error_of(response.status, text, self.token)
 
     def _leave(self, url: str, reason: str, at: float) -> None:
         if at > self.left_at[url] + 10:  # An outage is reported only once.
@@ -788,16 +924,141 @@ class _Nodes:
         self.left_at[url] = max(self.left_at[url], at)
 
 
-def _is_address(url: str) -> bool:
-    parts = urlsplit(url)
-    return parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
-
-
-def _error_of(status: int, text: bytes) -> QueueError:
+def _error_of(status: int, text: bytes, token: str) -> QueueError:
     kind = Unavailable if status >= 500 or status in (408, 429) else QueueError
     try:
         answer = json.loads(text)
         return kind(answer["code"], f"{answer.get('detail', answer['error'])}. {answer['hint']}")
     except (ValueError, LookupError, TypeError):  # A proxy has answered.
         code = "BODY_TOO_LARGE" if status == 413 else f"HTTP_{status}"
+        if token:  # Some error pages quote the request.
+            text = text.replace(token.encode("latin-1"), b"[token]")
         return kind(code, text[:200].decode(errors="replace"))
+
+
+# ------------------------------------------------------------------------------------- connections
+
+
+class _Connections:
+    """The connections of this process. Calls that follow each other closely share one."""
+
+    def __init__(self) -> None:
+        self.open: set[http.client.HTTPConnection] = set()
+        # For each process id and URL, the unused connections and since when they have been so.
+        # The id matters because some servers, such as uWSGI, can fork without telling Python.
+        self.idle: dict[tuple[int, str], collections.deque] = {}
+
+    @contextlib.contextmanager
+    def borrow(self, url: str, timeout: float) -> Iterator[http.client.HTTPConnection]:
+        idle = self.idle.setdefault((os.getpid(), url), collections.deque())
+        connection = self._take_recent(idle) or self._create(url)
+        try:
+            connection.timeout = timeout
+            if connection.sock:
+                connection.sock.settimeout(timeout)
+            yield connection
+        except BaseException as error:
+            self._close(connection)
+            if hasattr(error, "verify_code"):  # The trusted authorities may have been updated.
+                _load_tls_context.cache_clear()
+            raise
+        if connection.sock:
+            idle.append((connection, time.time()))
+        else:  # The response has ended it.
+            self._close(connection)
+
+    def close_idle(self) -> None:
+        for idle in list(self.idle.values()):
+            while connection := self._take_recent(idle):
+                self._close(connection)
+
+    def drop_inherited(self) -> None:
+        """Closes a forked child's copies. It takes no lock, since a parent's thread may have held it."""
+        self.idle.clear()
+        while self.open:
+            if sock := self.open.pop().sock:
+                with contextlib.suppress(OSError):
+                    os.close(sock.detach())
+
+    def _take_recent(self, idle: collections.deque) -> http.client.HTTPConnection | None:
+        with contextlib.suppress(IndexError):
+            while True:
+                connection, since = idle.popleft()
+                if 0 <= time.time() - since < IDLE_SECONDS:
+                    return connection
+                self._close(connection)
+        return None
+
+    def _create(self, url: str) -> http.client.HTTPConnection:
+        scheme, host, *_ = urlsplit(url)
+        if scheme == "https":
+            connection = http.client.HTTPSConnection(host, context=_tls_context())
+        else:
+            connection = http.client.HTTPConnection(host)
+        self.open.add(connection)
+        return connection
+
+    def _close(self, connection: http.client.HTTPConnection) -> None:
+        connection.close()
+        self.open.discard(connection)
+
+
+_connections = _Connections()
+atexit.register(_connections.close_idle)
+
+
+def _tls_context() -> Any:
+    """Reading the certificate authorities is slow, so it is repeated only if their source changes."""
+    import ssl  # Some builds of Python lack it.
+
+    paths = os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")
+    # PEP 476 lets a program replace this function.
+    return _load_tls_context(ssl._create_default_https_context, paths)
+
+
+@functools.lru_cache(maxsize=1)
+def _load_tls_context(create: Callable[[], Any], _paths: tuple) -> Any:
+    return create()
+
+
+# ---------------------------------------------------------------------------- tokens and addresses
+
+
+def _trim(text: str) -> str:
+    """Removes what a file adds: line ends, and a byte order mark, also one misread as Latin-1."""
+    return re.sub(r"^\s*(\ufeff|\xef\xbb\xbf)", "", text).strip()
+
+
+def _parse_token(text: str) -> str:
+    token = _trim(text)
+    if re.search(r"[^\t -~\x80-\xff]", token):
+        raise ValueError(
+            "the token has several lines, or a character that HTTP cannot send. Check token= or "
+            "API_TOKEN. If it comes from a file, save that as UTF-8, with nothing but the token"
+        )
+    return token
+
+
+def _parse_urls(texts: Iterable[str]) -> list[str]:
+    """The errors quote no address, because one may hold a password, or be a misplaced token."""
+    urls = [_parse_url(text) for text in texts]
+    if not urls or None in urls:
+        fault = f"address {urls.index(None) + 1} is not" if urls else "there are none"
+        raise ValueError(
+            "urls must be addresses such as http://127.0.0.1:8001, without a space, a user name or "
+            f"a password, but {fault}. Check urls or DISTRIBUTED_LOG_URLS"
+        )
+    return urls
+
+
+def _parse_url(text: str) -> str | None:
+    """Returns the address without its query, or None if no call could be sent to it."""
+    try:
+        url = urlsplit(_trim(text))
+        has_host = url.hostname and url.hostname.encode("idna") and url.port != 0
+    except ValueError:
+        return None
+    is_sendable = not re.search(r"[\0- \x7f@]", url.netloc) and not re.search(r"[^!-~]", url.path)
+    if url.scheme in ("http", "https") and has_host and is_sendable:
+        return f"{url.scheme}://{url.netloc}{url.path.rstrip('/')}"
+    return None

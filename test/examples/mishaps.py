@@ -1,6 +1,5 @@
 """Workers for pythonMishaps.soak.test.ts. The argument names a scenario, which fails if a result is wrong."""
 import contextlib
-import logging
 import multiprocessing
 import os
 import signal
@@ -9,47 +8,10 @@ import sys
 import threading
 import time
 
-from distributed_log import Queue, QueueError, Unavailable
+from distributed_log import Queue, Unavailable
+from scenario import error_of, logged, outcomes_of, queue, until, until_logged
 
-queue = Queue(sys.argv[1])
 fork = multiprocessing.get_context("fork")
-logged = []
-logging.getLogger("distributed_log").addFilter(lambda record: logged.append(record.getMessage()) or True)
-
-
-def until(is_reached):
-    while not is_reached():
-        time.sleep(0.05)
-
-
-def until_logged(text):
-    until(lambda: any(text in line for line in logged))
-
-
-def error_of(call, *args):
-    try:
-        call(*args)
-    except (QueueError, ValueError) as error:
-        return str(error)
-    raise AssertionError("the call has succeeded")
-
-
-def outcomes_of(ids, handler, **options):
-    """Works in the main thread until the jobs have ended, and returns their results or errors."""
-    stop = threading.Event()
-    outcomes = []
-
-    def collect():
-        for id in ids:
-            try:
-                outcomes.append(queue.result(id))
-            except QueueError as error:
-                outcomes.append(str(error))
-        stop.set()
-
-    threading.Thread(target=collect, daemon=True).start()
-    queue.work(handler, stop=stop, tries=1, **options)
-    return outcomes
 
 
 def sockets():

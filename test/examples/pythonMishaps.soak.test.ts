@@ -1,25 +1,14 @@
 /** examples/python/distributed_log.py with forks, threads, timeouts, crashes and odd JSON. The scenarios are in mishaps.py. */
 
-import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { QueueCalls } from '../http/queues/queueCalls.ts';
 import { needs } from '../support/needs.ts';
+import { runPython } from '../support/python.ts';
 import { longTimeouts, type RealCluster, until, withRunningCluster } from '../support/realCluster.ts';
-import { everyChild } from '../support/realNode.ts';
 
-const cwd = fileURLToPath(new URL('../../../', import.meta.url));
-
-/** A scenario uses the queue that has its name. */
-async function play(cluster: RealCluster, scenario: string): Promise<void> {
-  const env = { ...process.env, PYTHONPATH: 'examples/python', DISTRIBUTED_LOG_URLS: cluster.node(1).url };
-  const options = { cwd, env, timeout: 60_000, killSignal: 'SIGKILL' } as const;
-  const program = promisify(execFile)('python3', ['-SB', 'test/examples/mishaps.py', scenario], options);
-  everyChild.add(program.child);
-  await program;
-}
+const play = (cluster: RealCluster, scenario: string): Promise<unknown> =>
+  runPython(['test/examples/mishaps.py', scenario], { DISTRIBUTED_LOG_URLS: cluster.node(1).url });
 
 async function readDeepValue(cluster: RealCluster): Promise<void> {
   const queue = new QueueCalls(cluster.node(1), 'unreadable');

@@ -186,6 +186,11 @@ export const reasons: readonly Reason[] = [
       'It is a new method, which no program calls. Only a type that implements all of `Queue` notices, as the line says.',
   },
   {
+    lines: ['The Python file [runs', 'The Python file ignores a byte order mark'],
+    reason:
+      'Programs have their own copy of the file. Its tests check that plain handlers, local times, and every token that could be sent still work.',
+  },
+  {
     lines: ['One file for Python'],
     reason: 'It is a new example, which no program imports.',
   },

@@ -90,12 +90,9 @@ export const guarantees = {
 
   longNumbers: {
     jobs: () => [{ ...job('long'), json: `{"id":${digits}}` }],
-    async check({ user }, queue) {
-      const claimed = await user.node.call('POST', `/v1/queues/${queue}/claim`, { worker: 'python' });
-      assert.match(`${claimed}`, `{"id":${digits}}`);
-      const { receipt } = JSON.parse(`${claimed}`);
-      await user.node.call('POST', `/v1/queues/${queue}/complete`, `{"receipt":"${receipt}","result":[${digits}]}`);
-      assert.match(`${await user.node.call('GET', `/v1/queues/${queue}/jobs`)}`, `[${digits}]`);
+    async check(site, queue) {
+      await site.echo(queue);
+      assert.match(`${await site.user.node.call('GET', `/v1/queues/${queue}/jobs`)}`, `"result":{"id":${digits}}`);
     },
   },
 

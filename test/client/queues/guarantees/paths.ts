@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { type JobOptions, PermanentFailure, type Queue, type Session } from '../../../../client/node.ts';
 import { untilTrue } from '../../../support/waiting.ts';
+import { type Handlers, PythonSite } from './pythonSite.ts';
 import { Site } from './site.ts';
 
 export interface NewJob {
@@ -89,6 +90,20 @@ const flagsOf = (options: NewJob['options']): string[] =>
     value === true ? `--${option}` : [`--${option}`, typeof value === 'string' ? value : JSON.stringify(value)],
   );
 
+/** Python adds the jobs, and also runs them. */
+const python =
+  (call: 'add' | 'add_all', handlers: Handlers): Path =>
+  async (_, name, jobs) => {
+    const site = await PythonSite.openWith(handlers);
+    try {
+      await site.add(name, call, jobs.map(bodyOf));
+      return site;
+    } catch (error) {
+      await site.close();
+      throw error;
+    }
+  };
+
 export const paths = {
   'add with one handle': library([add], 'one'),
   'add with many handles': library([add], 'many'),
@@ -156,6 +171,8 @@ export const paths = {
   'the command': oneByOne(({ user }, name, { value, options }) =>
     user.succeeds(['jobs', name, '--add', JSON.stringify(value), ...flagsOf(options)]),
   ),
+  'Python with add and plain handlers': python('add', 'plain'),
+  'Python with add_all and coroutines': python('add_all', 'coroutines'),
 } satisfies Record<string, Path>;
 
 export type PathName = keyof typeof paths;

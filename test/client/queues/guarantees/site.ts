@@ -12,14 +12,14 @@ import { LocalNode } from '../../../command/localNode.ts';
 import { User } from '../../../command/user.ts';
 import { untilTrue } from '../../../support/waiting.ts';
 
-type WorkOptions = QueueWorkerOptions & Pick<QueueOptions<unknown, unknown>, 'keepFinished'>;
+export type WorkOptions = QueueWorkerOptions & Pick<QueueOptions<unknown, unknown>, 'keepFinished'>;
 
 export class Site {
   readonly user: User;
   readonly log: Log<string>;
-  readonly #workers: Consumer[] = [];
+  protected readonly workers: Pick<Consumer, 'stop'>[] = [];
 
-  private constructor(node: LocalNode) {
+  protected constructor(node: LocalNode) {
     this.user = new User(node);
     this.log = connect(this.user.urls, { notice: () => {} });
   }
@@ -28,10 +28,17 @@ export class Site {
   }
 
   work(name: string, handle: JobHandler<unknown, unknown>, { keepFinished, ...options }: WorkOptions = {}): void {
-    this.#workers.push(this.log.queue(name, { keepFinished }).work(handle, { backoffMs: 0, ...options }));
+    this.workers.push(this.log.queue(name, { keepFinished }).work(handle, { backoffMs: 0, ...options }));
+  }
+  /** Completes one job with its own value. The library would round long numbers, so this worker passes the JSON on as text. */
+  async echo(name: string): Promise<void> {
+    const claimed = `${await this.user.node.call('POST', `/v1/queues/${name}/claim`, {})}`;
+    const [, value] = /"value":({.*?})/.exec(claimed) ?? [];
+    const { receipt } = JSON.parse(claimed);
+    await this.user.node.call('POST', `/v1/queues/${name}/complete`, `{"receipt":"${receipt}","result":${value}}`);
   }
   async stopWorkers(): Promise<void> {
-    await Promise.all(this.#workers.splice(0).map((worker) => worker.stop()));
+    await Promise.all(this.workers.splice(0).map((worker) => worker.stop()));
   }
 
   /** Waits until no job is due or running, and all but `retrying` have finished. */

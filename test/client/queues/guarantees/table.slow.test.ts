@@ -3,6 +3,7 @@
  * guarantee does not apply. A new path or guarantee does not compile until its cells are filled in.
  */
 import { suite } from 'uvu';
+import { needs } from '../../../support/needs.ts';
 import { isSoak } from '../../../support/seeds.ts';
 import { type GuaranteeName, guarantees } from './guarantees.ts';
 import { type PathName, paths } from './paths.ts';
@@ -21,6 +22,10 @@ const all = {
   callbacks: holds,
 } as const;
 const ofLibrary = { ...all, longNumbers: { notApplicable: 'A JavaScript number has at most 17 digits.' } };
+const ofPython = {
+  ...all,
+  callbacks: { notApplicable: "They are options of the library's `work`, and the Python file has none." },
+};
 
 const table: Record<PathName, Record<GuaranteeName, Cell>> = {
   'add with one handle': ofLibrary,
@@ -50,15 +55,21 @@ const table: Record<PathName, Record<GuaranteeName, Cell>> = {
     uniqueKeys: { notApplicable: 'It takes no unique key.' },
   },
   'the command': { ...all, longNumbers: { notApplicable: 'It refuses such a number, and asks for a string.' } },
+  'Python with add and plain handlers': ofPython,
+  'Python with add_all and coroutines': ofPython,
 };
 
-const mixedPaths: readonly PathName[] = [
+const fullPaths: readonly PathName[] = [
   'add, addAll and prepare in turn',
   'add and addAll with an asynchronous schema',
+  'Python with add_all and coroutines',
 ];
-/** The soak runs every cell. CI runs one guarantee on every path, and every guarantee on the two paths that mix the library's calls. */
+/** The soak runs every cell. CI runs one guarantee on every path, and every guarantee on the two paths that mix the library's calls and on one of Python. */
 const isRun = (path: string, guarantee: string): boolean =>
-  isSoak || guarantee === 'exactValues' || mixedPaths.includes(path as PathName);
+  isSoak || guarantee === 'exactValues' || fullPaths.includes(path as PathName);
+
+const hasPython = needs('python3');
+const canRun = (path: string): boolean => hasPython || !path.startsWith('Python');
 
 const Table = suite('the guarantees of a queue');
 const shared = await Site.open();
@@ -66,11 +77,11 @@ let queues = 0;
 
 for (const [path, row] of Object.entries(table))
   for (const [guarantee, cell] of Object.entries(row))
-    if (cell === holds && isRun(path, guarantee))
+    if (cell === holds && isRun(path, guarantee) && canRun(path))
       Table(`${guarantee} holds for ${path}`, async () => {
         const { jobs, check } = guarantees[guarantee as GuaranteeName];
         const name = `q${++queues}`;
-        // A restore brings the jobs to another cluster.
+        // A restore or Python brings the jobs to another cluster.
         const other: unknown = await paths[path as PathName](shared, name, jobs());
         const site = other instanceof Site ? other : shared;
         await check(site, name).finally(() => (site === shared ? site.stopWorkers() : site.close()));
