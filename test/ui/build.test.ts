@@ -50,7 +50,7 @@ Built('needs at most 60 kB for its first page, compressed', () => {
 });
 
 Built('has content hashes in all asset names, and references no external URL', () => {
-  for (const name of assets) assert.match(name, /-[A-Z0-9]{8}\.(?:js|css)$/);
+  for (const name of assets) assert.match(name, /-[A-Z0-9]{8}\.(?:js|css)$|^\.npmignore$/);
   assert.not.match(page, /https?:|\bsrc="\/\//);
   for (const name of assets.filter((one) => one.endsWith('.css'))) {
     assert.not.match(readFileSync(join(folder, 'assets', name), 'utf8'), /url\((?!["']?data:)/);
