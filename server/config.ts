@@ -86,7 +86,10 @@ export interface Config {
   readonly keepAliveMs: number;
   readonly longPollMs: number;
   readonly allowedOrigins: readonly string[];
-  /** The host names that the node responds to, in lower case. Without any, it checks names only on loopback. */
+  /**
+   * The host names that the node responds to, in lower case. One with a leading dot covers a domain and its subdomains. Without
+   * any, the node checks names only on loopback.
+   */
   readonly allowedHosts?: readonly string[];
   /** The public HTTP URLs of the nodes, as far as they are configured. */
   readonly nodeUrls: ReadonlyMap<number, string>;

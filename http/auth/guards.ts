@@ -21,6 +21,7 @@ import { type Access, isWrite } from './access.ts';
 export interface GuardOptions {
   readonly access: Access;
   readonly allowedOrigins: readonly string[];
+  /** An entry with a leading dot covers that domain and its subdomains. */
   readonly allowedHosts?: readonly string[] | undefined;
   readonly maxUrlBytes: number;
   readonly maxHeaderCount: number;
@@ -58,7 +59,8 @@ const hasPath = (url: string): boolean => URL.canParse(url) && new URL(url).path
 export function createGuard(options: GuardOptions): Guard {
   const origins = new Set(options.allowedOrigins.map((origin) => origin.toLowerCase()));
   const { allowedHosts = [] } = options;
-  const names = new Set(['localhost', ...allowedHosts, ...[...origins].map((origin) => hostName(hostOf(origin)))]);
+  const names = new Set([...allowedHosts, ...[...origins].map((origin) => hostName(hostOf(origin)))]);
+  const domains = ['.localhost', ...allowedHosts.filter((name) => name.startsWith('.'))];
   const checksHost = (req: IncomingMessage): boolean => allowedHosts.length > 0 || isLoopback(req.socket.localAddress);
   /** A cache of the hosts that passed the check. There are rarely more than two. */
   const known = new Set<string>();
@@ -66,7 +68,7 @@ export function createGuard(options: GuardOptions): Guard {
   const isOurs = (host: string): boolean => {
     if (known.has(host)) return true;
     const name = hostName(host.toLowerCase());
-    if (isIP(name) === 0 && !names.has(name) && !name.endsWith('.localhost')) return false;
+    if (isIP(name) === 0 && !names.has(name) && !domains.some((domain) => `.${name}`.endsWith(domain))) return false;
     if (known.size < 64) known.add(host);
     return true;
   };

@@ -8,7 +8,6 @@ import { type ArchiveLocation, parseArchiveUrl } from '../../storage/archive/loc
 import { messageOf } from '../messageOf.ts';
 import {
   flag,
-  hostsAccepted,
   type IntegerName,
   integers,
   nodeUrlsAccepted,
@@ -62,8 +61,19 @@ function isOrigin(text: string): boolean {
   return url !== undefined && /^https?:$/.test(url.protocol) && url.origin === text;
 }
 
-/** Container names may have underscores, although DNS names should not. */
-const isHostName = (text: string): boolean => /^[\w-]+(?:\.[\w-]+)*\.?$/.test(text);
+/** Splits a list of hosts as web frameworks write it: at commas, semicolons or spaces, and perhaps as a JSON array. */
+const splitHosts = (text: string): readonly string[] => text.match(/[^\s,;"'[\]]+/g) ?? [];
+
+/** Removes a scheme, a port and a path, and writes `*.example.com` as `.example.com`. */
+const normalizeHost = (entry: string): string =>
+  entry
+    .toLowerCase()
+    .replace(/^\w+:\/\//, '')
+    .replace(/[:/].*/, '')
+    .replace(/^\*\./, '.');
+
+/** A name, or a domain with a leading dot. Container names may have underscores, although DNS names should not. */
+const isHostPattern = (text: string): boolean => /^\.?[\w-]+(?:\.[\w-]+)*\.?$/.test(text);
 
 /** An origin, optionally followed by the path prefix of a proxy, without a trailing slash. */
 const isNodeUrl = (text: string): boolean => isOrigin(text.replace(/(?<!\/)(\/[\w.~-]+)+$/, ''));
@@ -200,14 +210,17 @@ export class Reader {
     return given;
   }
 
-  /** A list always includes the name that the node listens on, because the health check calls it by that name (health.ts). */
+  /**
+   * Django and other frameworks read this variable too, so it may have been set for another program, and no value is an error. An
+   * entry that is no name matches nothing. A list with `*` counts as unset, so that loopback keeps its protection.
+   *
+   * A list always includes the name that the node listens on, because the health check calls it by that name (health.ts).
+   */
   allowedHosts(ownHost: string): readonly string[] {
-    const text = this.text('ALLOWED_HOSTS');
-    if (text === undefined) return [];
-    const names = text.split(',').map((name) => name.trim());
-    const given = names.filter((name) => name !== '');
-    if (given.length === 0 || !given.every(isHostName)) this.fault('ALLOWED_HOSTS', hostsAccepted);
-    return [...given, ownHost].map((name) => name.toLowerCase());
+    const entries = splitHosts(this.text('ALLOWED_HOSTS') ?? '');
+    if (entries.length === 0 || entries.includes('*')) return [];
+    const names = entries.map(normalizeHost).filter(isHostPattern);
+    return [...names, ownHost.toLowerCase()];
   }
 
   nodeUrls(): ReadonlyMap<number, string> {

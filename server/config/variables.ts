@@ -57,7 +57,6 @@ export const peersAccepted = `id@host:port,… : an odd number of voters from 1 
 export const secretAccepted = `at least ${secretLengthMin} printable characters, no spaces; during rotation, two secrets separated by a space or newline`;
 export const tokenAccepted = `1 to ${tokenLengthMax} printable characters, no spaces`;
 export const originsAccepted = 'https://name or http://name:port, …';
-export const hostsAccepted = 'name, … ; without a scheme, a port or a wildcard';
 export const nodeUrlsAccepted = 'id@https://name or id@http://name:port/prefix, … ; each id once';
 export const tlsUses: readonly PeerTls[] = ['off', 'preferred', 'required'];
 export const tokenUses: readonly TokenFor[] = ['writes', 'all'];
@@ -244,7 +243,7 @@ export const variables: readonly Variable[] = [
   },
   {
     name: 'ALLOWED_HOSTS',
-    accepted: hostsAccepted,
+    accepted: 'name or .domain, … ; a list with `*` counts as unset',
     byDefault: 'any name, except on loopback',
     meaning:
       'the only [host names](security.md#host-names) that the node answers to, besides IP addresses and `localhost`',

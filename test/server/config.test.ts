@@ -152,8 +152,20 @@ Reading('accepts plain names in ALLOWED_HOSTS, and adds the one that the health 
   const { allowedHosts } = configOf({ ALLOWED_HOSTS: 'Log.Example, app_node1_1,', HOST: 'localhost' });
   assert.equal(allowedHosts, ['log.example', 'app_node1_1', 'localhost']);
   assert.equal(configOf({ ALLOWED_HOSTS: ' ' }).allowedHosts, []);
-  for (const wrong of ['*', '*.example', 'node1:8080', 'https://log.example', 'a b', ','])
-    assert.equal(faulty({ ALLOWED_HOSTS: wrong }), ['ALLOWED_HOSTS'], wrong);
+});
+
+Reading('accepts an ALLOWED_HOSTS that was set for another program', () => {
+  const hostsIn = (list: string) => configOf({ ALLOWED_HOSTS: list, HOST: 'own' }).allowedHosts;
+  for (const list of ['*', 'app.example,*', '["*"]', ',', '[]']) assert.equal(hostsIn(list), [], list);
+  for (const list of [
+    'app,.example.com,[::1]',
+    'app .example.com [::1]',
+    '["app", "*.example.com"]',
+    'https://app/;.example.com:8000',
+  ])
+    assert.equal(hostsIn(list), ['app', '.example.com', 'own'], list);
+  // These allow no name, but the node still checks names on every address.
+  for (const list of ['.', '*.', '*:8000', 'app-*.example.com', '^.*$']) assert.equal(hostsIn(list), ['own'], list);
 });
 
 Reading('accepts NODE_URLS with plain URLs, each id once', () => {

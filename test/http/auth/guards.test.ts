@@ -120,7 +120,7 @@ Origins('are checked by host name only on loopback, and any name is accepted els
   assert.ok(from('::ffff:127.0.0.1') instanceof HttpError);
 });
 Origins('are checked by host name on every address if hosts are listed, for WebSockets too', async () => {
-  const allowed = { allowedOrigins: ['https://app.example'], allowedHosts: ['node1'] };
+  const allowed = { allowedOrigins: ['https://app.example'], allowedHosts: ['node1', '.log.example'] };
   const guard = createGuard({ access: new Access({}), ...allowed, maxUrlBytes: 100, maxHeaderCount: 10 });
   const codeFor = (host: string): string | undefined =>
     guard(
@@ -129,7 +129,8 @@ Origins('are checked by host name on every address if hosts are listed, for WebS
     )?.code;
   for (const host of ['node1', 'NODE1:8080', '10.0.0.5:8080', '[::1]', 'localhost:8001', 'app.example'])
     assert.is(codeFor(host), undefined, host);
-  for (const host of ['evil.example', 'node1.evil.example', 'evil.node1'])
+  for (const host of ['log.example', 'a.b.Log.example:8080']) assert.is(codeFor(host), undefined, host);
+  for (const host of ['evil.example', 'node1.evil.example', 'evil.node1', 'blog.example', 'log.example.evil.example'])
     assert.is(codeFor(host), 'FOREIGN_HOST', host);
 
   await inWorld(async ({ port }) => {

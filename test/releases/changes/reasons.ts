@@ -12,6 +12,10 @@ export const reasons: readonly Reason[] = [
     reason: 'Only a refusal comes later. The tests of groups check that the older formats keep their limits.',
   },
   {
+    lines: ['was set for another program, such as Django'],
+    reason: 'Those nodes did not start. The tests of the guards check that a plain name still covers no subdomain.',
+  },
+  {
     lines: ['could miss one that had just died'],
     reason:
       'These calls could already fail with that code, and now do so only if no letter is committed for a whole timeout. A test checks that they still go on while the disks are full.',
