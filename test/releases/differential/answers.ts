@@ -5,7 +5,6 @@
  * times, which depend on a node's own background tasks. They are numbered in the order of their appearance, so their identity
  * still counts.
  */
-import { wordingOf } from '../../../actors/database/schema/jobWording.ts';
 import type { Answer } from './node.ts';
 
 const detailPattern = /,"detail":("(?:[^"\\]|\\.)*")/g;
@@ -35,17 +34,9 @@ const measuredPaths = /^\/(?:health|lamport_time|cluster\/space|incidents|metric
 /** These change with every release. differential.slow.test.ts checks that they keep their names. */
 const documentPaths = /^\/(?:openapi\.json|docs|dashboard)/i;
 
-/** Below /v1/queues, the hints of some codes now speak of jobs. test/client/queues/wording.slow.test.ts checks those. */
-function withoutJobHint(url: string, body: string): string {
-  const [, code = ''] = /"code":"(\w+)"/.exec(body) ?? [];
-  return /^\/v1\/queues\//i.test(url) && wordingOf('QUEUE', code)
-    ? body.replace(/,"hint":"(?:[^"\\]|\\.)*"/, '')
-    : body;
-}
-
 function bodyOf(url: string, { status, headers, body }: Answer): string {
   const isJson = `${headers['content-type']}`.startsWith('application/json');
-  if (status >= 400) return isJson || !headers['content-type'] ? withoutJobHint(url, body) : '';
+  if (status >= 400) return isJson || !headers['content-type'] ? body : '';
   if (documentPaths.test(url) || `${headers['content-type']}`.startsWith('text/html')) return '';
   if (!measuredPaths.test(url) || body === '') return body;
   return isJson ? Object.keys(JSON.parse(body)).join() : '';
@@ -83,10 +74,6 @@ export function textOf(url: string, answer: Answer, numbering: Numbering): strin
   const code = answer.status >= 400 ? /"code":"(\w+)"/.exec(answer.body)?.[1] : undefined;
   let text = [`${answer.status} ${code ?? ''}`.trim(), ...headerLines(answer), bodyOf(url, answer)].join('\n');
   for (const [pattern, replacement] of replacements) text = text.replace(pattern, replacement);
-  // Only the current node reports the log format in its response to an append.
-  if (/^\/v1\/(?:append|socket)/i.test(url)) text = text.replace(/\nlog-format: FORMAT|,"log-format":"FORMAT"/g, '');
-  // Only the current node lets pages read this header.
-  text = text.replace(/^(access-control-expose-headers: .*), Node-Sick/m, '$1');
   // A read by prefix ends where the log does, which may be after the write of a background task.
   if (url.includes('*')) text = text.replace(/^(stream-next-offset: ).*/m, '$1END');
   return text

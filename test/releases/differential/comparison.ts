@@ -10,7 +10,7 @@ import { type Answer, ComparedNode, type TokenFor } from './node.ts';
 import { type Case, get, post, type Request, requestText, send } from './request.ts';
 import { type Scene, type SceneName, type Step, scenes, targetsIn } from './scenes.ts';
 
-export const release = '0.11.0';
+export const release = '0.12.0';
 
 export interface Difference extends Case {
   /** The released node's response, or its listings if only those differ. */
@@ -104,9 +104,6 @@ const mayHaveWritten = ({ method, frames, after }: Request, { status }: Answer):
   return after !== undefined || (!isRead && (status < 400 || status >= 500));
 };
 
-/** The released node declares the queue of a claim before it checks the request, so even a refusal can change its state. */
-const claimsNewQueue = ({ url }: Request): boolean => url.startsWith('/v1/queues/unknown/claim');
-
 export class Comparison {
   readonly differences: Difference[] = [];
   /** The cases in which the same error has another `detail`. */
@@ -174,8 +171,7 @@ export class Comparison {
     if (detailsIn(before) !== detailsIn(after))
       this.rewordings.push({ ...one, was: detailsIn(before), is: detailsIn(after) });
     this.#unchecked = one;
-    if (claimsNewQueue(request) || (mayHaveWritten(request, before) && !one.sharesScene))
-      await this.#compareListings(one);
+    if (mayHaveWritten(request, before) && !one.sharesScene) await this.#compareListings(one);
   }
 
   async #compareListings(one: Case): Promise<void> {

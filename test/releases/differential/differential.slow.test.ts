@@ -1,5 +1,5 @@
 /**
- * Sends the same valid and invalid requests to a node of 0.11.0 and to a current one, over HTTP and the socket, with and
+ * Sends the same valid and invalid requests to a node of 0.12.0 and to a current one, over HTTP and the socket, with and
  * without tokens. Statuses, headers, bodies and the states afterwards must be equal, except for an error's `detail` and the entries of
  * corrections.ts.
  *

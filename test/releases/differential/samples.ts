@@ -120,6 +120,20 @@ const streams: Samples = {
         unique: { key: 'k', replace: true },
       }),
     ],
+    [
+      'take',
+      'group',
+      appends({ stream: 'bank/new', values: [1], take: { group: 'audit', worker: 'w1', out_of_turn: true } }),
+    ],
+    [
+      'handled',
+      'group',
+      appends({
+        stream: 'bank/new',
+        values: [1],
+        handled: { group: 'audit', report: { stream: 'chat/new', value: { done: true } } },
+      }),
+    ],
   ],
   listStreams: [
     ['prefix', 'streams', get('/v1/streams?prefix=chat/')],
@@ -302,6 +316,18 @@ const queues: Samples = {
       typed('POST', `${mails}/jobs`, 'application/json', '{"id":"x",\n"value": {"a":1.0,\n"a":1e400}}'),
     ],
   ],
+  addJobs: [
+    [
+      'new and known',
+      'queue',
+      post(`${mails}/add-many`, {
+        jobs: [
+          { id: 'new', value: 1, headers: { trace: '7' }, tenant: 'acme', priority: 2 },
+          { id: 'ann', value: 2 },
+        ],
+      }),
+    ],
+  ],
   listJobs: [
     ['all', 'allJobs', get(`${mails}/jobs`)],
     ['page', 'allJobs', get(`${mails}/jobs?limit=2&cursor={{cursor}}`)],
@@ -325,10 +351,17 @@ const queues: Samples = {
     ['nothing', 'pausedQueue', post(`${mails}/claim?timeout=0`)],
   ],
   renewJob: [['job', 'runningJob', post(`${mails}/renew`, { receipt })]],
+  reportProgress: [['job', 'runningJob', post(`${mails}/progress`, { receipt, progress: { percent: 40 } })]],
   completeJob: [['result', 'runningJob', post(`${mails}/complete`, { receipt, result: { sent: true } })]],
+  completeJobs: [['result', 'runningJob', post(`${mails}/complete-many`, { jobs: [{ receipt, result: 'sent' }] })]],
   failJob: [
     ['text', 'runningJob', post(`${mails}/fail`, { receipt, error: 'no', retry_after_ms: hour })],
     ['thrown', 'runningJob', post(`${mails}/fail`, { receipt, error: thrown, permanent: true })],
+    ['hold', 'runningJob', post(`${mails}/fail`, { receipt, error: 'busy', retry_after_ms: hour, hold: 'group' })],
+  ],
+  releaseJob: [
+    ['job', 'runningJob', post(`${mails}/release`, { receipt })],
+    ['running handler', 'runningJob', post(`${mails}/release`, { receipt, still_running: true })],
   ],
   awaitJobs: [
     ['finished', 'allJobs', post(`${mails}/outcomes?timeout=0`, { ids: ['ann', 'bob', 'gus'] })],
@@ -365,7 +398,7 @@ const operations: Samples = {
   watchLive: handshakes('/live'),
   inspectActors: handshakes('/inspect'),
   patchCluster: [
-    change('format', { format: 8 }),
+    change('format', { format: 9 }),
     change('voters', { voters: [nodeId] }),
     change('disk', { voters: [{ id: nodeId, disk: '9f3b61d02c5e4a17' }] }),
     change('next id', { next_id: 1 }),
