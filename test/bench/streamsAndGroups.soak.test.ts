@@ -34,7 +34,7 @@ const sizes = {
 };
 const wanted = {
   ...sizes,
-  systems: ['ours', '0.11.0'],
+  systems: ['ours', '0.12.0'],
   scenarios: [],
   clients: [],
   tryMs: 0,

@@ -15,7 +15,7 @@ import { redis } from '../../../tools/bench/peers/redis.ts';
 import { allowed } from '../../support/needs.ts';
 
 const wanted: BenchOptions = {
-  ...{ isQuick: true, streams: 10, logMb: 1, systems: ['ours', '0.11.0', 'redis'] },
+  ...{ isQuick: true, streams: 10, logMb: 1, systems: ['ours', '0.12.0', 'redis'] },
   ...{ runs: 1, seconds: 0, warmMs: 0, rounds: 1, million: 0, tryMs: 0, calmMs: 0 },
   ...{ scenarios: [], clients: [], dir: '', out: '' },
 };
@@ -46,7 +46,7 @@ const BadDays = suite('bench: bad days');
 
 BadDays('record every row for this log', () => recordsEveryRow('ours'));
 
-BadDays('record every row for the compared release', () => recordsEveryRow('0.11.0'));
+BadDays('record every row for the compared release', () => recordsEveryRow('0.12.0'));
 
 // Working on this log does not require Redis, so its absence is not a failure, even in CI.
 const withRedis = allowed(redis.missing() ?? undefined, {}) ? BadDays : BadDays.skip;

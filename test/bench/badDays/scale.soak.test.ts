@@ -13,7 +13,7 @@ import { compare } from '../../../tools/bench/comparison/compare.ts';
 const jobs = 100;
 /** BullMQ is left out if Redis is not installed. */
 const wanted: BenchOptions = {
-  ...{ isQuick: true, jobs, systems: ['ours', '0.11.0', 'redis'] },
+  ...{ isQuick: true, jobs, systems: ['ours', '0.12.0', 'redis'] },
   ...{ runs: 1, seconds: 0, warmMs: 0, rounds: 1, million: 0, tryMs: 0, calmMs: 0 },
   ...{ scenarios: [], clients: [], dir: '', out: '' },
 };
@@ -35,7 +35,7 @@ for (const day of scaledDays)
       book.measured().figures.flatMap(({ row, system }) => (system === side ? [row] : []));
     const rows = sizesOf(jobs).flatMap((size) => Object.keys(day.rows).map((id) => scaledRowIdOf(day, id, size)));
     assert.equal(rowsOf('ours'), rows);
-    assert.equal(rowsOf('0.11.0'), rows);
+    assert.equal(rowsOf('0.12.0'), rows);
   });
 
 Scale.run();

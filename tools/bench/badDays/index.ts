@@ -6,7 +6,7 @@
  * machine was too busy. bullJobs.ts has BullMQ's settings.
  */
 import type { BenchOptions } from '../commandLine.ts';
-import { type Contest, judging, noWorse } from '../comparison/compare.ts';
+import { type Contest, judging, keepsPace } from '../comparison/compare.ts';
 import { wantsRow } from '../stage.ts';
 import { type BadDay, rowIdOf } from './badDay.ts';
 import { deploys } from './deploys.ts';
@@ -24,7 +24,7 @@ export const badDays: readonly BadDay[] = lanes.flat();
 const aimsOf = (day: BadDay): Contest[] =>
   day.judged.map((row) => {
     const ids = triesCompared.map((tries) => rowIdOf(day, row, tries));
-    return judging(ids, ['ours', comparedRelease], noWorse(day.rows[row]!.best ?? 'low'));
+    return judging(ids, ['ours', comparedRelease], keepsPace(day.rows[row]!.best ?? 'low'));
   });
 
 export function badDayContests(wanted: BenchOptions): readonly Contest[] {

@@ -4,8 +4,8 @@ import * as releases from '../../../test/support/releases.ts';
 import type { JobLibrary } from './library.ts';
 import { ourJobs } from './ourJobs.ts';
 
-/** The last release in which each job had a request of its own. It is also the name of its side, and of its system. */
-export const comparedRelease = '0.11.0';
+/** The release whose speed jobs and workflows must keep. It is also the name of its side, and of its system. */
+export const comparedRelease = '0.12.0';
 
 /** Loads the version of this log's library that belongs to a side's nodes. */
 export async function connectOf(side: string): Promise<Connect> {

@@ -11,7 +11,14 @@ import { fileURLToPath } from 'node:url';
 import { comparedRelease } from '../badDays/libraries.ts';
 import { rowMaker } from '../book.ts';
 import type { Application } from '../children.ts';
-import { type Cluster, type Comparison, judgeRatio, record, recordWithRatios } from '../comparison/compare.ts';
+import {
+  type Cluster,
+  type Comparison,
+  judgeRatio,
+  keepsPace,
+  record,
+  recordWithRatios,
+} from '../comparison/compare.ts';
 import { VerdictBuilder } from '../own.ts';
 import { type Bench, pause } from '../stage.ts';
 import type { System } from '../systems.ts';
@@ -48,7 +55,7 @@ async function atOrdinaryRate(bench: Bench, clusters: readonly Cluster[]): Promi
   for (const [part, row] of rows) {
     const samples = clusters.map((_, side) => runs.map((run) => run[side]![part]));
     recordWithRatios(bench, row, clusters, samples);
-    judgeRatio(bench, row.id, sideNames, { most: 0.7 });
+    judgeRatio(bench, row.id, sideNames, keepsPace('low'));
   }
 }
 
@@ -80,7 +87,7 @@ async function whileIdle(bench: Bench, clusters: readonly Cluster[]): Promise<vo
     const samplesOf = (part: 'cpuMs' | 'wakeUps'): number[][] => costs.map((cost) => [cost[part]]);
     const cpu = rowOf(`${id} cpu`, `${text}: CPU time`, 'ms/s');
     recordWithRatios(bench, cpu, clusters, samplesOf('cpuMs'));
-    judgeRatio(bench, cpu.id, sideNames, { most: 0.4 });
+    judgeRatio(bench, cpu.id, sideNames, keepsPace('low'));
     const waking = rowOf(`${id} wake-ups`, `${text}: wake-ups`, '/s');
     record(bench, waking, clusters, samplesOf('wakeUps'));
     const judge = new VerdictBuilder();

@@ -13,7 +13,7 @@
  *   only by a prefetch of 100, or 200 at a concurrency of 100.
  */
 import { comparedRelease, connectOf } from '../badDays/libraries.ts';
-import { type Comparison, type Contest, judging, noWorse, type Side } from '../comparison/compare.ts';
+import { type Comparison, type Contest, judging, keepsPace, type Side } from '../comparison/compare.ts';
 import { comparedReleaseNodes, ours } from '../ours.ts';
 import { postgres } from '../peers/postgres.ts';
 import { rabbitmq } from '../peers/rabbitmq.ts';
@@ -82,12 +82,10 @@ const rows: Readonly<Record<string, Contest>> = {
 
 const working = ['queue bill 10', 'queue bill 100'];
 const aims: readonly Contest[] = [
-  judging(['queue place 64'], [ours.name, comparedRelease], { least: 1.6 }),
-  judging(working, [ours.name, comparedRelease], { least: 2.5 }),
+  judging(['queue place 1', 'queue place 64', ...working], [ours.name, comparedRelease], keepsPace('high')),
   judging(working, [ours.name, 'bullmq'], { least: 1.3 }),
   judging(working, [ours.name, rabbitmq.name], { least: 1 }),
   judging(['queue place 64'], [ours.name, rabbitmq.name], { least: 1.3 }),
-  judging(['queue place 1'], [ours.name, comparedRelease], noWorse('high')),
 ];
 
 export const queueComparison: Comparison = {

@@ -18,6 +18,7 @@ import {
   type Contest,
   judgeRatio,
   judging,
+  keepsPace,
   type Limit,
   record,
   recordWithRatios,
@@ -235,11 +236,11 @@ const judgingBesideRestate = (id: string, limit: Limit): Contest => ({
 });
 
 const aims: readonly Contest[] = [
-  judging(['workflows rate'], [ours.name, comparedRelease], { least: 1.8 }),
+  judging(['workflows rate'], [ours.name, comparedRelease], keepsPace('high')),
   judgingBesideRestate('workflows rate', { least: 1.1 }),
-  judging(['workflows slow cpu'], [ours.name, comparedRelease], { most: 0.75 }),
+  judging(['workflows slow cpu'], [ours.name, comparedRelease], keepsPace('low')),
   judgingBesideRestate('workflows alone', { most: 1 }),
-  judging(['workflows job'], [ours.name, comparedRelease], { most: 0.85 }),
+  judging(['workflows job'], [ours.name, comparedRelease], keepsPace('low')),
 ];
 
 export const workflows: Comparison = {

@@ -1,5 +1,5 @@
 /** Runs a day whose cost depends on the number of jobs, at N and at ten times N. It loads the machine, so the systems take turns. */
-import { type Cluster, type Contest, judgeRatio, type Limit, record } from '../../comparison/compare.ts';
+import { type Cluster, type Contest, judgeRatio, keepsPace, record } from '../../comparison/compare.ts';
 import { type Bench, inTurns, settleDisk, words } from '../../stage.ts';
 import type { BadDay } from '../badDay.ts';
 import { comparedRelease } from '../libraries.ts';
@@ -18,8 +18,8 @@ export interface ScaledDay<Id extends string = string> extends Pick<BadDay<Id>, 
   readonly parts?: readonly string[];
   /** This log's clusters are aged first. */
   readonly isAged?: true;
-  /** The limit on the row `cpu` at the largest size, as a ratio to the compared release. */
-  readonly cpuAim?: Limit;
+  /** At the largest size, the row `cpu` must keep pace with the compared release. */
+  readonly judgesCpu?: true;
   /** It grows one queue from size to size, so it cannot be repeated, and does its own warm-up. */
   readonly isCumulative?: true;
   /** It is called for each measurement, or only once for each system if the day is cumulative. */
@@ -86,6 +86,7 @@ export const contestOf = (day: ScaledDay): Contest => ({
     // These figures are dropped, because the nodes' code is still being compiled.
     if (!isQuick) for (const cluster of clusters) await play(bench, day, cluster, [Math.min(sizes[0]!, warmUpJobs)]);
     for (const size of sizes) await compareAt(bench, day, clusters, [size], runs);
-    if (day.cpuAim) judgeRatio(bench, scaledRowIdOf(day, 'cpu', sizes.at(-1)!), ['ours', comparedRelease], day.cpuAim);
+    if (day.judgesCpu)
+      judgeRatio(bench, scaledRowIdOf(day, 'cpu', sizes.at(-1)!), ['ours', comparedRelease], keepsPace('low'));
   },
 });

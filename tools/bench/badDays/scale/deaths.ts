@@ -21,7 +21,7 @@ export const deaths: ScaledDay<'done' | 'dead' | 'ratio' | 'cpu'> = {
   jobs: 2_000,
   parts: ['succeeding', 'dying'],
   isAged: true,
-  cpuAim: { most: 0.6 },
+  judgesCpu: true,
   rows: {
     done: { words: 'until all have succeeded', unit: 'ms' },
     dead: { words: 'until all have died', unit: 'ms' },

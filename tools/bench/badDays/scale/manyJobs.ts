@@ -99,7 +99,7 @@ export const retrying: ScaledDay<RetryRow> = {
   name: 'jobs-retry',
   words: 'retrying all dead jobs of a queue, alone and beside another queue',
   jobs: 10_000,
-  cpuAim: { most: 0.6 },
+  judgesCpu: true,
   rows: {
     ...rowsOf('retrying'),
     first: { words: 'until the first runs again', unit: 'ms' },
