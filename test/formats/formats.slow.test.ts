@@ -41,6 +41,7 @@ import { succeeds, urlsOf } from '../support/operator.ts';
 import { type RealCluster, type RealNode, untilTrue } from '../support/realCluster.ts';
 import { endsOf, heavy } from '../support/seeds.ts';
 import { type Lease, postJson } from '../support/shopLoad.ts';
+import { agreedFormat } from '../support/upgrade.ts';
 import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
 import { finishesQueue, finishesWorkflow, hasQueue, hasWorkflow } from './applicationOfFormat7.ts';
 import { finishesRefund, finishesReports, hasReports } from './applicationOfFormat8.ts';
@@ -375,6 +376,7 @@ for (const version of recordedVersions) {
         }
         cluster.start();
         await cluster.ready();
+        assert.is(await agreedFormat(node), version, 'the restore has closed the way back');
         await continuesAll(node, recording, version);
       });
     },
