@@ -9,7 +9,7 @@ export interface Reservation {
   lease?: object | undefined;
   /** Called when the lease is settled. It gets a job's outcome, if that has been stored. */
   onSettled?: ((outcomeJson: string | undefined) => void) | undefined;
-  /** Hands the lease, if there is one, to the worker. Call it once, whatever becomes of the write. */
+  /** Hands the lease, if there is one, to the worker after this turn of the event loop. Call it once, whatever becomes of the write. */
   end(): void;
 }
 

@@ -1,6 +1,9 @@
 /**
  * Lets the writes of this process take leases for a worker, which saves a claim (R98). A write first reserves a place in the worker,
  * and ends that reservation with or without a lease.
+ *
+ * The worker gets that lease only after the current turn of the event loop. So the code that awaits the write runs before the handler,
+ * however many promises lie in between.
  */
 import { formatOfShortcuts, sliceMs } from '../common/limits.ts';
 import type { Reservation, Taker } from '../streams/shortcuts.ts';
@@ -37,11 +40,11 @@ export class Reservations implements Taker {
     return this.#lookAhead.mayTake({ unfinished, held: this.#owner.held }) ? this.#reserve(1, undefined) : undefined;
   }
 
-  /** The first lease that follows another takes over its slot. It overtakes older work only until their chain has had its time slice. */
+  /** The first lease that follows another takes over its slot. Once their chain has had its time slice, its next lease goes to a claim. */
   reserveAfter({ claim, settlement }: Held): Reservation | undefined {
-    if (settlement.reservations.length > 0) return this.reserve();
     const chainBeganAt = claim.taking?.chainBeganAt ?? claim.receivedAt;
-    return this.#reserve(0, this.#context.runtime.monotonicNow() < chainBeganAt + sliceMs ? chainBeganAt : undefined);
+    if (this.#context.runtime.monotonicNow() >= chainBeganAt + sliceMs) return undefined;
+    return settlement.reservations.length > 0 ? this.reserve() : this.#reserve(0, chainBeganAt);
   }
 
   /** With `chainBeganAt`, the lease may be taken out of turn. */
@@ -51,17 +54,18 @@ export class Reservations implements Taker {
     const sentAt = runtime.monotonicNow();
     const { worker = '' } = work.options;
     const noteEnd = host?.expect();
+    const handOver = (): void => {
+      const { lease, onSettled } = reservation;
+      const now = runtime.monotonicNow();
+      this.#asked--;
+      this.#askedBeyond -= beyond;
+      if (lease) this.#owner.receive(lease as Lease, now - sentAt, { chainBeganAt: chainBeganAt ?? now, onSettled });
+      noteEnd?.();
+      this.#owner.advanceSoon();
+    };
     const reservation: Reservation = {
       terms: { group: work.group, worker, ...(chainBeganAt !== undefined && { out_of_turn: true }) },
-      end: () => {
-        const { lease, onSettled } = reservation;
-        const now = runtime.monotonicNow();
-        this.#asked--;
-        this.#askedBeyond -= beyond;
-        if (lease) this.#owner.receive(lease as Lease, now - sentAt, { chainBeganAt: chainBeganAt ?? now, onSettled });
-        noteEnd?.();
-        this.#owner.advanceSoon();
-      },
+      end: () => (reservation.lease ? runtime.afterTurn(handOver) : handOver()),
     };
     this.#asked++;
     this.#askedBeyond += beyond;
