@@ -104,6 +104,10 @@ export const formatOfQueues = 8;
 export const formatOfBatches = 9;
 /** From this one on, a write can take the lease on its own work, and move a group past its own messages (R98, R99). */
 export const formatOfShortcuts = 9;
+/** From this one on, a claim can say how many slots its worker has (R123). */
+export const formatOfClaimSlots = 10;
+/** From this one on, a worker can say that it never began a job that it releases (R124). */
+export const formatOfUnstartedJobs = 10;
 /** From this one on, a stream can have a tenant. */
 export const formatOfTenants = 7;
 /**

@@ -45,12 +45,12 @@ export class Claimer {
 
   async #claim(leases: number): Promise<void> {
     const { runtime, calls, work } = this.#context;
-    const { worker = '' } = work.options;
+    const { worker = '', concurrency: slots = 1 } = work.options;
     const max = work.isSingle ? 1 : this.#lookAhead.leaseMessages;
     const sentAt = runtime.monotonicNow();
     this.#asked += leases;
     try {
-      const first = await calls.claim({ worker, max, leases });
+      const first = await calls.claim({ worker, max, leases, slots });
       this.#owner.listener.claimed();
       if (!first) return;
       // The response to the write that has added this work may have arrived with it, and its caller goes first.

@@ -109,6 +109,7 @@ export class LeaseRun implements LeaseControl {
         const now = runtime.monotonicNow();
         if (stopping.aborted || this.#interruption || now >= sliceEndsAt) break;
         this.#moveTo({ name: 'handling', deadline: now + handlerMs });
+        settlement.hasBegun = true;
         this.starts?.expect(message);
         const handling = inContext(() => work.handle(deliveryOf(message, this), this));
         this.starts?.noteUnlessDelayed();

@@ -42,10 +42,10 @@ export async function writeSettlement(held: Held, starts: Starts | undefined, li
 function send(held: Held, settled: number, startedMsAgo: number | undefined, lingers: boolean): Promise<unknown> {
   const { lease } = held;
   const { calls, completions } = held.context;
-  const { results, failure, outcomeJson, returnsTo } = held.settlement;
+  const { results, failure, outcomeJson, returnsTo, hasBegun } = held.settlement;
   const last = lease.messages[settled - 1];
   if (lingers) return calls.linger((last ?? lease).receipt, results.joined());
-  if (!last) return calls.release(lease, returnsTo);
+  if (!last) return calls.release(lease, returnsTo, !hasBegun);
   if (outcomeJson && !failure && results.isEmpty && isPlainJob(held)) return completions.add(last.receipt, outcomeJson);
   const fields = failure && fieldsOf(held, failure);
   return calls.settle(last.receipt, results.joined(), fields, startedMsAgo, outcomeJson);

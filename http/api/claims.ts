@@ -16,6 +16,7 @@ import { due, jobId } from './jobStatus.ts';
 import { receiptText } from './receipts.ts';
 
 export const defaultLeaseMessages = 100;
+const maxSlots = 1_000_000;
 
 /** The errors of a call that appends on its way, be it results or a dead letter. */
 export const appendErrors: readonly ErrorCode[] = [
@@ -135,6 +136,13 @@ export const claimMessages = call({
         'Like `shared`, but the worker also heeds `crashes` and `limited` in its leases, so that a message runs alone only after four crashes. Before log format 8, this is the same as `shared`, and older nodes refuse it.',
       ),
       false,
+    ),
+    slots: field.optional(
+      field.integer(
+        'With `supervised`, how many leases this `worker` can run at once. It gets more than that only if no other worker waits for them. Before log format 10, this has no effect, and older nodes refuse it.',
+        1,
+        maxSlots,
+      ),
     ),
     id: field.optional(claimId('A unique id of your choice, for `end-wait`. Nodes up to 0.10.0 refuse it.')),
   },

@@ -96,6 +96,9 @@ export const acknowledgement = field.object(
     keep_place: option(
       "Returns the stream to its place in the queue, instead of the back. It needs the lease's own receipt, no `appends`, and log format 7.",
     ),
+    unstarted: option(
+      'With `keep_place`, says that no handler has begun under this lease. A job then regains its `unique` key, unless a newer job has that. It needs log format 10.',
+    ),
     rest_ms: field.nullish(
       field.integer(
         "Gives the lease back, and lets the stream wait this long without using a try. It needs the lease's own receipt, no `appends`, and log format 8.",
@@ -109,6 +112,7 @@ export const acknowledgement = field.object(
     started_ms_ago: startedMsAgo,
   },
   atMostOne('outcome', 'keep_place', 'rest_ms', 'linger'),
+  needs('unstarted', 'keep_place'),
   excludes('appends', 'keep_place', 'rest_ms'),
   excludes('started_ms_ago', 'rest_ms', 'linger'),
 );

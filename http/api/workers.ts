@@ -1,7 +1,7 @@
 /** The calls of a worker that knows nothing of streams. Pure. */
 import { holdScopes } from '../../actors/database/schema/groupLimits.ts';
 import * as field from '../schema/fields.ts';
-import { atLeastOne, excludes, needs } from '../schema/rules.ts';
+import { atLeastOne, atMostOne, excludes, needs } from '../schema/rules.ts';
 import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { grantedTime } from './claims.ts';
@@ -170,12 +170,19 @@ export const failJob = call({
   examples: [example(`${mails}/fail`, { ...second, error: 'no such mailbox', permanent: true }, 200, { offsets: [] })],
 });
 
-const jobRelease = field.object('A job that its worker will not finish.', {
-  receipt: jobReceipt,
-  still_running: option(
-    "Says that the job's handler has not ended. If the job has a sequence, a schedule or a limit on concurrency, it then keeps its place there for one more `lease_ms`.",
-  ),
-});
+const jobRelease = field.object(
+  'A job that its worker will not finish.',
+  {
+    receipt: jobReceipt,
+    still_running: option(
+      "Says that the job's handler has not ended. If the job has a sequence, a schedule or a limit on concurrency, it then keeps its place there for one more `lease_ms`.",
+    ),
+    unstarted: option(
+      "Says that the job's handler has never begun. The job then regains its `unique` key, unless a newer job has that. It needs log format 10.",
+    ),
+  },
+  atMostOne('still_running', 'unstarted'),
+);
 
 export const releaseJob = call({
   ...working,

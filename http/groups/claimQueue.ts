@@ -2,7 +2,8 @@
  * The claims that wait at this node, in the order of their arrival (R52).
  *
  * Every claim that the leader decides becomes a log entry, so a node submits no more of them than it sees ready streams. When it sees
- * none, the first claim of each group goes on to wait at the leader, which can grant it in the batch of the next message (R80).
+ * none, the first claim of each worker goes on to wait at the leader, which can grant it in the batch of the next message (R80).
+ * So the leader also knows who waits, and can share the work among them (R122, R123).
  * Only the leader knows when a limit lets a lease through (R84), so a claim that has met a limit waits there too.
  */
 
@@ -11,7 +12,11 @@ import type { StreamsFacade } from '../../actors/facade.ts';
 import { type Task, wait } from '../../actors/protocol/task.ts';
 import { AnswerOrder } from './answerOrder.ts';
 
+/** The leader looks at each claim that waits there whenever its group changes. */
+const maxWorkersAtLeader = 32;
+
 export interface Wish {
+  readonly worker: string;
   readonly leases: number;
   readonly mayWaitAtLeader: boolean;
   readonly hasMetLimit: boolean;
@@ -22,9 +27,10 @@ export type Turn = number | 'atLeader';
 
 interface Line {
   readonly waiting: Map<(turn: Turn) => void, Wish>;
-  /** The number of leases that the claims in flight ask for, except the one that waits at the leader. */
+  /** The number of leases that the claims in flight ask for, except those that wait at the leader. */
   submitted: number;
-  hasClaimAtLeader: boolean;
+  /** The workers that have a claim at the leader. */
+  readonly atLeader: Set<string>;
   readonly unwatch: () => void;
 }
 
@@ -62,10 +68,10 @@ export class ClaimQueue {
     try {
       return turn === 0 ? null : yield* submit(turn);
     } finally {
-      if (turn === 'atLeader') line.hasClaimAtLeader = false;
+      if (turn === 'atLeader') line.atLeader.delete(wish.worker);
       else line.submitted -= turn;
       this.#advance(group, line);
-      if (line.waiting.size + line.submitted === 0 && !line.hasClaimAtLeader && this.#lines.get(group) === line) {
+      if (line.waiting.size + line.submitted + line.atLeader.size === 0 && this.#lines.get(group) === line) {
         this.#lines.delete(group);
         line.unwatch();
       }
@@ -93,7 +99,7 @@ export class ClaimQueue {
     const line: Line = this.#lines.get(group) ?? {
       waiting: new Map(),
       submitted: 0,
-      hasClaimAtLeader: false,
+      atLeader: new Set(),
       unwatch: this.#streams.watch(group, () => this.#advance(group, line)),
     };
     this.#lines.set(group, line);
@@ -104,16 +110,18 @@ export class ClaimQueue {
     if (line.waiting.size === 0) return;
     const view = this.#streams.view();
     const ready = view.kind === 'view' ? view.table.groups.get(group)?.readyCount : undefined;
-    for (const [tell, { leases, mayWaitAtLeader, hasMetLimit }] of line.waiting) {
+    let isFirst = true;
+    for (const [tell, { worker, leases, mayWaitAtLeader, hasMetLimit }] of line.waiting) {
       if (ready === undefined) tell(0);
-      else if (ready > line.submitted && !(hasMetLimit && mayWaitAtLeader)) {
+      else if (isFirst && ready > line.submitted && !(hasMetLimit && mayWaitAtLeader)) {
         const count = Math.min(leases, ready - line.submitted);
         line.submitted += count;
         tell(count);
-      } else if (mayWaitAtLeader && !line.hasClaimAtLeader) {
-        line.hasClaimAtLeader = true;
+      } else if (line.atLeader.size >= maxWorkersAtLeader) return;
+      else if (mayWaitAtLeader && !line.atLeader.has(worker)) {
+        line.atLeader.add(worker);
         tell('atLeader');
-      } else return;
+      } else isFirst = false;
     }
   }
 }

@@ -45,7 +45,7 @@ const sizeOfResults = (results: readonly RangeResult[]): number =>
 
 /** If a write fails, its lease runs out instead. The function is kept for a while, so it must not hold on to the result. */
 const releasing = (edge: Needs, leases: readonly Position[]) => (): void => {
-  for (const position of leases) void write(edge, giveBackOf(position), step);
+  for (const position of leases) void write(edge, giveBackOf(position, edge.node.streams.view()), step);
 };
 
 /** The name includes the group, so that the rights for one group cannot end the waits of another. */
@@ -56,6 +56,7 @@ interface Wish {
   readonly worker: string | undefined;
   readonly max: number;
   readonly leases?: number | undefined;
+  readonly slots?: number | undefined;
   readonly shared?: boolean;
   readonly supervised?: boolean;
   readonly id?: string | undefined;
@@ -63,11 +64,12 @@ interface Wish {
 }
 
 export const claimMessages = route(api.claimMessages, ({ edge, ctx, turn, params, query, body, write: options }) => {
-  const { leases, shared, supervised, id } = query;
+  const { leases, slots, shared, supervised, id } = query;
   return runClaim(edge, ctx, turn, params.name, options, {
     worker: body.worker,
     max: body.max,
     leases,
+    slots,
     shared,
     supervised,
     id,
@@ -81,7 +83,7 @@ export async function runClaim(
   turn: AnswerTurn,
   name: string,
   { timeoutMs, lamportTime = 0 }: WriteOptions,
-  { worker = '', max, leases, shared = false, supervised: isSupervised = false, id, asJob = false }: Wish,
+  { worker = '', max, leases, slots, shared = false, supervised: isSupervised = false, id, asJob = false }: Wish,
 ): Promise<JsonText | undefined> {
   const { node, liveCalls, limits } = edge;
   const maxCalls = limits.maxLiveReaders + reservedClaims;
@@ -122,6 +124,7 @@ export async function runClaim(
     max,
     timeoutMs,
     leases,
+    slots,
     isShared: shared || isSupervised,
     isSupervised,
     asJob,

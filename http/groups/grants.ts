@@ -5,7 +5,11 @@ import type { ClaimRequest } from '../../actors/database/schema/groupRequests.ts
 import type { Position } from '../../actors/database/schema/groupRows.ts';
 import type { Operation } from '../../actors/database/schema/operations.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
-import { formatOfHeldClaims, formatOfSupervision } from '../../actors/protocol/formats/logFormats.ts';
+import {
+  formatOfClaimSlots,
+  formatOfHeldClaims,
+  formatOfSupervision,
+} from '../../actors/protocol/formats/logFormats.ts';
 import { all, type Task, wait } from '../../actors/protocol/task.ts';
 import { HttpError } from '../errors.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
@@ -47,11 +51,13 @@ export class Grants {
     const knowsTerms = now.kind === 'view' && now.format >= formatOfHeldClaims;
     const request: ClaimRequest = { kind: 'claim', group: group.row.id, worker, max };
     const isSupervised = this.#options.isSupervised === true && knowsTerms && now.format >= formatOfSupervision;
+    const slots = isSupervised && now.format >= formatOfClaimSlots ? this.#options.slots : undefined;
+    const shared = { ...request, isShared, isSupervised, slots };
     const mayWaitAtLeader = knowsTerms && timeoutMs > 0 && !this.#isTurnedAway && !this.#until.aborted;
-    const wish = { leases, mayWaitAtLeader, hasMetLimit: this.#hasMetLimit };
+    const wish = { worker, leases, mayWaitAtLeader, hasMetLimit: this.#hasMetLimit };
     const granted = yield* queue.inTurn(group.row.id, wish, this.#until, (turn) => {
-      if (turn === 'atLeader') return this.#waitAtLeader({ ...request, isShared, isSupervised, leases, waits: true });
-      if (knowsTerms) return this.#ask([{ ...request, isShared, isSupervised, leases: turn }]);
+      if (turn === 'atLeader') return this.#waitAtLeader({ ...shared, leases, waits: true });
+      if (knowsTerms) return this.#ask([{ ...shared, leases: turn }]);
       // In an older log format, each lease is a write of its own, and none can be stored as shared.
       return this.#ask(Array(this.#fitting(group, turn)).fill(request));
     });
@@ -93,7 +99,7 @@ export class Grants {
         until.removeEventListener('abort', abandonSoon);
         if (timer !== undefined) ports.clock.clearTimeout(timer);
         if (!isAbandoned) return resume(outcome);
-        for (const position of leasesIn(outcome)) ports.spawn(ports.write(giveBackOf(position)));
+        for (const position of leasesIn(outcome)) ports.spawn(ports.write(giveBackOf(position, ports.view())));
       }
       until.addEventListener('abort', abandonSoon);
       ports.spawn(claim());

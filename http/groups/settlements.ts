@@ -38,7 +38,8 @@ export function acknowledgementOf(body: Given<typeof api.acknowledgement>): Sett
   return {
     requestTo(group) {
       if (linger) return { kind: 'linger', group, receipt };
-      return ms ? { kind: 'rest', group, receipt, ms } : { kind: 'ack', group, receipt, keepsPlace, startedMsAgo };
+      if (ms) return { kind: 'rest', group, receipt, ms };
+      return { kind: 'ack', group, receipt, keepsPlace, startedMsAgo, isUnstarted: body.unstarted === true };
     },
     outcome,
     appends: appendsIn(body.appends, outcome ? 3 : 1),

@@ -108,7 +108,7 @@ export const releaseJob = route(api.releaseJob, async ({ edge, ctx, params: { na
   // The job's receipt stands behind its message, and would acknowledge it.
   const receipt = { ...body.receipt, offset: position.offset, count: position.count };
   const linger = body.still_running && isExclusive(queue, position);
-  const settlement = acknowledgementOf({ receipt, linger, keep_place: !linger });
+  const settlement = acknowledgementOf({ receipt, linger, keep_place: !linger, unstarted: body.unstarted });
   const [answer] = await endLeases(edge, ctx, name, [{ settlement, key: undefined }], write);
   if (answer instanceof HttpError && answer.code !== 'LEASE_LOST') throw answer;
   return undefined;

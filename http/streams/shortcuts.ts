@@ -74,7 +74,11 @@ export function takenLeasesOf(
     // Once the stream has changed, only a claim can tell what the worker should get.
     const isUnchanged = message && row.count === 1 && row.cut.count === 0 && position.lease.worker === head.worker;
     if (isUnchanged) leases.push(`{${new GrantedLease(group.row, row, position).fieldsWithOwn(message)}}`);
-    else void write(edge, giveBackOf(position), { timeoutMs: defaultTimeoutMs, lamportTime: undefined });
+    else
+      void write(edge, giveBackOf(position, edge.node.streams.view()), {
+        timeoutMs: defaultTimeoutMs,
+        lamportTime: undefined,
+      });
   }
   return leases;
 }

@@ -81,6 +81,7 @@ const mark = sometimes(
       hasAttempts: fc.constant(true),
       hasProgress: fc.constant(true),
       isRun: fc.constant(true),
+      formerKey: text,
     }),
   ),
 );
@@ -319,9 +320,15 @@ const requests: Draws<StreamRequest> = {
       leases: fc.integer({ min: 1, max: groupLimits.claimLeases }),
       waits: flag,
     }),
-    record({ isShared: fc.constant(true), isSupervised: fc.constant(true) }),
+    sometimes(
+      record({ isShared: fc.constant(true), isSupervised: fc.constant(true) }),
+      record({ slots: fc.integer({ min: 1 }) }),
+    ),
   ),
-  ack: sometimes(record({ kind: kind('ack'), group: number, receipt, keepsPlace: flag }), pacing),
+  ack: sometimes(
+    sometimes(record({ kind: kind('ack'), group: number, receipt, keepsPlace: flag }), pacing),
+    record({ isUnstarted: fc.constant(true) }),
+  ),
   renew: sometimes(record({ kind: kind('renew'), group: number, receipt, isAlone: flag }), pacing),
   postpone: record({ kind: kind('postpone'), group: number, receipt }),
   beginSuspect: record({ kind: kind('beginSuspect'), group: number, receipt }),

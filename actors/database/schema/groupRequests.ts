@@ -2,6 +2,7 @@
 
 import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 import {
+  formatOfClaimSlots,
   formatOfLimits,
   formatOfRestoredGroups,
   formatOfSharedLeases,
@@ -9,6 +10,7 @@ import {
   formatOfStreams,
   formatOfSupervision,
   formatOfTimers,
+  formatOfUnstartedJobs,
 } from '../../protocol/formats/logFormats.ts';
 import { type HoldScope, holdScopes, type Limit, readHoldScope, readLimit, writeLimit } from './groupLimits.ts';
 import {
@@ -60,6 +62,8 @@ export interface ClaimRequest {
   readonly leases?: number;
   /** While no stream is ready, the leader holds the claim instead of refusing it (R80). */
   readonly waits?: boolean;
+  /** How many leases the worker can run at once (R123). Only a supervised claim has this. */
+  readonly slots?: number | undefined;
 }
 
 export interface Failure {
@@ -105,10 +109,19 @@ export interface Pacing {
   readonly hold?: HoldScope | undefined;
 }
 
+interface AckRequest {
+  readonly kind: 'ack';
+  readonly group: GroupId;
+  readonly receipt: Receipt;
+  /** Releases the lease, and the stream returns to its place in the ready queue (R72). */
+  readonly keepsPlace?: boolean;
+  /** No handler has begun under this lease (R124). */
+  readonly isUnstarted?: boolean;
+}
+
 export type ReceiptRequest = Pacing &
-  /** With `keepsPlace`, it releases the lease, and the stream returns to its place in the ready queue (R72). */
   (
-    | { readonly kind: 'ack'; readonly group: GroupId; readonly receipt: Receipt; readonly keepsPlace?: boolean }
+    | AckRequest
     /** With `isAlone`, the worker confirms that it holds nothing else, and begins this lease (R70). */
     | { readonly kind: 'renew'; readonly group: GroupId; readonly receipt: Receipt; readonly isAlone?: boolean }
     /** Sent by a node that cannot read the lease's messages from the archive. It is not a failure (R67). */
@@ -170,6 +183,8 @@ export type GroupRequest =
 
 /** The log format that the request needs. */
 export function formatForGroup(request: GroupRequest): number {
+  if (request.kind === 'claim' && request.slots !== undefined) return formatOfClaimSlots;
+  if (request.kind === 'ack' && request.isUnstarted) return formatOfUnstartedJobs;
   if (isShortcut(request)) return formatOfShortcuts;
   if (needsFormat8(request)) return formatOfSupervision;
   if (request.kind === 'place') return formatOfRestoredGroups;
@@ -265,8 +280,10 @@ function readClaim(from: ByteReader): ClaimRequest {
   const isShared = (terms & claimTerms.isShared) > 0;
   const waits = (terms & claimTerms.waits) > 0;
   const isSupervised = readLastFlag(from);
-  if (isSupervised && !isShared) from.fail();
-  return { kind: 'claim', group, worker, max, isShared, leases, waits, ...(isSupervised && { isSupervised }) };
+  const slots = from.left > 0 ? from.varint() : undefined;
+  if ((isSupervised && !isShared) || slots === 0 || (slots && !isSupervised)) from.fail();
+  const claim = { kind: 'claim', group, worker, max, isShared, leases, waits } as const;
+  return Object.assign(claim, isSupervised && { isSupervised }, slots && { slots });
 }
 
 export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
@@ -306,6 +323,7 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       out.varint(request.group).text(request.worker).varint(request.max);
       if (terms > 0) out.varint(terms);
       writeLastFlag(out, request.isSupervised);
+      if (request.slots !== undefined) out.varint(request.slots);
     },
     read: readClaim,
   },
@@ -313,15 +331,19 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
     code: 108,
     write: (out, request) => {
       writeReceipt(out.varint(request.group), request.receipt);
-      writeFlagAndPacing(out, request.keepsPlace, request);
+      if (!request.isUnstarted) return writeFlagAndPacing(out, request.keepsPlace, request);
+      writePacing(out.bool(request.keepsPlace === true), request);
+      out.bool(true);
     },
-    read: (from) =>
-      withPacing(from, {
+    read: (from) => {
+      const request = withPacing(from, {
         kind: 'ack',
         group: from.varint(),
         receipt: readReceipt(from),
         keepsPlace: readLastFlag(from),
-      }),
+      });
+      return readLastFlag(from) ? { ...request, isUnstarted: true } : request;
+    },
   },
   renew: {
     code: 109,

@@ -31,6 +31,8 @@ export interface JobMetadata {
   readonly letter?: MessagePlace | undefined;
   /** The key that the job holds until its first lease. */
   readonly unique?: string | undefined;
+  /** From log format 10, the key that the job's current lease has freed, if that is its first (R124). */
+  readonly formerKey?: string | undefined;
   /** For a run of a schedule, the checksum of the schedule's message. */
   readonly digest?: number | undefined;
   /** The attempts up to this one are the next to be removed. */
@@ -51,7 +53,7 @@ const plainMetadataList: readonly JobMetadata[] = storedStates.map((state) => ({
 const plainMetadataByState = Object.fromEntries(plainMetadataList.map((metadata) => [metadata.state, metadata]));
 export const plainMetadata = (state: StoredState): JobMetadata => plainMetadataByState[state] as JobMetadata;
 
-/** The metadata of an open job that has this state from now on. Its first lease frees its unique key for good. */
+/** The metadata of an open job that has this state from now on. Its first lease frees its unique key. */
 export function withState(metadata: JobMetadata, state: StoredState, at: Lamport): JobMetadata {
   if (metadata.state === state) return metadata;
   if (fieldsOf(metadata) <= field.since) return { state, since: at };
@@ -115,6 +117,7 @@ const field = {
   digest: 128,
   oldAttempts: 256,
   isRun: 512,
+  formerKey: 1024,
 };
 
 const fieldsOf = (metadata: JobMetadata): number =>
@@ -127,7 +130,8 @@ const fieldsOf = (metadata: JobMetadata): number =>
   (metadata.unique === undefined ? 0 : field.unique) |
   (metadata.digest === undefined ? 0 : field.digest) |
   (metadata.oldAttempts ? field.oldAttempts : 0) |
-  (metadata.isRun ? field.isRun : 0);
+  (metadata.isRun ? field.isRun : 0) |
+  (metadata.formerKey === undefined ? 0 : field.formerKey);
 
 /** The lowest four bits of the metadata's code are the state, counted from 1. The others name the fields that follow. */
 const stateCodes = 16;
@@ -146,11 +150,12 @@ export function writeMetadataFields(out: ByteWriter, metadata: JobMetadata): voi
   if (metadata.unique !== undefined) out.text(metadata.unique);
   if (metadata.digest !== undefined) out.varint(metadata.digest);
   if (metadata.oldAttempts) writePlace(out, metadata.oldAttempts);
+  if (metadata.formerKey !== undefined) out.text(metadata.formerKey);
 }
 export function readMetadataFields(from: ByteReader, code: number): JobMetadata {
   const state = stateOfCode(code);
   const fields = Math.floor(code / stateCodes);
-  if (!state || fields >= 2 * field.isRun) from.fail();
+  if (!state || fields >= 2 * field.formerKey) from.fail();
   if (!state || fields === 0) return plainMetadata(state ?? 'waiting');
   const metadata: { -readonly [Name in keyof JobMetadata]: JobMetadata[Name] } = { state };
   if (fields & field.since) metadata.since = from.varint();
@@ -160,6 +165,7 @@ export function readMetadataFields(from: ByteReader, code: number): JobMetadata 
   if (fields & field.unique) metadata.unique = from.text(maxTextBytes);
   if (fields & field.digest) metadata.digest = from.varint();
   if (fields & field.oldAttempts) metadata.oldAttempts = readPlace(from);
+  if (fields & field.formerKey) metadata.formerKey = from.text(maxTextBytes);
   if (fields & field.hasAttempts) metadata.hasAttempts = true;
   if (fields & field.hasProgress) metadata.hasProgress = true;
   if (fields & field.isRun) metadata.isRun = true;

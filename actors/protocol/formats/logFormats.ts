@@ -56,10 +56,12 @@ export const formatOfManyGroups = 9;
 /** The log can say whether a job's worker has chosen its back-off. */
 export const formatOfChosenWaits = 9;
 
-/** A worker can say that it never began a job that it releases. */
+/** A worker can say that it never began a job that it releases (R124). */
 export const formatOfUnstartedJobs = 10;
 /** All leaders allow enough groups for the third one of each queue, which `onDead` takes. */
 export const formatOfThreeGroupsPerQueue = 10;
+/** A claim can say how many slots its worker has (R123). */
+export const formatOfClaimSlots = 10;
 
 // These depend on the newest format that a peer's release knows, whichever format the cluster has agreed on.
 

@@ -232,6 +232,40 @@ test('a job that is given back keeps its place, and its sequence waits while it 
   assert.is((await queue.call('POST', '/claim?timeout=0', {})).status, 204);
 });
 
+test('a job that is given back unstarted regains its unique key, unless a newer job has it', async ([one]) => {
+  for (const options of [{}, { sequence: 's' }]) {
+    const queue = new QueueCalls(one, `unstarted${Object.keys(options)}`);
+    const holder = async (): Promise<unknown> => (await queue.post('/jobs', { value: 1, unique: 'k', ...options })).id;
+    const release = ({ receipt }: Json, unstarted: boolean) => queue.post('/release', { receipt, unstarted });
+    const first = await holder();
+    for (let i = 0; i < 2; i++) await release(await queue.claim(), true);
+    assert.is(await holder(), first);
+
+    const lease = await queue.claim();
+    const second = await holder();
+    await release(lease, true);
+    assert.is.not(second, first);
+    assert.is(await holder(), second);
+    assert.is(await queue.run('/complete'), first);
+
+    // Once a handler may have begun, no later lease returns the key.
+    await release(await queue.claim(), false);
+    await release(await queue.claim(), true);
+    assert.is.not(await holder(), second);
+  }
+});
+
+test('of two jobs that are given back unstarted, the newer one has the unique key', async ([one]) => {
+  const queue = new QueueCalls(one, 'both-unstarted');
+  const holder = async (): Promise<unknown> => (await queue.post('/jobs', { value: 1, unique: 'k' })).id;
+  await holder();
+  const older = await queue.claim();
+  await holder();
+  const newer = await queue.claim();
+  for (const { receipt } of [older, newer]) await queue.post('/release', { receipt, unstarted: true });
+  assert.is(await holder(), newer.id);
+});
+
 test("the group's routes name the job, and take its outcome", async ([one]) => {
   const queue = new QueueCalls(one, 'grouped');
   await queue.add('a');

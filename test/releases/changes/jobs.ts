@@ -8,6 +8,43 @@ import { gate, ownerToken, upTo } from './world.ts';
 
 export const jobs: readonly Program[] = [
   {
+    lines: ['could start before the code after', 'stayed in one process', 'could wait inside a busy worker'],
+    name: 'jobs that add jobs each run once, with one worker or with two',
+    async run({ log }) {
+      const queue = log.queue<number, void>('chained');
+      const seen: number[] = [];
+      const work = (worker: string) =>
+        queue.work(
+          async ({ value }) => {
+            seen.push(value);
+            if (value === 10) work('second');
+            if (value < 19) await queue.add(value + 1);
+          },
+          { worker, concurrency: 1 },
+        );
+      work('first');
+      await queue.add(0);
+      await untilTrue('the last job', async () => (await queue.counts()).done === 20);
+      assert.equal(seen, upTo(20));
+    },
+  },
+  {
+    lines: ['released unstarted had lost its key'],
+    name: 'a unique key is free once its handler has begun, also if the job then waits again',
+    async run({ log, library, declare }) {
+      await declare('begun');
+      const queue = log.queue('begun');
+      let runs = 0;
+      await queue.add(1, { unique: 'key' });
+      queue.work(() => {
+        runs++;
+        throw new library.RetryLater({ afterMs: 60_000, hold: 'group' });
+      });
+      await untilTrue('the hold', async () => runs === 1 && (await queue.counts()).running === 0);
+      assert.is((await queue.add(2, { unique: 'key' })).isNew, true);
+    },
+  },
+  {
     lines: ['Jobs travel in batches'],
     name: 'concurrent adds each have their own outcome, and the value that they were given',
     async run({ log }) {

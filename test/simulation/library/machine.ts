@@ -102,7 +102,12 @@ export class AppProcess {
     this.release = oldLibrary?.release;
     this.isOld = this.release === '0.10.0';
     this.#journal = journal;
-    journal.lives.set(name, { machine: machine.name, startedAt: journal.now, isOld: this.isOld });
+    journal.lives.set(name, {
+      machine: machine.name,
+      startedAt: journal.now,
+      isOld: this.isOld,
+      isReleased: !!oldLibrary,
+    });
     this.host = new Host(new SimulatedProcess(nodes.cluster.clock));
     const dice = random.fork('library');
     this.runtime = {

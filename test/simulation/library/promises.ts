@@ -40,7 +40,7 @@ export const promises = {
   L34: 'counts were true at some commit during their call, and a listing neither skips, repeats nor invents a job',
   L35: 'a handler gets the job of its lease, with all that the job was added with, also in a replay',
   L36: 'a call on many jobs changes those that match, leaves all others alone, and says how many it has changed',
-  L37: 'one job at a time holds a unique key, until its first lease or its cancellation',
+  L37: 'one job at a time holds a unique key, until its first lease or its cancellation, and again if that lease is released unstarted',
   L38: 'a death waits for no claim, and a cancelled job gets no lease and leaves no timer',
   L39: 'each add of a burst ends as it would have alone, whatever shares its batch',
   L40: "a step's write moves its group past nothing that the group must handle, so failures become dead letters and finished instances expire",
@@ -106,6 +106,8 @@ export const noCounts = {
   queueBulkCancels: 0,
   /** The jobs that were not added, because their unique key was taken. */
   queueDuplicates: 0,
+  /** The jobs that have regained their unique key, because they were released unstarted. */
+  queueKeysRegained: 0,
   /** The runs of jobs that were replayed after their cleanup, and those of them whose id a newer job had taken. */
   queueLateReplays: 0,
   queueRenamedReplays: 0,
@@ -197,6 +199,8 @@ export interface Life {
   readonly startedAt: number;
   /** Whether it has the library of 0.10.0. */
   readonly isOld: boolean;
+  /** Whether it has the library of any release, instead of the current one. */
+  readonly isReleased?: boolean;
   /** When its `close()` stops waiting for handlers. It is set when that call begins. */
   abortsAt?: number;
   closedAt?: number;

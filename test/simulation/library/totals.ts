@@ -43,7 +43,7 @@ export class LibraryTotals {
       `cancels      ${n('queueCancels')} won (${n('queueStartsAfterCancel')} just before the start, ${n('queueCancelsWhileRunning')} during the run), ` +
         `${n('queueCancelsTooLate')} lost; ${n('queueAnswers')} answers about jobs compared with the log`,
       `model        ${n('queueCounts')} counts and ${n('queueListed')} listed jobs compared, ${n('queueBulkRetries')} jobs retried and ` +
-        `${n('queueBulkCancels')} cancelled in bulk, ${n('queueDuplicates')} unique keys taken`,
+        `${n('queueBulkCancels')} cancelled in bulk, ${n('queueDuplicates')} unique keys taken and ${n('queueKeysRegained')} regained`,
       `batches      ${n('batchedAdds')} jobs added in ${n('addBatches')} writes, ${n('batchedCompletions')} completed in ` +
         `${n('completionBatches')}, ${n('batchAnswersLost')} answers lost on purpose`,
       `shortcuts    ${n('takenByStarts')} leases taken by starts, ${n('takenAfterTasks')} after tasks (${n('takenOutOfTurn')} out of turn) and ` +

@@ -143,6 +143,7 @@ function decideReceipt(
     case 'postpone':
       return placed({ ...position, ...noLease, isBackingOff: 'forArchive' });
     case 'ack':
+      if (request.isUnstarted && namesMessage) return 'receiptInvalid';
       if (request.keepsPlace) return namesMessage ? 'receiptInvalid' : placed(releasedInPlace(position, lease));
       if (!letter || !namesMessage) return placed(released(letter ? position : movedTo(position, receipt)));
       return { kind: 'position', position: { ...position, ...noLetter, ...noLease }, finished: letter };

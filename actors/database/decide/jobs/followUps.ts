@@ -35,6 +35,7 @@ import { adoptLimits, drainLegacyDeadGroup, groupChanged, sweepAgain } from './d
 import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, linkCopy, linkTimer, startRun } from './lines.ts';
 import { markAppends } from './marking.ts';
+import { regainKey, rememberKey } from './unstarted.ts';
 
 /** It is made before the write is applied, and remembers what it needs of the earlier rows. It is called afterwards. */
 export type FollowUp = (journal: Journal) => void;
@@ -190,9 +191,10 @@ function ofPosition(write: Write, { position, finished }: PositionOperation): Fo
     if (record && position.lease && !before.lease) noteWait(lifecycle.stats, record, position);
     if (record && before.lease && !position.lease) noteTry(lifecycle, write, record, before, hasPassed);
     if (record && hasPassed) endPassedJob(lifecycle, write, record, before);
-    if (!isOrdered) return;
-    if (record) lifecycle.restate(record.id);
-    lifecycle.advance(position.stream);
+    if (record && isOrdered) lifecycle.restate(record.id);
+    if (record && position.lease && !before.lease) rememberKey(lifecycle, record);
+    if (record && before.lease && !position.lease) regainKey(lifecycle, record, write.request);
+    if (isOrdered) lifecycle.advance(position.stream);
   };
 }
 

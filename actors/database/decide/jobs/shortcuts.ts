@@ -27,7 +27,10 @@ export interface Shortcut {
 /** A reply without a message changes nothing. */
 const declined: Shortcut = { head: { kind: 'reply' } };
 
-type Now = Omit<Journal, 'log'>;
+interface Now extends Omit<Journal, 'log'> {
+  /** Whether this worker must leave a new stream to the claims of others (R122). */
+  mustYield(group: Group, worker: string): boolean;
+}
 
 /** `steps` are the operations of the write so far, and the table has all of them. */
 export function decideShortcut(now: Now, request: ShortcutRequest, steps: readonly Step<Operation>[]): Shortcut {
@@ -42,7 +45,7 @@ export function decideShortcut(now: Now, request: ShortcutRequest, steps: readon
 }
 
 function take(
-  { table, moment }: Now,
+  { table, moment, mustYield }: Now,
   group: Group,
   append: AppendOperation,
   request: TakeRequest,
@@ -52,6 +55,7 @@ function take(
   if (!settings || table.get(id)?.count !== 1 || group.positionIn(id).count > 0) return undefined;
   if (queue && !(isActive(group) && job === plainMetadata('waiting'))) return undefined;
   if ((queue || !request.isOutOfTurn) && group.nextTurn(moment.clock)?.stream !== id) return undefined;
+  if (mustYield(group, request.worker)) return undefined;
   return {
     head: leaseOn(group, { stream: id, allowance: 1 }, { worker: request.worker, max: 1, isSupervised: true }, moment),
   };

@@ -117,6 +117,9 @@ export class Group {
   get leased(): number {
     return this.#held.counts.leased;
   }
+  leasesOf(worker: string): number {
+    return this.#held.byWorker.get(worker) ?? 0;
+  }
   get backingOff(): number {
     return this.#held.counts.backingOff;
   }

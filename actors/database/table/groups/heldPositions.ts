@@ -1,7 +1,7 @@
 /**
  * The positions of one group that are *held*: those with a lease, a back-off or a pause. A held stream gets no new lease.
  *
- * Invariant: `counts` and `dying` follow from `byStream`, and so do the leases that each tenant counts.
+ * Invariant: `counts`, `dying` and `byWorker` follow from `byStream`, and so do the leases that each tenant counts.
  */
 import { isInChosenWait, type Position } from '../../schema/groupRows.ts';
 import type { StreamId } from '../../schema/rows.ts';
@@ -13,6 +13,8 @@ export class HeldPositions {
   readonly byStream = new Map<StreamId, Position>();
   /** The streams whose next message waits for its dead letter (R90). */
   readonly dying = new Set<StreamId>();
+  /** The number of leases of each worker that has any. */
+  readonly byWorker = new Map<string, number>();
   /** `reserved` is the number of leased messages that do not count against the rates yet (R84). */
   readonly counts = { leased: 0, reserved: 0, backingOff: 0, postponed: 0, chosenWaits: 0, paused: 0 };
   readonly #ready: ReadyQueue;
@@ -47,6 +49,9 @@ export class HeldPositions {
     if (isPaused) counts.paused += sign;
     if (!lease) return;
     const reserved = lease.isCharged ? 0 : sign * lease.size;
+    const ofWorker = (this.byWorker.get(lease.worker) ?? 0) + sign;
+    if (ofWorker > 0) this.byWorker.set(lease.worker, ofWorker);
+    else this.byWorker.delete(lease.worker);
     counts.leased += sign;
     counts.reserved += reserved;
     tenant.leased += sign;

@@ -1,9 +1,10 @@
 /**
- * The claims that the leader holds: those for several leases, those that wait for a message (R80), and those of a new group that has
- * not found all its streams yet (R83).
+ * The claims that the leader holds: those for several leases or with slots, those that wait for a message (R80), and those of a new group
+ * that has not found all its streams yet (R83).
  *
  * They are decided at the end of a batch of stream writes, in the order of their arrival. So a waiting claim gets its leases in the
- * batch that makes their streams ready, and its worker needs one commit instead of two.
+ * batch that makes their streams ready, and its worker needs one commit instead of two. Only a claim that would get leases ahead stands
+ * back for the free slots of other workers (R123).
  *
  * - Like any write that is not appended yet, a held claim is in no log, and is dropped with its connection (R24).
  * - A claim that waits costs no log entry until it is granted. While its group has no ready stream it is *parked*, and costs no time either.
@@ -11,9 +12,10 @@
  *   node is responsive. Otherwise it is refused, and its node can claim again once it sees a ready stream.
  */
 
-import type { ClaimRequest } from '../../../database/schema/groupRequests.ts';
+import { allowanceOf, mustYield, type WaitingClaim } from '../../../database/decide/groups/fairness.ts';
 import type { GroupId } from '../../../database/schema/groupRows.ts';
 import type { Group } from '../../../database/table/groups/group.ts';
+import type { Clock } from '../../../ports.ts';
 import type { Lamport, NodeId } from '../../../protocol/epoch.ts';
 import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 import type { Answers } from '../answers.ts';
@@ -25,8 +27,7 @@ const maxLeasesInBatch = 1_000;
 /** How long a group's claims wait for its sweep. A much longer wait would make the workers' calls time out. */
 const maxSweepWaitMs = 500;
 
-interface HeldClaim extends Submission {
-  readonly request: ClaimRequest;
+interface HeldClaim extends Submission, WaitingClaim {
   readonly arrival: number;
 }
 
@@ -40,6 +41,7 @@ export interface DecidedClaims {
 export class Claims {
   readonly #streams: StreamWriter;
   readonly #answers: Answers;
+  readonly #clock: Clock;
   readonly #isResponsive: (node: NodeId) => boolean;
   /** The claims that are not parked. */
   #held: HeldClaim[] = [];
@@ -48,9 +50,10 @@ export class Claims {
   /** When the first claim of each group began to wait for its sweep, on the stream clock. */
   readonly #sweepWaits = new WeakMap<Group, number>();
 
-  constructor(streams: StreamWriter, answers: Answers, isResponsive: (node: NodeId) => boolean) {
+  constructor(streams: StreamWriter, answers: Answers, clock: Clock, isResponsive: (node: NodeId) => boolean) {
     this.#streams = streams;
     this.#answers = answers;
+    this.#clock = clock;
     this.#isResponsive = isResponsive;
   }
 
@@ -58,8 +61,9 @@ export class Claims {
   hold(submission: Submission): boolean {
     const request = submission.write.decoded?.requests[0]?.head;
     if (request?.kind !== 'claim') return false;
-    if (!(request.waits || (request.leases ?? 1) > 1 || this.#streams.isSweeping(request.group))) return false;
-    this.#held.push({ ...submission, request, arrival: this.#arrivals++ });
+    const { waits, leases = 1, slots, group } = request;
+    if (!(waits || leases > 1 || slots || this.#streams.isSweeping(group))) return false;
+    this.#held.push({ ...submission, request, arrival: this.#arrivals++, arrivedAt: this.#clock.now() });
     return true;
   }
 
@@ -79,7 +83,9 @@ export class Claims {
     const { group, waits } = claim.request;
     if (!waits || this.#streams.table.groups.get(group)?.ready.size !== 0 || this.#streams.isSweeping(group))
       return false;
-    this.#parked.set(group, [...(this.#parked.get(group) ?? []), claim]);
+    const parked = this.#parked.get(group);
+    if (parked) parked.push(claim);
+    else this.#parked.set(group, [claim]);
     return true;
   }
 
@@ -115,22 +121,40 @@ export class Claims {
   decide(firstAt: Lamport): DecidedClaims {
     const submissions: Submission[] = [];
     const logged: EncodedWrite[] = [];
-    const left: HeldClaim[] = [];
+    const left = new Set(this.#awake());
     let count = 0;
-    for (const claim of this.#awake()) {
-      if (count >= maxLeasesInBatch || !this.#isDue(claim)) left.push(claim);
-      else if (claim.request.waits && !this.#isResponsive(claim.origin)) this.#answers.refuseAll([claim], 'withdrawn');
-      else {
-        const write = this.#streams.decide(claim.write, firstAt + count);
-        submissions.push(claim);
-        for (const each of [write, ...this.#streams.followUps(firstAt + count + write.count)]) {
-          logged.push(each);
-          count += each.count;
-        }
+    const serve = (claim: HeldClaim, mayCut: boolean): void => {
+      if (count >= maxLeasesInBatch || !this.#isDue(claim)) return;
+      if (claim.request.waits && !this.#isResponsive(claim.origin)) {
+        left.delete(claim);
+        return this.#answers.refuseAll([claim], 'withdrawn');
       }
-    }
-    this.#held = left;
+      const leases = mayCut ? this.#allowanceOf(claim, left) : (claim.request.leases ?? 1);
+      if (leases === 0) return;
+      const write = this.#streams.decide(claim.write, firstAt + count, leases);
+      left.delete(claim);
+      submissions.push(claim);
+      for (const each of [write, ...this.#streams.followUps(firstAt + count + write.count)]) {
+        logged.push(each);
+        count += each.count;
+      }
+    };
+    for (const claim of left) serve(claim, true);
+    // The free slots are filled by now, so the claims that had to stand back get the rest.
+    for (const claim of left) serve(claim, false);
+    this.#held = [...left];
     return { submissions, logged };
+  }
+  #allowanceOf({ request }: HeldClaim, others: Iterable<HeldClaim>): number {
+    const group = this.#streams.table.groups.get(request.group);
+    return group ? allowanceOf(group, request, others, this.#streams.clock) : 1;
+  }
+
+  /** Whether a write of this worker must leave its new stream to the claims that wait (R122). */
+  mustYield(group: Group, worker: string): boolean {
+    const { id } = group.row;
+    const awake = this.#held.filter(({ request }) => request.group === id && request.waits);
+    return mustYield(group, worker, (this.#parked.get(id) ?? []).concat(awake), this.#clock.now());
   }
 
   /** If the claim is no longer held, its node learns the outcome from the log. */

@@ -49,7 +49,8 @@ export class Decider {
   constructor(core: Core, answers: Answers, isResponsive: (node: NodeId) => boolean) {
     this.#core = core;
     this.writer = new StreamWriter(core);
-    this.#claims = new Claims(this.writer, answers, isResponsive);
+    this.#claims = new Claims(this.writer, answers, core.clock, isResponsive);
+    this.writer.mustYield = (group, worker) => this.#claims.mustYield(group, worker);
   }
 
   // ------------------------------------------------------------------------------------------- queued writes

@@ -86,6 +86,8 @@ export class StreamWriter {
   #bursts: Index[] = [];
   /** The start that a trim is preparing, or 0. The trimmer sets this. */
   plannedStart = (): Lamport => 0;
+  /** Whether a write of this worker must not take a lease, because of the claims that wait (R122). The decider sets this. */
+  mustYield: (group: Group, worker: string) => boolean = () => false;
 
   constructor(core: Core) {
     this.#core = core;
@@ -131,9 +133,9 @@ export class StreamWriter {
 
   /**
    * Returns the write to log for a client's write. A refusal has no key, so that a retry is decided again (R45). Call `followUps`
-   * before the next write.
+   * before the next write. A claim gets up to `leases` leases.
    */
-  decide({ decoded }: EncodedWrite, at: Lamport): EncodedWrite {
+  decide({ decoded }: EncodedWrite, at: Lamport, leases = 1): EncodedWrite {
     invariant(decoded !== undefined, 'R43', 'a write to streams was accepted without its requests');
     invariant(this.#followUps.length === 0, 'R89', 'the consequences of a write were not logged');
     const { write } = decoded;
@@ -148,7 +150,7 @@ export class StreamWriter {
     const request = requests[0]?.head;
     this.#applyWrite(steps, at, request);
     if (afterwards) this.#followUps.push(afterwards);
-    if (request?.kind === 'claim') this.#grantMore(request, steps, moment);
+    if (request?.kind === 'claim') this.#grantMore(request, leases, steps, moment);
     if (steps[0]?.head.kind === 'refused') return encodedWriteOf(write, undefined, steps, moment);
     for (const { head } of decoded.requests.slice(count))
       this.#addShortcut(head as ShortcutRequest, steps, moment, limits);
@@ -166,12 +168,12 @@ export class StreamWriter {
   }
 
   /** Adds further leases to the first step of a claim. Each is applied at once, so that the next one goes to another stream. */
-  #grantMore(claim: ClaimRequest, steps: Step<Operation>[], moment: DecisionContext): void {
+  #grantMore(claim: ClaimRequest, leases: number, steps: Step<Operation>[], moment: DecisionContext): void {
     const { table } = this;
     const first = steps[0]?.head;
     if (first?.kind !== 'position') return;
     let bytes = expectedBytesIn(table.streams, first.position);
-    while (steps.length < (claim.leases ?? 1)) {
+    while (steps.length < leases) {
       const at = moment.at + steps.length;
       const head = decideForGroup(table, claim, momentAt(moment, at));
       if (typeof head === 'string' || head.kind !== 'position') return;
@@ -184,9 +186,9 @@ export class StreamWriter {
   }
 
   #addShortcut(request: ShortcutRequest, steps: Step<Operation>[], first: DecisionContext, limits: StreamLimits): void {
-    const { table } = this;
+    const { table, mustYield } = this;
     const moment = momentAt(first, table.appliedTo + 1);
-    const { head, afterwards } = decideShortcut({ table, moment, limits }, request, steps);
+    const { head, afterwards } = decideShortcut({ table, moment, limits, mustYield }, request, steps);
     const step = { head, messages: [] };
     this.#applyWrite([step], moment.at, request);
     steps.push(step);

@@ -38,7 +38,7 @@ export function checkCancelled({ model, journal }: QueueWorld, { job, status }: 
     journal.report('L38', `job ${job.key} is cancelled, but still has a timer`);
 }
 
-/** The jobs that have held a unique key at some time since then. A job holds it until its first lease or its cancellation. */
+/** The jobs that have held a unique key at some time since then. */
 export const holdersOf = ({ model }: QueueWorld, key: string, since: number): Job[] =>
   [...model.jobs.values()].filter(({ draft, keyFreedAt }) => draft?.options.unique === key && keyFreedAt >= since);
 

@@ -37,6 +37,7 @@ import { checkCancelled, checkDeaths, checkGrant, checkUnique } from './lifeChec
 import { states } from './model/job.ts';
 import { Model } from './model/model.ts';
 import { Producer } from './producer.ts';
+import { RegainedKeys } from './regainedKeys.ts';
 import { checkRuns } from './runChecks.ts';
 import { Runs } from './runs.ts';
 import { Starvation } from './starvation.ts';
@@ -64,6 +65,7 @@ export class Queues implements QueueWorld {
   readonly #starvation: Starvation;
   readonly #callbacks = new Callbacks(this);
   readonly #tries = new Tries(this);
+  readonly #regainedKeys = new RegainedKeys(this);
   readonly #workers: AppProcess[] = [];
   readonly #producer = new Producer(this);
   readonly bursts = new Bursts(this, this.#producer);
@@ -193,6 +195,7 @@ export class Queues implements QueueWorld {
     this.ledger.wrote(steps);
     this.board.wrote(steps);
     this.model.wrote(write);
+    this.#regainedKeys.wrote(write);
     // A declined shortcut is logged as a reply without a message, and answers no call of the operator.
     if (!batchKindOf(steps))
       for (const { head, messages } of steps)
@@ -215,6 +218,7 @@ export class Queues implements QueueWorld {
 
   /** Call it after each committed batch. */
   committed(): void {
+    this.#regainedKeys.committed();
     for (const view of this.model.committed()) {
       const before = view.job.history.at(-2);
       if (before) this.#actions.changed(before, view);
@@ -242,6 +246,7 @@ export class Queues implements QueueWorld {
     const wasServed = run ? run.ending !== 'held' : how !== 'settled' || position?.count !== lease.position.count;
     if (row && wasServed) this.#starvation.served(row);
     this.#tries.leaseEnded(lease);
+    this.#regainedKeys.leaseEnded(lease);
   }
 
   async check(process: AppProcess): Promise<void> {

@@ -31,7 +31,7 @@ export interface Job {
   /** Its newest dead letter. */
   letter: Letter | undefined;
   attempts: readonly Attempt[];
-  /** When it got its first lease, or was cancelled. Until then, it holds its unique key. */
+  /** When it got its first lease, or was cancelled. Until then, it holds its unique key. ../regainedKeys.ts can undo that. */
   keyFreedAt: number;
   /** Whether a try has ended before the nodes took charge of the queue. Such a try is not kept, and its letter has only the value. */
   hasOldTries: boolean;
