@@ -21,13 +21,4 @@ export interface Correction {
   readonly onlyInSoak?: boolean;
 }
 
-export const corrections: readonly Correction[] = [
-  {
-    reason: 'The release does not know log format 10.',
-    operations: ['patchCluster'],
-    label: /body\.format = 10$/,
-    was: /^409 CLUSTER_REFUSED/,
-    is: /^200/,
-    onlyInSoak: true,
-  },
-];
+export const corrections: readonly Correction[] = [];
