@@ -5,6 +5,7 @@
 
 export { LogError } from './common/errors.ts';
 export { InstanceFailed, isRetryLater } from './common/handlerErrors.ts';
+export { bindContext } from './runtime/asyncContext.ts';
 export { nodeRuntime } from './runtime/nodeRuntime.ts';
 export type { Runtime } from './runtime/runtime.ts';
 export { sleep } from './runtime/waiting.ts';

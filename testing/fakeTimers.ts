@@ -43,7 +43,7 @@ export class FakeTimerWatcher {
   #cancelTimer = (): void => {};
 
   constructor() {
-    this.#check();
+    realRuntime.detached(() => this.#check());
   }
 
   /** Notifies the node of a new faked date at once, rather than at the next check. */

@@ -2,7 +2,7 @@
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { setImmediate } from 'node:timers';
 import { runInNewContext } from 'node:vm';
-import { nodeRuntime, type Runtime } from '../client/host.ts';
+import { bindContext, nodeRuntime, type Runtime } from '../client/host.ts';
 import { setRealTimer } from './thread.ts';
 
 /** The global `Date` may have been replaced before this file was loaded, but a new context has the real one. */
@@ -23,8 +23,7 @@ export const realRuntime: Runtime = {
 
 /** The timer fires in another thread, whose messages do not bring the async context with them. */
 function setTimer(ms: number, callback: () => void, isBackground?: boolean): () => void {
-  const inContext = nodeRuntime.captureContext();
-  return setRealTimer(ms, () => inContext(callback), isBackground);
+  return setRealTimer(ms, bindContext(nodeRuntime, callback), isBackground);
 }
 
 /**

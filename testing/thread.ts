@@ -7,6 +7,7 @@
  * All test logs share one thread, because loading the node's code takes much longer than starting a node. The thread keeps the
  * program alive only while a call or a foreground timer is pending.
  */
+import { nodeRuntime } from '../client/host.ts';
 import { packageFile } from '../server/packageFile.ts';
 import { Thread } from '../server/thread/thread.ts';
 import type { KitCalls } from './threadMain.ts';
@@ -61,7 +62,7 @@ class KitThread {
 }
 
 let current: KitThread | undefined;
-const kit = (): KitThread => (current ??= new KitThread());
+const kit = (): KitThread => (current ??= nodeRuntime.detached(() => new KitThread()));
 // Loading is part of the import, where it counts towards no test's timeout. A top-level await would break `require`.
 kit().blockUntilLoaded();
 

@@ -51,11 +51,11 @@ export class LogError extends Error {
   declare readonly count?: number;
 
   constructor(code: string, message: string, details: LogErrorDetails = {}) {
-    super(message, 'cause' in details ? { cause: details.cause } : undefined);
+    super(message, details); // This takes the cause.
     this.name = code === 'ABORTED' ? 'AbortError' : 'LogError';
     this.code = code;
     for (const field of ['outcome', 'hint', 'firstId', 'lastId', 'stream', 'tail', 'proxyStatus', 'count'] as const)
-      if (details[field] !== undefined) Object.assign(this, { [field]: details[field] });
+      if (details[field] !== undefined) (this as Record<string, unknown>)[field] = details[field];
   }
 }
 shareClass(LogError, 'LogError');

@@ -53,7 +53,7 @@ export class Attempts {
   }
 
   #ended(code: string, message: string, details: Partial<LogError> = {}): LogError {
-    const outcome = graver(this.#outcome, this.#isUnderWay ? 'unknown' : undefined);
+    const outcome = graver(this.#outcome, this.#isUnderWay ? 'unknown' : 'not_done');
     return new LogError(code, message, {
       ...details,
       cause: details.cause,

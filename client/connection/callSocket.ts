@@ -53,7 +53,7 @@ export class CallSocket {
       };
       socket.onerror = () => {}; // A close event always follows.
       socket.onclose = () => this.close();
-      socket.onmessage = ({ data }: { readonly data: unknown }) => this.#take(String(data));
+      socket.onmessage = ({ data }: { readonly data: unknown }) => this.#take(`${data}`);
     }
   }
 

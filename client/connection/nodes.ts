@@ -242,14 +242,19 @@ export class Nodes {
   health(url: string): Promise<Health> {
     const known = this.#health.get(url);
     if (known && this.runtime.monotonicNow() - known.askedAt < healthFreshMs) return known.answer;
+    const answer = this.runtime.detached(() => this.#askHealth(url));
+    this.#health.set(url, { askedAt: this.runtime.monotonicNow(), answer });
+    return answer;
+  }
+  #askHealth(url: string): Promise<Health> {
     const stop = new AbortController();
     const abort = (): void => stop.abort();
     const cancelTimer = this.runtime.setTimer(firstTryMs, abort, true);
     const unsubscribe = whenAborted(this.#closed, abort);
-    const answer = this.#fetch(url, { path: '/health' }, new SessionPosition(), stop.signal)
+    return this.#fetch(url, { path: '/health' }, new SessionPosition(), stop.signal)
       .then(async (response) => {
-        const { is_leader: isLeader } = objectIn(await response.text());
         const { status, headers } = response;
+        const isLeader = objectIn(await response.text()).is_leader;
         this.#noteResponse(url, response);
         return { status, lamport: Number(headers.get('lamport-time')), isLeader, sickness: headers.get('node-sick') };
       })
@@ -260,8 +265,6 @@ export class Nodes {
       })
       .finally(cancelTimer)
       .finally(unsubscribe);
-    this.#health.set(url, { askedAt: this.runtime.monotonicNow(), answer });
-    return answer;
   }
 
   /** Whether a connection that brings no further headers, such as a live tail, should move to another node. */
@@ -304,17 +307,17 @@ export class Nodes {
   }
 
   #untilMet(ms: number, signal: Signal | undefined): Promise<void> {
-    this.#met ??= this.#meet();
+    this.#met ??= this.runtime.detached(() => this.#meet());
     return within(this.runtime, ms, this.#met, signal);
   }
 
   #best(tried: ReadonlySet<string>, firstUrl?: string): Node {
     const since = this.runtime.now() - rememberMs;
     for (const { failedAt } of this.#nodes) while ((failedAt[0] ?? Infinity) <= since) failedAt.shift();
-    const sick = this.#sick;
     // A node that has failed may be sick. The client should know before that failure is forgotten.
-    if (this.#nodes.some(({ url, failedAt }) => failedAt.length > 0 || sick.isSick(url))) this.#checkAll();
-    const priority = ({ url }: Node): number => (tried.has(url) ? 3 : url === firstUrl ? 0 : sick.avoids(url) ? 2 : 1);
+    if (this.#nodes.some(({ url, failedAt }) => failedAt.length > 0 || this.#sick.isSick(url))) this.#checkAll();
+    const priority = ({ url }: Node): number =>
+      tried.has(url) ? 3 : url === firstUrl ? 0 : this.#sick.avoids(url) ? 2 : 1;
     const order = (a: Node, b: Node): number =>
       priority(a) - priority(b) || a.failedAt.length - b.failedAt.length || a.distanceMs - b.distanceMs;
     return this.#nodes.reduce((best, node) => (order(node, best) < 0 ? node : best));
@@ -439,9 +442,9 @@ function baseOf(text: string): string {
   const { location } = globalThis as { readonly location?: { readonly href: string } };
   const here = location?.href;
   const url = URL.canParse(text, here) ? new URL(text, here) : undefined;
-  if (url === undefined || !/^https?:$/.test(url.protocol))
+  if (!url || !/^https?:$/.test(url.protocol))
     throw new TypeError(`${JSON.stringify(text)} is not a node URL, such as http://127.0.0.1:8001`);
-  if (url.username !== '' || url.password !== '')
+  if (url.username || url.password)
     throw new TypeError(`${url.host}: the URL must not have credentials; pass the token as auth`);
   return `${url.origin}${url.pathname}`.replace(/\/+$/, '');
 }

@@ -39,7 +39,7 @@ export class SessionPosition {
   get headers(): Record<string, string> {
     const headers: Record<string, string> = {};
     if (this.#logId !== undefined) headers['Log-Id'] = this.#logId;
-    if (this.#lamport > 0) headers['Lamport-Time'] = String(this.#lamport);
+    if (this.#lamport > 0) headers['Lamport-Time'] = `${this.#lamport}`;
     return headers;
   }
 

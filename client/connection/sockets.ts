@@ -75,13 +75,13 @@ export class Sockets {
         },
       );
     const overSocket = (socket: CallSocket): Promise<Reply> =>
-      new Promise((resolve, reject) => {
+      new Promise<Reply | undefined>((resolve, reject) => {
         const framesBefore = socket.frames;
         const withdraw = socket.call(call, (outcome) => {
           if (!outcome || (outcome instanceof Error && (call.isClaim || socket.ageMs < newSocketMs)))
             this.#fallBack(url);
           if (outcome instanceof Error) reject(new SocketBroken(outcome));
-          else resolve(outcome ?? instead());
+          else resolve(outcome);
         });
         cancelOnSocket = (isLate) => {
           withdraw();
@@ -90,7 +90,7 @@ export class Sockets {
           socket.retire();
           if (socket.frames === 0) this.#fallBack(url, true);
         };
-      });
+      }).then((reply) => reply ?? instead()); // Unlike the socket's callback, this runs in the caller's async context.
     const cancel: Cancel = (isLate) => {
       isCancelled = true;
       cancelOnSocket?.(isLate);
@@ -119,7 +119,7 @@ export class Sockets {
   }
 
   #openTo(url: string, key: string): CallSocket | undefined {
-    const socket = new CallSocket(url, this.#runtime);
+    const socket = this.#runtime.detached(() => new CallSocket(url, this.#runtime));
     if (!socket.takesCalls) return undefined;
     this.#newest.set(key, socket);
     this.open.add(socket);

@@ -59,7 +59,7 @@ export class Watchdog {
         Promise.race([this.#check(pending, lamport), pending.ready]),
       );
       if (runtime.now() > until + blockedAfterMs) excuseBlock();
-      if (move === undefined || move === true || (await within(runtime, graceMs, pending.ready))) continue;
+      if (!move || move === true || (await within(runtime, graceMs, pending.ready))) continue;
       this.#moves++;
       this.betterUrl = move.url;
       throw new Error(`${move.reason}; switching to ${move.url}`);

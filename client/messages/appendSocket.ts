@@ -50,7 +50,7 @@ export class AppendSocket {
       }
     };
     socket.onclose = ({ code, reason }: { readonly code: number; readonly reason: string }) => {
-      error ??= new LogError('UNREACHABLE', `connection closed with ${code}${reason === '' ? '' : `, ${reason}`}`);
+      error ??= new LogError('UNREACHABLE', `connection closed with ${code}${reason && `, ${reason}`}`);
       this.#over({ error, isFinal: code === 1008 || code === 1009 });
     };
   }

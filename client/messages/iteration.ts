@@ -26,7 +26,7 @@ export function iterate<Piece, Item>(reading: Reading<Piece, Item>): AsyncIterab
     const end = (): void => ended.abort(null); // Without a reason, this would make a costly DOMException.
     const subscriptions = [whenAborted(signal, end), whenAborted(closing, end)];
     try {
-      for (let some = await next(); some !== undefined; some = await next()) {
+      for (let some = await next(); some; some = await next()) {
         buffered += some.length;
         yield some;
       }

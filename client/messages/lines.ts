@@ -44,7 +44,7 @@ export class Lines {
 
   async #read(): Promise<string | undefined> {
     const piece = await this.#pieces?.read();
-    if (piece?.value === undefined) return undefined;
+    if (!piece?.value) return undefined;
     const end = piece.value.lastIndexOf(newline) + 1;
     if (end === 0) {
       this.#rest.push(piece.value);

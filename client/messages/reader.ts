@@ -98,7 +98,7 @@ export class Reader<T> {
     while (!this.#isComplete && !signal.aborted) {
       try {
         if (this.#whyLeave) throw this.#whyLeave;
-        if (this.#lines === undefined) {
+        if (!this.#lines) {
           this.#lines = await this.#open(deadline, tries);
           continue;
         }

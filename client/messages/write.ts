@@ -33,7 +33,7 @@ export function write(
 function requestOf(texts: readonly string[], jsons: readonly string[], query: string): Call {
   const [text = ''] = texts;
   if (texts.length > 1 || (jsons[0]?.length ?? 0) <= maxJsonLength)
-    return { path: `/messages${query}`, headers: { 'Content-Type': 'application/json' }, body: `[${jsons.join(',')}]` };
+    return { path: `/messages${query}`, headers: { 'Content-Type': 'application/json' }, body: `[${jsons}]` };
   return {
     path: `/${query}`,
     headers: { 'Content-Type': 'application/x-www-form-urlencoded' },

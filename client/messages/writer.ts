@@ -13,6 +13,7 @@ import { Attempts } from '../connection/attempts.ts';
 import type { Nodes } from '../connection/nodes.ts';
 import type { SessionPosition } from '../connection/sessionPosition.ts';
 import { WriteKey } from '../connection/writeKey.ts';
+import type { InContext } from '../runtime/asyncContext.ts';
 import { sameRequest } from '../runtime/cloudflare.ts';
 import { Deadline } from '../runtime/deadline.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
@@ -29,6 +30,8 @@ interface Item {
   readonly bytes: number;
   readonly key: string | undefined;
   readonly deadline: Deadline;
+  /** An append that goes alone is sent in its caller's async context. All else that the writer does is shared (R121). */
+  readonly inContext: InContext;
   readonly end: (result: Position[] | LogError) => void;
 }
 
@@ -82,7 +85,7 @@ export class Writer implements Busy {
   /** Throws at once for what cannot be queued. */
   append(texts: readonly string[], { key, signal, timeoutMs }: AppendOptions): Promise<Position[]> {
     const { held, bufferLength } = this.#limits;
-    const refusal = texts.map(refusalOf).find((error) => error !== undefined);
+    const refusal = texts.map(refusalOf).find(Boolean);
     if (refusal) throw refusal;
     if (texts.length === 0) return Promise.resolve([]);
     if (signal?.aborted) throw new Attempts('write').aborted(signal.reason);
@@ -96,6 +99,7 @@ export class Writer implements Busy {
         bytes: jsons.reduce((sum, json) => sum + byteLength(json) + 1, 0),
         key,
         deadline: new Deadline(this.#limits, timeoutMs),
+        inContext: this.#runtime.captureContext(),
         end: (result) => {
           if (!this.#open.delete(item)) return;
           held.length -= length;
@@ -108,8 +112,10 @@ export class Writer implements Busy {
       held.length += length;
       this.#open.add(item);
       this.#queue.push(item);
-      this.#lookIn(item.deadline.leftMs);
-      if (!this.#limits.busy.has(this)) this.#idle = this.#work();
+      this.#runtime.detached(() => {
+        this.#lookIn(item.deadline.leftMs);
+        if (!this.#limits.busy.has(this)) this.#idle = this.#work();
+      });
     });
   }
 
@@ -147,7 +153,8 @@ export class Writer implements Busy {
       this.#tries = new Attempts('write');
       if (this.#stop.signal.aborted) this.#stop = new AbortController();
       try {
-        const positions = await this.#write();
+        const inContext = items.length > 1 ? this.#runtime.detached : (items[0] as Item).inContext;
+        const positions = await inContext(() => this.#write());
         let from = 0;
         for (const item of this.#underWay) {
           item.end(positions.slice(from, from + item.texts.length));
@@ -166,7 +173,9 @@ export class Writer implements Busy {
   /** Takes as many appends from the queue as fit into one request. An append with its own key goes alone. */
   #take(): readonly Item[] {
     this.#queue = this.#queue.filter((item) => this.#open.has(item));
-    let [count, bytes, messages] = [0, '['.length, 0];
+    let count = 0;
+    let bytes = '['.length;
+    let messages = 0;
     for (const item of this.#queue) {
       bytes += item.bytes;
       messages += item.texts.length;

@@ -71,7 +71,6 @@ export function whileDeclaring<R>(
       warnUser(source, warning);
     },
   );
-  lastDeclarations.set(nodes, declaring);
   // The program may end as soon as its call has.
   return write().then((result) => declaring.then(() => result));
 }

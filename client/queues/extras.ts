@@ -4,7 +4,7 @@ import type { CallOptions } from '../types.ts';
 import { add, sendOpen } from './adding/addBatches.ts';
 import { checkWithBullNames } from './bullNames.ts';
 import type { QueueContext, WorkerContext } from './context.ts';
-import { declareQueue } from './declaring.ts';
+import { declareQueue, lastDeclarations } from './declaring.ts';
 import { rethrowFor } from './failures.ts';
 import type { QueueOptions } from './types.ts';
 import { waitAmongWorkers } from './waits.ts';
@@ -18,9 +18,18 @@ function extend(context: QueueContext, { schema, keepFinished = {} }: QueueOptio
   return { ...context, rethrow, waitAmongWorkers, schema, keepFinished: isSet ? { seconds, count } : undefined };
 }
 
-/** Declares a producer's queue. Resolves with false if it is too early to check the cleanup. */
-const declare = (context: WorkerContext, options: CallOptions): Promise<boolean> =>
-  declareQueue(context, options).then((queue) => checkCleanup(context, queue, options));
+/** Declares a producer's queue, for all calls of its client. Resolves with false if it is too early to check the cleanup. */
+function declare(context: WorkerContext, options: CallOptions): Promise<boolean> {
+  const { nodes, runtime } = context.source();
+  return runtime.detached(() => {
+    const declaring = declareQueue(context, options).then((queue) => checkCleanup(context, queue, options));
+    lastDeclarations.set(
+      nodes,
+      declaring.catch(() => {}),
+    );
+    return declaring;
+  });
+}
 
 export const queueExtras = { check: checkWithBullNames, extend, declare, add, sendOpen, checkSchedule };
 export type QueueExtras = typeof queueExtras;

@@ -34,7 +34,7 @@ export async function outcomeOf(
 
 function polled(context: QueueContext, id: string, { signal }: CallOptions, consistency: Consistency): Promise<Ending> {
   const { layout } = context;
-  const { nodes, memory, closing } = context.source();
+  const { nodes, runtime, memory, closing } = context.source();
   const aborted = (): Error => new Attempts('read').aborted(signal?.reason);
   if (signal?.aborted) throw aborted();
   const key = `${layout.name} ${consistency} ${memory.sharingKey}`;
@@ -51,7 +51,13 @@ function polled(context: QueueContext, id: string, { signal }: CallOptions, cons
         if (polls.isEmpty && all.get(key) === polls) all.delete(key);
         settle(value);
       };
-    const wait: Wait = { id, memory, resolve: ending(resolve), reject: ending(reject) };
+    const wait: Wait = {
+      id,
+      memory,
+      inContext: runtime.captureContext(),
+      resolve: ending(resolve),
+      reject: ending(reject),
+    };
     const subscriptions = [
       onAbort(signal, () => wait.reject(aborted())),
       onAbort(closing, () => wait.reject(closedBefore(layout.streamOf(id)))),

@@ -11,6 +11,7 @@ import { Attempts } from '../connection/attempts.ts';
 import type { ReplyHeaders } from '../connection/request.ts';
 import { SessionPosition } from '../connection/sessionPosition.ts';
 import { Watchdog } from '../connection/watchdog.ts';
+import type { InContext } from '../runtime/asyncContext.ts';
 import { sameRequest } from '../runtime/cloudflare.ts';
 import { Stop, sleep } from '../runtime/waiting.ts';
 import { ask, jsonType, type StreamSource } from '../streams/calls.ts';
@@ -34,6 +35,8 @@ export type Consistency = 'linearizable' | 'session';
 export interface Wait {
   readonly id: string;
   readonly memory: SessionPosition;
+  /** A poll for this wait alone is sent in its caller's async context (R121). */
+  readonly inContext: InContext;
   /** Both must remove the wait. */
   resolve(ending: Ending): void;
   reject(error: unknown): void;
@@ -100,9 +103,12 @@ export class Polls {
         for (const wait of others) this.#move(wait, poll);
       }
     this.#open.add(poll);
-    this.#run(poll).catch((error) => {
-      for (const wait of waits) wait.reject(error);
-    });
+    const inContext = waits.size > 1 ? this.#source.runtime.detached : ([...waits][0] as Wait).inContext;
+    inContext(() =>
+      this.#run(poll).catch((error) => {
+        for (const wait of waits) wait.reject(error);
+      }),
+    );
   }
 
   async #run(poll: Poll): Promise<void> {

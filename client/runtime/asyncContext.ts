@@ -33,6 +33,15 @@ export function contextsOf({ AsyncResource }: AsyncHooks): AsyncContexts {
   return { captureContext: isWorker ? () => whileUsable(capture(), detached) : capture, detached };
 }
 
+/** Ties an application's callback to the context in which it is being registered. */
+export function bindContext<Args extends unknown[], R>(
+  contexts: AsyncContexts,
+  callback: (...args: Args) => R,
+): (...args: Args) => R {
+  const inContext = contexts.captureContext();
+  return (...args) => inContext(() => callback(...args));
+}
+
 /** A Cloudflare Worker refuses to enter the context of another request. */
 const whileUsable =
   (inContext: InContext, otherwise: InContext): InContext =>

@@ -4,7 +4,9 @@
  * - If nothing is in flight, a batch closes at the end of its tick. So a lone call waits for nothing.
  * - Otherwise it stays open until the event loop has read all that has arrived, because each request of a web server has a tick of its own.
  * - It also closes when the last batch in flight ends. So nothing hangs if a test has faked `setImmediate`.
+ * - It is sent in the async context that has created the batcher, whichever call closes it.
  */
+import type { InContext } from './asyncContext.ts';
 import type { Runtime } from './runtime.ts';
 import { soon } from './soon.ts';
 
@@ -34,6 +36,7 @@ interface OpenBatch<M> {
 
 export class Batcher<M extends Member> {
   readonly #runtime: Runtime;
+  readonly #inContext: InContext;
   readonly #prepare: (first: M) => Send<M>;
   readonly #onIdle: (() => void) | undefined;
   #open: OpenBatch<M> | undefined;
@@ -42,6 +45,7 @@ export class Batcher<M extends Member> {
   /** `prepare` is called when a batch opens, and `onIdle` when none is open or in flight any more. */
   constructor(runtime: Runtime, prepare: (first: M) => Send<M>, onIdle?: () => void) {
     this.#runtime = runtime;
+    this.#inContext = runtime.captureContext();
     this.#prepare = prepare;
     this.#onIdle = onIdle;
   }
@@ -63,7 +67,7 @@ export class Batcher<M extends Member> {
     if (!batch) return;
     this.#open = undefined;
     this.#inFlight++;
-    void batch.send(batch.members).then(this.#landed);
+    void this.#inContext(() => batch.send(batch.members).then(this.#landed));
   }
 
   #openFor(first: M, now: number): OpenBatch<M> {

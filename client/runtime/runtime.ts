@@ -63,9 +63,15 @@ export const pageRuntime: Runtime = {
   warn: (text) => console.error('%s', text),
 };
 
+/** A fake `setImmediate` may never call back. Those of Vitest and Jest have a `clock`, and that of node:test has another name. */
+function realSetImmediate(): typeof soon | undefined {
+  const found = processOfNode() && Reflect.get(globalThis, 'setImmediate');
+  return found?.name === 'setImmediate' && !('clock' in found) ? found : undefined;
+}
+
 /** `setImmediate` is taken now, because a test may fake it later. */
 function withTurnsOfNode(runtime: Runtime): Runtime {
-  const atEndOfTurn: typeof soon = (processOfNode() && Reflect.get(globalThis, 'setImmediate')) || soon;
+  const atEndOfTurn = realSetImmediate() ?? soon;
   return { ...runtime, soon: (callback) => soon(callback), afterTurn: (callback) => atEndOfTurn(callback) };
 }
 /** Bun, Deno and Cloudflare Workers offer Node's module too. An import of it would fail on the platforms that do not. */

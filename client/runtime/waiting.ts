@@ -47,7 +47,7 @@ function runCallbacks(this: AbortSignal): void {
 
 /** Calls back when the signal aborts, but not if it has aborted already. Returns the function that unsubscribes. */
 export function onAbort(signal: Signal | undefined, callback: () => void): () => void {
-  if (signal === undefined) return () => {};
+  if (!signal) return () => {};
   // Unlike `instanceof`, this also recognizes a stop from another copy of the library.
   if ('callbacks' in signal) {
     signal.callbacks.add(callback);

@@ -30,12 +30,12 @@ export const connectBy =
     urls: string | readonly string[],
     { codec, bookmark, ...options }: Options & { readonly codec?: Codec<T> } = {},
   ): Log<T> => {
-    const { timeoutMs = 30_000, bufferBytes = 16 * 1024 * 1024 } = options;
+    const { timeoutMs = 30_000, bufferBytes = 16 * 2 ** 20 } = options;
     // A custom `fetch` must see every request, and the requests of a Cloudflare Worker cannot share a connection.
     const sockets = options.fetch || isWorker ? undefined : new Sockets(platform.runtime);
     const shared = {
       ...platform,
-      nodes: new Nodes(typeof urls === 'string' ? [urls] : urls, options, platform, sockets),
+      nodes: new Nodes([urls].flat(), options, platform, sockets),
       codec: codec ?? (plainText as Codec<unknown> as Codec<T>),
       timeoutMs,
       bufferLength: bufferBytes,

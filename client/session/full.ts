@@ -7,12 +7,14 @@ import { type WorkerListener, workerListenerKey } from '../copies.ts';
 import { queueExtras } from '../queues/extras.ts';
 import { listSchedules } from '../queues/schedules.ts';
 import { workOnQueue } from '../queues/working/worker.ts';
+import { bindContext } from '../runtime/asyncContext.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { TurnoverSet } from '../runtime/turnoverSet.ts';
 import { lifetime } from '../streams/lifetime.ts';
 import { listings } from '../streams/listings.ts';
 import { warnOfSchedules } from '../streams/scheduleWarnings.ts';
 import { noteTaken } from '../streams/shortcuts.ts';
+import type { Options } from '../types.ts';
 import { consume, drainWorkers, startWorkersAs } from '../workers/consumers.ts';
 import { groupOf } from '../workers/group.ts';
 import type { StartWorkers } from '../workers/plan.ts';
@@ -41,14 +43,24 @@ const sendingWith = (send: Runtime['fetch']): Transport => ({
   request: (_, url, outgoing) => serverTransport.request(send, url, outgoing),
 });
 
+/** Any call can set off `notice` and `auth`, but they belong to the whole client (R120). */
+function withBoundCallbacks(runtime: Runtime, options: Options): Options {
+  const { auth, notice } = options;
+  return {
+    ...options,
+    ...(typeof auth === 'function' && { auth: bindContext(runtime, auth) }),
+    ...(notice && { notice: bindContext(runtime, notice) }),
+  };
+}
+
 /** `workerName` gives the default name of this process in consumer groups. Only hosts pass the last two (../host.ts). */
-export const connectIn = (
+export function connectIn(
   runtime: Runtime,
   workerName: () => string,
   watching = announcing,
   { send, ...reach }: HostReach = {},
-): Connect =>
-  connectBy({
+): Connect {
+  const connect = connectBy({
     runtime,
     transport: send ? sendingWith(send) : serverTransport,
     newUnreached,
@@ -69,3 +81,6 @@ export const connectIn = (
       startWorkers: watching(startWorkersAs(workerName)),
     },
   });
+  return (urls: string | readonly string[], options: Options = {}) =>
+    connect(urls, withBoundCallbacks(runtime, options));
+}

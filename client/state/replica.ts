@@ -18,6 +18,7 @@ import {
 } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { ReplyHeaders } from '../connection/request.ts';
+import type { InContext } from '../runtime/asyncContext.ts';
 import { deadlineOf, withOneDeadline } from '../runtime/deadline.ts';
 import { isBytes } from '../runtime/realms.ts';
 import { onAbort, sleep, whenAborted, within } from '../runtime/waiting.ts';
@@ -36,6 +37,8 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   readonly #stream: string;
   readonly #logic: Logic<S, E>;
   readonly #ttlSeconds: number | undefined;
+  /** A send may read the events of others, so all events are folded in the async context that has opened the replica (R120). */
+  readonly #inContext: InContext;
   /** Aborts when the replica is closed or fails. The reason is the error that later sends reject with. */
   readonly #ended = new AbortController();
   readonly #subscribers = new Set<(state: S) => void>();
@@ -57,6 +60,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     this.#stream = stream;
     this.#logic = logic;
     this.#ttlSeconds = ttlSeconds;
+    this.#inContext = source.runtime.captureContext();
     this.#state = frozen(logic.initial);
     if (logic.version !== undefined)
       this.#snapshots = new Snapshots({ ...source, closing: this.#ended.signal }, stream, logic as Logic<S, never>);
@@ -90,8 +94,10 @@ export class StreamReplica<S, E> implements Replica<S, E> {
 
   subscribe(changed: (state: S) => void, failed?: (error: Error) => void): () => void {
     const { signal } = this.#ended;
+    const inContext = this.#source.runtime.captureContext();
     // Callbacks run in microtasks of their own, so that one that throws cannot disturb the replica.
-    const later = (call: () => void): void => queueMicrotask(() => this.#subscribers.has(subscriber) && call());
+    const later = (call: () => void): void =>
+      queueMicrotask(() => this.#subscribers.has(subscriber) && inContext(call));
     const subscriber = (state: S): void => later(() => changed(state));
     const onEnd = (): void => later(() => signal.reason.code === 'CLOSED' || failed?.(signal.reason));
     const unsubscribe = whenAborted(signal, onEnd);
@@ -197,17 +203,18 @@ export class StreamReplica<S, E> implements Replica<S, E> {
       }
     };
     const sending = run();
-    const settled = Promise.allSettled([turn, sending]).then(() => {});
+    const settled = runtime.detached(() => Promise.allSettled([turn, sending]).then(() => {}));
     for (const replica of replicas) replica.#queue = settled;
     return sending;
   }
 
   #decide(command: Command<S, E>): Decision<S> {
     this.#ended.signal.throwIfAborted();
-    const [logic, state, stream] = [this.#logic, this.state, this.#stream];
+    const state = this.state;
+    const stream = this.#stream;
     const made = typeof command === 'function' ? (command as (state: S) => E)(state) : command;
     const event = asRead(made);
-    if (logic.accepts && !logic.accepts(state, event))
+    if (this.#logic.accepts && !this.#logic.accepts(state, event))
       throw new LogError('EVENT_REFUSED', `${stream} does not accept the event`, { outcome: 'not_done', stream });
     const append = { stream, values: [made], expected: this.#offset, keep: true, ttlSeconds: this.#ttlSeconds };
     return [append, frozen(this.#reduce(state, event))];
@@ -259,7 +266,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
           Number.parseInt(after, 10) > Number(page.headers.get('stream-id'))
         )
           await this.#checkPrevious(after, { ...(follows && { timeoutMs: Infinity }), ...options, before });
-        this.#fold(page);
+        this.#inContext(() => this.#fold(page));
         after = page.next;
       }
     } catch (error) {
@@ -273,8 +280,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   }
 
   #pages(options: StreamReadOptions, follows = false): AsyncIterable<Page<E>> {
-    const source = { ...this.#source, closing: this.#ended.signal };
-    return readPages(source, this.#stream, options, follows);
+    return readPages({ ...this.#source, closing: this.#ended.signal }, this.#stream, options, follows);
   }
 
   #fold({ messages, next, headers }: Page<E>): void {
@@ -294,6 +300,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     }
     if (next > this.#offset) this.#offset = next; // An empty stream has a tail too.
     this.#wake?.();
+    this.#wake = undefined; // It would keep its sender's async context alive.
     if (this.#eventsSinceSnapshot < eventsPerSnapshot || !headers.has('stream-up-to-date')) return;
     this.#eventsSinceSnapshot = 0;
     this.#snapshots?.save({ state: this.state, offset: this.#offset, headers }, this.#ttlSeconds);
@@ -317,13 +324,14 @@ export class StreamReplica<S, E> implements Replica<S, E> {
 
   /** Throws the reason for which the replica has ended, which may be an earlier one. */
   #fail(code: string, reason: string, cause?: unknown, offset = this.#offset): never {
-    const [ended, stream] = [this.#ended, this.#stream];
-    if (!ended.signal.aborted) {
+    const { signal } = this.#ended;
+    const stream = this.#stream;
+    if (!signal.aborted) {
       const message = `the replica of ${stream} failed at offset ${offset}: ${reason}`;
-      ended.abort(new LogError(code, message, { outcome: 'not_done', stream, cause }));
-      this.#source.nodes.notice(message, ended.signal.reason);
+      this.#ended.abort(new LogError(code, message, { outcome: 'not_done', stream, cause }));
+      this.#source.nodes.notice(message, signal.reason);
     }
-    throw ended.signal.reason;
+    throw signal.reason;
   }
 }
 

@@ -71,15 +71,17 @@ export class Snapshots<S> {
     const logic = this.#logic;
     const saved = logic.save ? logic.save(state) : state;
     const loaded = this.#loaded(JSON.parse(JSON.stringify({ saved })).saved);
-    const [before, after] = [state, loaded].map((each) => (logic.essence ? logic.essence(each) : each));
-    const difference = differenceOf(before, after);
+    const essenceOf = (each: S): unknown => (logic.essence ? logic.essence(each) : each);
+    const difference = differenceOf(essenceOf(state), essenceOf(loaded));
     if (difference)
       throw new Error(
         `not saved, because ${difference} when it is loaded. Use only JSON, or add \`save\` and \`load\`.`,
       );
-    const [logId, streamId] = [headers.get('log-id'), headers.get('stream-id')];
+    const logId = headers.get('log-id');
+    const streamId = headers.get('stream-id');
     const values = [{ version: logic.version, logId, streamId, offset, state: saved, checked: true }];
-    const [stream, expected] = [this.#name, this.#tail];
+    const stream = this.#name;
+    const expected = this.#tail;
     const [tail = noOffset] = await appendAll(this.#source, [{ stream, values, expected, ttlSeconds }], {});
     this.#tail = tail;
     // Only the newest snapshot is ever read. If this fails, as it does before log format 6, the others just wait for retention.

@@ -62,7 +62,8 @@ const shown = (value: unknown): string => (isObject(value) ? classOf(value).name
 export function modifies<S>(state: S, change: (state: S) => unknown): boolean {
   const copy = (): S => Object.setPrototypeOf(structuredClone(state), Object.getPrototypeOf(state));
   try {
-    const [changed, original] = [copy(), copy()];
+    const changed = copy();
+    const original = copy();
     change(changed);
     return differenceOf(changed, original) !== undefined;
   } catch {

@@ -14,6 +14,7 @@ import type { LogError } from '../common/errors.ts';
 import { firstReadTryMs, maxFollowerReads, maxLongPolls, parkedMs } from '../common/limits.ts';
 import { lacksRoom } from '../connection/failure.ts';
 import { SessionPosition } from '../connection/sessionPosition.ts';
+import { bindContext } from '../runtime/asyncContext.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { onAbort, type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
@@ -47,7 +48,8 @@ class ReadQueue {
   /** Calls `read` when its turn comes or the signal aborts. A read that is stuck passes its turn on after a while. */
   run<R>(read: () => Promise<R>, signal: Signal): Promise<R> {
     return new Promise((resolve) => {
-      const start = async (): Promise<void> => {
+      // Another caller's read may pass the turn on.
+      const start = bindContext(this.#runtime, async (): Promise<void> => {
         unsubscribe();
         this.#queued.delete(start);
         this.#reads++;
@@ -55,7 +57,7 @@ class ReadQueue {
         resolve(reading);
         await within(this.#runtime, firstReadTryMs, reading).catch(() => {});
         if (--this.#reads < this.#maxReads()) this.#queued.values().next().value?.();
-      };
+      });
       const unsubscribe = onAbort(signal, start);
       if (this.#reads < this.#maxReads() || signal.aborted) void start();
       else this.#queued.add(start);
@@ -176,7 +178,7 @@ class Followers implements Pacer {
     const wakes = watch.streams.get(stream) ?? new Set();
     watch.streams.set(stream, wakes.add(wake));
     this.#watches.set(prefix, watch);
-    if (!known) void this.#run(prefix, watch);
+    if (!known) void this.#source.runtime.detached(() => this.#run(prefix, watch));
     return () => {
       wakes.delete(wake);
       if (wakes.size === 0) watch.streams.delete(stream);

@@ -138,7 +138,8 @@ export class Reporter {
       this.#summarise();
       if (this.#kinds.size > 0) this.#summariseLater();
     };
-    this.#cancelSummary ??= this.#source.runtime.setTimer(summaryEveryMs, summarise, true);
+    const { runtime } = this.#source;
+    this.#cancelSummary ??= runtime.detached(() => runtime.setTimer(summaryEveryMs, summarise, true));
   }
   /** A kind is printed in full again once its flood is over. */
   #summarise(): void {

@@ -3,6 +3,7 @@
 import type { AnyEventObject, AnyMachineSnapshot } from 'xstate';
 import { LogError, withOutcome } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
+import type { InContext } from '../runtime/asyncContext.ts';
 import { deadlineOf } from '../runtime/deadline.ts';
 import { onAbort, whenAborted } from '../runtime/waiting.ts';
 import { readStream } from '../streams/reader.ts';
@@ -23,6 +24,8 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
   readonly #program: Program;
   readonly #stream: string;
   readonly #history: History;
+  /** A send may read the events of others, so all events are folded in the async context that has opened the replica (R120). */
+  readonly #inContext: InContext;
   /** Aborts when the replica is closed or fails. The reason is the error that later sends reject with. */
   readonly #ended = new AbortController();
   readonly #subscribers = new Set<(state: AnyMachineSnapshot) => void>();
@@ -38,6 +41,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
     this.#program = program;
     this.#stream = stream;
     this.#history = history;
+    this.#inContext = instances.source.runtime.captureContext();
     this.#instance = instance;
     this.#state = this.#snapshotOf(instance);
     const unsubscribe = whenAborted(instances.source.closing, () => this.close());
@@ -56,7 +60,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
     const bounds = this.#instances.boundsOf(options);
     const turn = this.#queue;
     const sending = this.#sendAfter(turn, command, bounds, options.key);
-    this.#queue = Promise.allSettled([turn, sending]).then(() => []);
+    this.#queue = this.#instances.source.runtime.detached(() => Promise.allSettled([turn, sending]).then(() => []));
     return sending;
   }
 
@@ -80,14 +84,16 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
     const messages = await messagesOf(instances.source, stream, { ...bounds(), after: this.offset }).catch((error) => {
       throw withOutcome(error, 'done');
     });
-    for (const message of messages) this.#take(message);
+    for (const message of messages) this.#inContext(() => this.#take(message));
     return state;
   }
 
   subscribe(changed: (state: AnyMachineSnapshot) => void, failed?: (error: Error) => void): () => void {
     const { signal } = this.#ended;
+    const inContext = this.#instances.source.runtime.captureContext();
     // Callbacks run in microtasks of their own, so that one that throws cannot disturb the replica.
-    const later = (call: () => void): void => queueMicrotask(() => this.#subscribers.has(subscriber) && call());
+    const later = (call: () => void): void =>
+      queueMicrotask(() => this.#subscribers.has(subscriber) && inContext(call));
     const subscriber = (state: AnyMachineSnapshot): void => later(() => changed(state));
     const unsubscribe = whenAborted(signal, () =>
       later(() => signal.reason.code === 'CLOSED' || failed?.(signal.reason)),
@@ -111,7 +117,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
   async #follow(): Promise<void> {
     const source = { ...this.#instances.source, closing: this.#ended.signal };
     for await (const message of readStream<Message>(source, this.#stream, { after: this.offset }, true))
-      this.#take(message);
+      this.#inContext(() => this.#take(message));
   }
 
   /** The record of an earlier event notifies the subscribers again only if it differs from what we had computed. */

@@ -1,6 +1,6 @@
 /** `openLog`: a log in the application's own process. See docs/embedding.md. */
 import { hostname } from 'node:os';
-import { connectIn, LogError, nodeRuntime, type StartWorkers } from '../../client/host.ts';
+import { bindContext, connectIn, LogError, nodeRuntime, type StartWorkers } from '../../client/host.ts';
 import type { Codec, Log } from '../../client/node.ts';
 import { type Access, servesPort } from './access.ts';
 import { Loopback } from './loopback.ts';
@@ -22,7 +22,7 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
   if ('clock' in queueMicrotask)
     throw new TypeError('openLog does not work under fake timers. Use testLog from distributed-log/testing instead');
   const { dir, shared = false, port, keep, ...clientOptions } = options;
-  const member: Member = { notice: options.notice };
+  const member: Member = { notice: options.notice && bindContext(nodeRuntime, options.notice) };
   const node = await SharedNode.join({ dir: folderAt(dir), port, sharing: shared ? 'processes' : 'threads' }, member);
   try {
     checkAgreement(node.access, options);

@@ -76,7 +76,7 @@ export class SharedNode {
     const nodes = registry();
     nodes.get(place.dir)?.checkFolder();
     while (nodes.get(place.dir)?.ending) await nodes.get(place.dir)?.ending;
-    const node = nodes.get(place.dir) ?? new SharedNode(place);
+    const node = nodes.get(place.dir) ?? nodeRuntime.detached(() => new SharedNode(place));
     nodes.set(place.dir, node);
     await node.enter(member);
     return node;
@@ -132,7 +132,7 @@ export class SharedNode {
   leaseHost(): LeaseHost | undefined {
     if (this.#reports || this.#ending || this.access.opening === undefined) return this.#reports;
     const isClosing = (): boolean => [...this.#members].some((member) => member.isClosing);
-    this.#stopListening = noteStopSignals(this.#place.dir, this.#id, isClosing);
+    this.#stopListening = nodeRuntime.detached(() => noteStopSignals(this.#place.dir, this.#id, isClosing));
     this.#reports = new LeaseReports(this.#id, nodeRuntime, (report) => this.#thread.tell('report', report));
     return this.#reports;
   }

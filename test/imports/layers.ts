@@ -85,6 +85,7 @@ const rules: readonly Rule[] = [
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
   { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
   { of: 'client/runtime/reloads.ts', may: ['client/', 'node:fs'] },
+  { of: 'client/runtime/nodeRuntime.ts', may: ['client/', 'node:async_hooks'] },
   { of: 'client/node.ts', may: ['client/', 'node:os'] },
   // These use the application's XState, and never the version that is pinned for the nodes.
   { of: 'client/xstate.ts', may: ['client/', 'xstate'] },

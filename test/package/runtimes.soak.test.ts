@@ -1,6 +1,7 @@
 /** The installed package on the oldest Node of each supported line, on the newest line, and in Bun and Deno. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -42,6 +43,8 @@ for (const [version, copies] of [
     assert.equal(await runProgram(folder, node, 'both.mjs'), { stdout: `copies: ${copies}\n`, stderr: '' });
     const { stderr } = await runProgram(folder, node, tool('jest'), `--cacheDirectory=${join(folder, '.jest')}`);
     assert.match(stripVTControlCharacters(stderr), /^Tests: +3 passed, 3 total$/m);
+    // AsyncLocalStorage works differently from Node 24 on.
+    await runProgram(folder, node, fileURLToPath(new URL('../client/runtime/contexts.slow.test.js', import.meta.url)));
   });
 
 for (const [name, scope, path, args] of [

@@ -13,6 +13,7 @@ import { Attempts } from '../../connection/attempts.ts';
 import type { Nodes } from '../../connection/nodes.ts';
 import type { ReplyHeaders } from '../../connection/request.ts';
 import { SessionPosition } from '../../connection/sessionPosition.ts';
+import type { InContext } from '../../runtime/asyncContext.ts';
 import { Batcher, type Member, refusedForMs } from '../../runtime/batcher.ts';
 import { isWorker } from '../../runtime/cloudflare.ts';
 import { type Deadline, deadlineKey, deadlineOf, type StepOptions, withOneDeadline } from '../../runtime/deadline.ts';
@@ -33,6 +34,8 @@ interface Add extends Member {
   /** The job's message as it was at the call. The caller may change its value afterwards. */
   readonly message: string;
   readonly signal: AbortSignal | undefined;
+  /** A job that goes alone is sent in its caller's async context. */
+  readonly inContext: InContext;
   readonly resolve: (isNew: boolean | Promise<boolean>) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -86,7 +89,10 @@ function join(
   if (!message.startsWith('{"value":')) return addAlone({ source, own, job, message, signal }, options);
   const json = `${JSON.stringify({ id, tenant, priority }).slice(0, -1)},${message.slice(1)}`;
   const batcher = batcherFor(source, queueNameOf(job.stream) as string, options);
-  return new Promise((resolve, reject) => batcher.add({ json, source, own, job, message, signal, resolve, reject }));
+  const inContext = source.runtime.captureContext();
+  return new Promise((resolve, reject) =>
+    batcher.add({ json, source, own, job, message, signal, inContext, resolve, reject }),
+  );
 }
 
 /** Call it before jobs are added in another way, so that those do not overtake the earlier ones. */
@@ -109,10 +115,13 @@ function batcherFor({ nodes, runtime, memory }: StreamSource, queue: string, opt
   const key = `${queue} ${options.timeoutMs} ${deadlineKey in options} ${memory.sharingKey}`;
   const known = client.batchers.get(key);
   if (known) return known;
-  const batcher = new Batcher<Add>(
-    runtime,
-    ({ source }) => new AddBatch(source, client, queue, deadlineOf(source, options)).send,
-    () => client.batchers.delete(key),
+  const batcher = runtime.detached(
+    () =>
+      new Batcher<Add>(
+        runtime,
+        ({ source }) => new AddBatch(source, client, queue, deadlineOf(source, options)).send,
+        () => client.batchers.delete(key),
+      ),
   );
   client.batchers.set(key, batcher);
   ofClient.set(nodes, client);
@@ -160,9 +169,8 @@ class AddBatch {
       const alone = canBatch && adds.length > 1 ? await this.#addTogether(adds) : adds;
       if (this.#stop.aborted) throw new Attempts('write').aborted(this.#stop.reason);
       unsubscribe();
-      await Promise.all(
-        alone.map((add) => addAlone(add, { [deadlineKey]: this.#deadline }).then(add.resolve, add.reject)),
-      );
+      const bounds = { [deadlineKey]: this.#deadline };
+      await Promise.all(alone.map((add) => add.inContext(() => addAlone(add, bounds)).then(add.resolve, add.reject)));
     } catch (error) {
       unsubscribe();
       for (const { reject } of all) reject(errorForOne(error));

@@ -29,6 +29,7 @@ Runtimes('are installed', () => {
 });
 
 const program = `
+  import { AsyncLocalStorage } from 'node:async_hooks';
   import { connect } from ${JSON.stringify(join(root, 'dist/library/client.mjs'))};
   const [nowhere, ...urls] = process.argv.slice(2);
   const log = connect(urls);
@@ -43,9 +44,14 @@ const program = `
   const squares = log.queue('squares');
   squares.work(({ value }) => value ** 2);
   const square = await (await squares.add(7, { sequence: 's' })).result();
+  const user = new AsyncLocalStorage();
+  const users = log.queue('users');
+  user.run('worker', () => users.work(() => user.getStore()));
+  const seen = new Set();
+  for (let i = 0; i < 10; i++) seen.add(await user.run('request', async () => (await users.add(i)).result()));
   await log.close();
   const { outcome } = await connect(nowhere, { timeoutMs: 500 }).append('x').catch((error) => error);
-  console.log([count, replica.state, square, outcome].join(' '));
+  console.log([count, replica.state, square, ...seen, outcome].join(' '));
 `;
 
 for (const [name, command] of [
@@ -63,7 +69,7 @@ for (const [name, command] of [
         const words = [...args, file, `http://127.0.0.1:${await freePort()}`, ...urls];
         assert.is(
           (await promisify(execFile)(path, words, { cwd: root, env, timeout: 60_000 })).stdout,
-          '2 42 49 not_done\n',
+          '2 42 49 worker not_done\n',
         );
       }),
   );

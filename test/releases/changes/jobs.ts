@@ -1,4 +1,5 @@
 /** Programs that add and run jobs. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import * as assert from 'uvu/assert';
 import { all, failureOf } from '../../client/outcomes.ts';
 import { libraryOf } from '../../support/releases.ts';
@@ -42,6 +43,20 @@ export const jobs: readonly Program[] = [
       });
       await untilTrue('the hold', async () => runs === 1 && (await queue.counts()).running === 0);
       assert.is((await queue.add(2, { unique: 'key' })).isNew, true);
+    },
+  },
+  {
+    lines: ['A handler could run in the `AsyncLocalStorage` context'],
+    name: 'a handler sees the store in which its worker was started, and the producer keeps its own',
+    async run({ log }) {
+      const storage = new AsyncLocalStorage<string>();
+      const queue = log.queue<number, string | undefined>('stores');
+      const seen = await storage.run('application', async () => {
+        queue.work(() => storage.getStore());
+        return [await (await queue.add(1)).result(), storage.getStore()];
+      });
+      storage.disable();
+      assert.equal(seen, ['application', 'application']);
     },
   },
   {

@@ -3,6 +3,10 @@ import type { Reason } from './change.ts';
 
 export const reasons: readonly Reason[] = [
   {
+    lines: ['could hang if a test had faked the timers'],
+    reason: 'Only a call that never ended now resolves. With real timers, the library uses the same ones as before.',
+  },
+  {
     lines: ['that was traced on Node 20'],
     reason:
       'Those programs did not start. The tests of the package check that it has every file that an entry point loads.',
