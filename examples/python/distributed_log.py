@@ -475,7 +475,7 @@ class _Try:
     def run(self) -> None:
         try:
             if self.worker.stop.is_set():
-                return self._send("/release", {})
+                return self._release_unstarted()
             if self.unreadable:
                 return self._fail(PermanentFailure(self.unreadable[0].message))
             self._run_handler()
@@ -484,6 +484,15 @@ class _Try:
         finally:
             self.is_over = True
             self._drop_progress("its try is over")
+
+    def _release_unstarted(self) -> None:
+        """The job regains its unique key, unless the cluster has yet to be upgraded."""
+        try:
+            self._send("/release", {"unstarted": True})
+        except QueueError as error:
+            if error.code not in ("PARAMETER_INVALID", "FORMAT_TOO_OLD"):
+                raise
+            self._send("/release", {})
 
     def _run_handler(self) -> None:
         _start(self._call_handler)

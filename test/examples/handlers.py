@@ -9,7 +9,7 @@ import sys
 import threading
 
 from distributed_log import PermanentFailure, RetryLater
-from scenario import error_of, logged, outcomes_of, queue
+from scenario import error_of, logged, outcomes_of, queue, stop_while_claiming
 
 
 def ids_of(values, **options):
@@ -183,6 +183,12 @@ def loops():
         assert any("work() blocks the running event loop" in line for line in logged), logged
 
     asyncio.run(main())
+
+
+def unstarted():
+    id = queue.add(1, unique="key").id
+    stop_while_claiming()
+    assert queue.add(2, unique="key") == (id, False)
 
 
 def cleanup():

@@ -9,7 +9,7 @@ import threading
 import time
 
 from distributed_log import Queue, Unavailable
-from scenario import error_of, logged, outcomes_of, queue, until, until_logged
+from scenario import error_of, logged, outcomes_of, queue, stop_while_claiming, until, until_logged
 
 fork = multiprocessing.get_context("fork")
 
@@ -167,6 +167,15 @@ def sleeps():
     sent.clear()
     sleep_count = 2
     assert "NO_ANSWER" in error_of(queue.add, "twice") and len(sent) == 2, sent
+
+
+def older():
+    """The node or the log format is that of 0.12.0."""
+    id = queue.add(1).id
+    stop_while_claiming()
+    assert queue.status(id)["state"] == "waiting"
+    assert outcomes_of([id], lambda job: job.value, keep_finished={"count": 200_000}) == [1]
+    assert not logged, logged
 
 
 def crash():

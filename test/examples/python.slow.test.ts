@@ -30,7 +30,7 @@ const withPython = needs('python3') ? Python : Python.skip;
 withPython('runs, cancels and separates handlers of every kind', () =>
   withLocalNode(({ url }) => {
     const kinds = ['awaitables', 'generators', 'contexts', 'results', 'loops'];
-    return playAll('handlers.py', [...kinds, 'failures', 'cancellations', 'shutdown', 'cleanup'], url);
+    return playAll('handlers.py', [...kinds, 'failures', 'cancellations', 'shutdown', 'unstarted', 'cleanup'], url);
   }),
 );
 

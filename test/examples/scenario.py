@@ -44,3 +44,19 @@ def outcomes_of(ids, handler, **options):
     threading.Thread(target=collect, daemon=True).start()
     queue.work(handler, stop=stop, tries=1, **options)
     return outcomes
+
+
+def stop_while_claiming():
+    """Runs a worker that is told to stop just as a job arrives, and so never begins it."""
+    stop = threading.Event()
+    send = queue._nodes._send
+
+    def send_and_stop(*args):
+        answer = send(*args)
+        if answer and "receipt" in answer:
+            stop.set()
+        return answer
+
+    queue._nodes._send = send_and_stop
+    queue.work(lambda job: None, stop=stop)
+    queue._nodes._send = send
