@@ -3,7 +3,8 @@
  * a seed. No other file of the client may use the globals that `standardRuntime` wraps.
  */
 import { type AsyncContexts, contextsOf, type InContext } from './asyncContext.ts';
-import { processOfNode, soon } from './soon.ts';
+import { isWorker } from './cloudflare.ts';
+import { type Process, processOfNode, soon } from './soon.ts';
 import { type OpenSocket, openWebSocket } from './webSocket.ts';
 
 /** Each process has one runtime, which all its clients share. */
@@ -76,7 +77,9 @@ function withTurnsOfNode(runtime: Runtime): Runtime {
 }
 /** Bun, Deno and Cloudflare Workers offer Node's module too. An import of it would fail on the platforms that do not. */
 function withContextsOfNode(runtime: Runtime): Runtime {
-  const hooks = processOfNode()?.getBuiltinModule?.('node:async_hooks');
+  // The `process` of a Worker with an older compatibility date names no version of Node.
+  const host: Process | undefined = isWorker ? Reflect.get(globalThis, 'process') : processOfNode();
+  const hooks = host?.getBuiltinModule?.('node:async_hooks');
   return hooks ? { ...runtime, ...contextsOf(hooks) } : runtime;
 }
 export const standardRuntime: Runtime = /* @__PURE__ */ withContextsOfNode(

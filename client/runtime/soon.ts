@@ -1,7 +1,7 @@
 /** Defers work to the end of the current tick, so that the calls of one tick can share a frame. */
 import type { AsyncHooks } from './asyncContext.ts';
 
-interface Process {
+export interface Process {
   readonly versions?: { readonly node?: string };
   nextTick(run: () => void): void;
   getBuiltinModule?(name: 'node:async_hooks'): AsyncHooks | undefined;

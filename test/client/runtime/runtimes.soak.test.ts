@@ -98,28 +98,33 @@ const worker = (urls: readonly string[]): string => `
     },
   };
 `;
-const configuration = (port: number): string => `
+const configuration = (port: number, compatibility: string): string => `
   using Workerd = import "/workerd/workerd.capnp";
   const config :Workerd.Config = (
     services = [
-      (name = "main", worker = (modules = [(name = "main", esModule = embed "worker.js")], compatibilityDate = "2025-01-01")),
+      (name = "main", worker = (modules = [(name = "main", esModule = embed "worker.js")], ${compatibility})),
       (name = "internet", network = (allow = ["local"])),
     ],
     sockets = [(name = "http", address = "127.0.0.1:${port}", http = (), service = "main")],
   );
 `;
 
+async function startWorker(contents: string, compatibility: string) {
+  const port = await freePort();
+  const stdin = { contents, resolveDir: root };
+  buildSync({ stdin, bundle: true, format: 'esm', external: ['node:*'], outfile: join(tools, 'worker.js') });
+  writeFileSync(join(tools, 'config.capnp'), configuration(port, compatibility));
+  const args = ['serve', join(tools, 'config.capnp')];
+  const workerd = spawn(executable('@cloudflare', 'bin/workerd'), args, { stdio: 'inherit' });
+  const ask = async (name: string) => (await fetch(`http://127.0.0.1:${port}/${name}`)).text();
+  return { workerd, ask };
+}
+
 Runtimes(
   'a Cloudflare Worker shares one client and one queue between concurrent requests, and keeps the order of each',
   () =>
     withTestCluster({}, async ({ urls }) => {
-      const port = await freePort();
-      const stdin = { contents: worker(urls), resolveDir: root };
-      buildSync({ stdin, bundle: true, format: 'esm', outfile: join(tools, 'worker.js') });
-      writeFileSync(join(tools, 'config.capnp'), configuration(port));
-      const args = ['serve', join(tools, 'config.capnp')];
-      const workerd = spawn(executable('@cloudflare', 'bin/workerd'), args, { stdio: 'inherit' });
-      const ask = async (name: string) => (await fetch(`http://127.0.0.1:${port}/${name}`)).text();
+      const { workerd, ask } = await startWorker(worker(urls), 'compatibilityDate = "2025-01-01"');
       const log = connect(urls);
       try {
         const together = (round: number) => Promise.all(Array.from({ length: 20 }, (_, i) => ask(`${round}.${i}`)));
@@ -147,5 +152,41 @@ Runtimes(
       }
     }),
 );
+
+const lazyWorker = (urls: readonly string[]): string => `
+  import { AsyncLocalStorage } from 'node:async_hooks';
+  import { connect } from './dist/client/index.js';
+  const user = new AsyncLocalStorage();
+  let log;
+  let seen = 'no call';
+  function auth() {
+    seen = user.getStore() ?? 'nobody';
+    return 'token';
+  }
+  async function serve() {
+    if (log) await log.append('a');
+    else log = connect(${JSON.stringify(urls)}, { auth });
+    return new Response(seen);
+  }
+  export default { fetch: (request) => user.run(new URL(request.url).pathname, serve) };
+`;
+
+// From the later date on, a Worker refuses to enter the context of another request.
+for (const [date, expected] of [
+  ['2025-01-01', '/first'],
+  ['2025-10-01', 'nobody'],
+])
+  Runtimes(`a Cloudflare Worker of ${date} never runs a client's callback in the context of a later request`, () =>
+    withTestCluster({}, async ({ urls }) => {
+      const compatibility = `compatibilityDate = "${date}", compatibilityFlags = ["nodejs_compat"]`;
+      const { workerd, ask } = await startWorker(lazyWorker(urls), compatibility);
+      try {
+        assert.is(await until('workerd to listen', () => ask('first').catch(() => undefined)), 'no call');
+        assert.is(await ask('second'), expected);
+      } finally {
+        workerd.kill();
+      }
+    }),
+  );
 
 Runtimes.run();
