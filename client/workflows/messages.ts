@@ -44,8 +44,13 @@ export interface Message {
   readonly $waiting?: { readonly by: string } & Partial<Waiting>;
   /** In a message that is not an event, it asks whether any worker can continue the instance (patrol.ts). */
   readonly $probe?: true;
+  /** In a message that is not an event, it asks the other writers to wait this long for the next record (race.ts). */
+  readonly $yield?: { readonly ms: number };
   readonly [field: string]: unknown;
 }
+
+/** A caller that dies after its request to yield holds up the instance for at most this long. */
+export const maxYieldMs = 5_000;
 
 export interface Waiting {
   readonly problem: string;

@@ -14,6 +14,7 @@ import { type Actor, causeOf, type Instance, isLegacy, isOver, isTask, keyOf, ty
 import type { Decision, Instances } from './instances.ts';
 import { cancelType, matchType, retryType, type Waiting } from './messages.ts';
 import { choicesOf, isMismatch } from './mismatch.ts';
+import { Race } from './race.ts';
 import { reportedStateOf } from './reading.ts';
 import type {
   InstanceDescription,
@@ -180,8 +181,10 @@ export class Operator {
     const stream = instances.streamOf(id);
     const bounds = instances.boundsOf(options);
     const messages = [{ type: matchType, choice }];
+    const race = new Race({ instances, stream, bounds, mayAsk: true });
     for (;;) {
-      const history = await beforeWriting(instances.read(stream, bounds));
+      const known = await beforeWriting(instances.read(stream, bounds));
+      const history = await beforeWriting(race.takeTurn(known) ?? Promise.resolve(known));
       const found = await beforeWriting(this.#look(stream, history, bounds));
       if (!found) throw notStarted(stream);
       const { choices, problem } = found.summary;
@@ -200,16 +203,14 @@ export class Operator {
           },
         );
       const { offset } = history;
+      const choose = (now: History): Decision | undefined =>
+        now.offset === offset ? instances.decide(now, messages) : undefined;
       try {
-        if (
-          await instances.update(stream, history, bounds, (now) =>
-            now.offset === offset ? instances.decide(now, messages) : undefined,
-          )
-        )
-          return true;
+        if (await instances.update(stream, history, bounds, choose, { race })) return true;
       } catch (error) {
         if (!isMismatch(error)) throw error;
         if (await instances.appendUnrecorded(stream, history, messages, bounds())) return true;
+        race.noteLoss();
       }
     }
   }
@@ -262,7 +263,8 @@ export class Operator {
       return type === cancelType && !decision.instance.isCancelled ? undefined : decision;
     };
     const pushIn = () => instances.pushInAndDecide(stream, bounds, choose);
-    const written = await instances.update(stream, history, bounds, choose, pushIn);
+    const race = new Race({ instances, stream, bounds, mayAsk: true });
+    const written = await instances.update(stream, history, bounds, choose, { race, pushIn });
     // A worker would discard the letters too, but none may be running. So it does not matter if this fails.
     for (const letter of written ? letters : []) await this.#group.discard({ ...bounds(), letter }).catch(() => {});
     return written !== undefined;

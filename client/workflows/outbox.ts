@@ -90,7 +90,7 @@ export class Outbox {
           history,
           bounds,
           (now) => (now.latest?.run === this.#run ? instances.decide(now, messages) : undefined),
-          (decision) => instances.pushIn(stream, bounds, decision),
+          { pushIn: (decision) => instances.pushIn(stream, bounds, decision) },
         );
         return;
       } catch (error) {

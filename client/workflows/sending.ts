@@ -12,6 +12,7 @@ import { type History, thrownIn } from './history.ts';
 import type { Decision, Instances } from './instances.ts';
 import { eventOf, isEvent, isReserved, messageOf, withoutRecord } from './messages.ts';
 import type { Program } from './program.ts';
+import { Race } from './race.ts';
 import { messagesOf } from './reading.ts';
 import { snapshotOf } from './snapshots.ts';
 
@@ -37,9 +38,10 @@ export async function send(sending: Sending, history: History): Promise<AnyMachi
   // A function's event must directly follow the state that it has seen. And an event that lands where it is refused would use up its key.
   const mayPushIn = typeof sending.command !== 'function' && key === undefined;
   const pushIn = mayPushIn ? () => instances.pushInAndDecide(stream, bounds, choose) : undefined;
+  const race = new Race({ instances, stream, bounds, mayAsk: true });
   for (let known = history; ; known = await instances.read(stream, bounds, known)) {
     try {
-      const instance = await instances.update(stream, known, keyed, choose, pushIn);
+      const instance = await instances.update(stream, known, keyed, choose, { race, pushIn });
       return snapshotOf(machineOf(`${instance?.version}`), instance as NonNullable<typeof instance>, classes);
     } catch (error) {
       const { code, outcome } = Object(error);

@@ -44,7 +44,7 @@ export const flows: readonly Program[] = [
     },
   },
   {
-    lines: ['`send` and `cancel` could time out'],
+    lines: ['`send` and `cancel` could time out', 'could time out at a busy instance'],
     name: 'concurrent sends of several clients each count once, and none counts after a cancellation',
     async run({ connect, library: { workflows } }) {
       const flowOf = () => workflows(connect(), 'raced', counter, v1);

@@ -5,7 +5,7 @@ import type { connectIn } from '../../../client/session/full.ts';
 import type { workflows } from '../../../client/xstate.ts';
 
 /** The kept bundles do not export `connectIn`. They never change, so we can export it by its minified name. */
-const minifiedNames = { '0.10.0': 'yi', '0.11.0': 'Bc' };
+const minifiedNames = { '0.10.0': 'yi', '0.11.0': 'Bc', '0.12.0': 'Mh' };
 type Release = keyof typeof minifiedNames;
 
 export interface Library {

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { healthyLink } from './faults.ts';
 import type { LinkShape } from './link.ts';
-import { type AppProcess, Machine } from './machine.ts';
+import { type AppProcess, Machine, type ProcessOptions } from './machine.ts';
 import { Nodes } from './nodes.ts';
 import { Journal } from './promises.ts';
 import { runSteps } from './scheduler.ts';
@@ -14,7 +14,7 @@ export interface Scenario {
   readonly journal: Journal;
   readonly nodes: Nodes;
   /** Starts a process on a machine of its own. It must use its client only in `main`, or in `host.soon`. */
-  start(main: (process: AppProcess) => unknown, link?: Partial<LinkShape>): AppProcess;
+  start(main: (process: AppProcess) => unknown, link?: Partial<LinkShape>, options?: ProcessOptions): AppProcess;
   /** Waits for a condition, for at most a minute of virtual time. */
   until(what: string, holds: () => unknown): Promise<void>;
 }
@@ -32,13 +32,13 @@ export async function play(script: (scenario: Scenario) => Promise<void>): Promi
   );
   const journal: Journal = new Journal(nodes.cluster.clock, 0);
   let machines = 0;
-  const start: Scenario['start'] = (main, link) =>
+  const start: Scenario['start'] = (main, link, options) =>
     new Machine(
       `machine${++machines}`,
       { nodes, journal },
       { ...healthyLink(random), latencyMs: 1, ...link },
       random,
-    ).start(main);
+    ).start(main, options);
   const errors: unknown[] = [];
   let isOver = false;
   nodes.cluster.start();
