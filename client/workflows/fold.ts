@@ -43,6 +43,7 @@ import {
 import { isMismatch } from './mismatch.ts';
 import type { MachineOf, Program } from './program.ts';
 import { checkSize } from './records.ts';
+import { withSharedLists } from './sharedLists.ts';
 import { Step } from './step.ts';
 import { restore, store } from './values.ts';
 
@@ -119,7 +120,7 @@ function take(program: Folding, instance: Instance, timed: TimedMessage, actions
     else if (!isMatch) step.send(message.$to ?? rootId, event);
     const stepped = step.finish();
     const next = Object.assign({ ...instance, actors: stepped }, actors.holes.usedBy(stepped));
-    if (actions.next > manyActions) checkSize(next);
+    if (actions.next > manyActions) checkSize(withSharedLists(next));
     return next;
   } catch (error) {
     if (isMismatch(error)) throw error;

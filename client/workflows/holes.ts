@@ -2,10 +2,12 @@
  * A *hole* is a part of an instance that cannot be stored, such as a function, or an instance of a class that is not in `classes`. The
  * record has its id in its place, and a check of its content. A process gets its value by taking the events again (replay.ts). Pure.
  */
+
 import { hashOf } from '../streams/calls.ts';
 import { type Actor, type Hole, type Instance, liveValues } from './instance.ts';
 import { plainTextOf, tokenOf } from './matching/texts.ts';
 import { mismatch } from './mismatch.ts';
+import { withSharedLists } from './sharedLists.ts';
 import { type HoleStore, store } from './values.ts';
 
 const isCode = (value: unknown): value is object =>
@@ -95,7 +97,8 @@ export class Holes implements HoleStore {
 
   /** The holes that these actors still have. A step may have changed the content of one. */
   usedBy(actors: readonly Actor[]): Pick<Instance, 'holes' | typeof liveValues> {
-    const found = this.#values.size > 0 ? JSON.stringify(actors).matchAll(/"\$":"hole","id":"([\d.]+)"/g) : [];
+    const json = this.#values.size > 0 ? JSON.stringify(withSharedLists({ actors } as Instance)) : '';
+    const found = json ? json.matchAll(/"\$":"hole","id":"([\d.]+)"/g) : [];
     const ids = new Set(Array.from(found, ([, id]) => id));
     const used = [...this.#values].filter(([id]) => ids.has(id));
     if (used.length === 0) return { holes: undefined, [liveValues]: undefined };

@@ -5,9 +5,10 @@
  * begin with `$`. A message without a `type` is not an event. Readers of 0.9.0 ignore both.
  */
 import { isError } from '../runtime/realms.ts';
-import type { Effect, Instance, Setbacks } from './instance.ts';
+import type { Effect, Setbacks } from './instance.ts';
 import { type Answers, isMismatch } from './mismatch.ts';
 import { diff, type Patch, patched } from './patches.ts';
+import type { StoredInstance } from './sharedLists.ts';
 import type { Classes, StateRecord } from './types.ts';
 import { restore, store, type ValueScope } from './values.ts';
 
@@ -63,6 +64,8 @@ export interface StepRecord extends Omit<StateRecord, 'offset'>, RecordBody {
   readonly pieces?: number;
   /** Readers may begin at this record: it is not a patch, and lacks no value. */
   readonly isAnchor?: true;
+  /** The same for a record with shared lists. Libraries up to 0.12.0 must begin earlier, to see which invocations have ended. */
+  readonly isSharingAnchor?: true;
   /** The effects of the events after this one were not started in this write, so the group must start them. */
   readonly deferredAfter?: number;
   /**
@@ -77,7 +80,7 @@ export interface StepRecord extends Omit<StateRecord, 'offset'>, RecordBody {
 }
 export interface RecordBody {
   readonly sealed?: RecordBody;
-  readonly instance?: Instance;
+  readonly instance?: StoredInstance;
   readonly patch?: Patch;
 }
 

@@ -33,32 +33,50 @@ function asDelayOf(node: AnyStateNode, delay: string, timer: Timer): Timer {
   return { ...timer, name, type: name, event: { type: name }, after, isForeign: undefined };
 }
 
-/** After a step, adds what a later deploy needs to know. Returns undefined if XState has dropped the timer's state without its exit. */
-export function recordedDelay(timer: Timer, states: readonly AnyStateNode[]): Timer | undefined {
-  if (timer.isForeign) return states.some((node) => pathOf(node) === timer.after?.state) ? timer : undefined;
-  for (const node of states)
-    for (const { delay, eventType } of node.after)
-      if (eventType === timer.name)
-        return timer.after?.all === delaysOf(node) ? timer : asDelayOf(node, `${delay}`, timer);
-  return undefined;
+interface ActiveStates {
+  readonly byPath: ReadonlyMap<string, AnyStateNode>;
+  /** Their delays, by the names of their timers. */
+  readonly delays: ReadonlyMap<string, { readonly node: AnyStateNode; readonly delay: string }>;
+}
+const indexes = new WeakMap<readonly AnyStateNode[], ActiveStates>();
+
+/** All timers of a step look into the same states. */
+function indexOf(states: readonly AnyStateNode[]): ActiveStates {
+  const known = indexes.get(states);
+  if (known) return known;
+  const entries = states.flatMap((node) =>
+    node.after.map(({ delay, eventType }) => [eventType, { node, delay: `${delay}` }] as const),
+  );
+  const index = { byPath: new Map(states.map((node) => [pathOf(node), node])), delays: new Map(entries) };
+  indexes.set(states, index);
+  return index;
 }
 
-/** The timer under its deployed name. It keeps its time. `others` are the names of the actor's other timers. */
+/** After a step, adds what a later deploy needs to know. Returns undefined if XState has dropped the timer's state without its exit. */
+export function recordedDelay(timer: Timer, states: readonly AnyStateNode[]): Timer | undefined {
+  if (timer.isForeign) return timer.after && indexOf(states).byPath.has(timer.after.state) ? timer : undefined;
+  const found = indexOf(states).delays.get(timer.name);
+  if (!found) return undefined;
+  return timer.after?.all === delaysOf(found.node) ? timer : asDelayOf(found.node, found.delay, timer);
+}
+
+/** The timer under its deployed name. It keeps its time. `names` are those of all the actor's pending delays. */
 export function deployedDelay(
   timer: Timer,
   states: readonly AnyStateNode[],
-  others: ReadonlySet<string>,
+  names: readonly string[],
   answers: Answers,
 ): Timer {
   const { name, after } = timer;
+  const others = (): ReadonlySet<string> => new Set(names.filter((each) => each !== name));
   // A worker of 0.10.0 may have renamed the timer without knowing of `after`.
   const recorded = after && name.startsWith(`${prefix}${after.delay}.`) ? after : undefined;
-  const node = recorded ? states.find((each) => pathOf(each) === recorded.state) : ownerOf(name, states);
-  if (!node) return withoutOwner(timer, states, others, answers);
+  const node = recorded ? indexOf(states).byPath.get(recorded.state) : ownerOf(name, states);
+  if (!node) return withoutOwner(timer, states, others(), answers);
   const own = recorded?.delay ?? delayIn(name, node);
   const { found, candidates } = recorded?.all
     ? byRecord(own, recorded.all, delaysOf(node), timer.isForeign === true)
-    : byOldRecord(own, node, timer, others);
+    : byOldRecord(own, node, timer, others());
   const delay =
     found ??
     (candidates.length === 0
@@ -69,7 +87,7 @@ export function deployedDelay(
           options: [...candidates.map((each) => [`it is now ${each}`, each] as const), ['drop it', undefined]],
         }));
   if (delay !== undefined) return asDelayOf(node, delay, timer);
-  const moved = candidates.length === 0 && !timer.isForeign && movedDelay(timer, states, others, answers);
+  const moved = candidates.length === 0 && !timer.isForeign && movedDelay(timer, states, others(), answers);
   if (moved) return moved;
   // If the name is taken, an operator has dropped the timer, and it must not fire as the delay that now has its name.
   const foreignName = own in delaysOf(node) ? nameOf(node, `${own} (dropped)`) : name;
@@ -118,11 +136,12 @@ function byRecord(
   now: Readonly<Record<string, number>>,
   isForeign: boolean,
 ): Match {
+  if (own in now && now[own] === before[own]) return { found: own, candidates: [] };
   const added = Object.keys(now).filter((delay) => !(delay in before));
   const removed = Object.keys(before).filter((delay) => !(delay in now));
   const alike = Object.keys(now).filter((delay) => now[delay] === before[own] && now[delay] !== before[delay]);
   if (own in now) {
-    const hasMoved = isNumber(own) && now[own] !== before[own] && alike.length > 0;
+    const hasMoved = isNumber(own) && alike.length > 0;
     return hasMoved ? { candidates: [own, ...alike] } : { found: own, candidates: [] };
   }
   if (isForeign) return { candidates: [] };

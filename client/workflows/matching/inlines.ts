@@ -7,7 +7,7 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { hashOf } from '../../streams/calls.ts';
 import type { InlineSource } from '../instance.ts';
-import { byElimination, byName, byOrder, byPosition, bySoleToken } from './lists.ts';
+import { byElimination, byName, byOrder, byPosition, bySoleToken, groupedBy, isUnchanged } from './lists.ts';
 import {
   type ActionList,
   actionListsOf,
@@ -31,25 +31,53 @@ export interface Inline {
 const invokeList = 'invoke';
 export const isActor = ({ list }: InlineSource): boolean => list === invokeList;
 
-const inlines = new WeakMap<AnyStateMachine, readonly Inline[]>();
+/** A machine's inline code, with what a step needs to look it up. */
+interface Inlines {
+  readonly all: readonly Inline[];
+  readonly byCode: ReadonlyMap<unknown, readonly Inline[]>;
+  readonly byPlace: ReadonlyMap<string, Inline>;
+  /** The actors, by the names that XState gives them. */
+  readonly byName: ReadonlyMap<unknown, Inline>;
+}
 
-export function inlinesOf(machine: AnyStateMachine): readonly Inline[] {
+const inlines = new WeakMap<AnyStateMachine, Inlines>();
+const placeOf = ({ state, list, index }: InlineSource): string => `${index} ${state.length} ${state} ${list}`;
+
+export function inlinesOf(machine: AnyStateMachine): Inlines {
   const known = inlines.get(machine);
   if (known) return known;
   const found = statesOf(machine.root).flatMap((node) => {
     const lists = [...actionListsOf(node), { name: invokeList, items: invokedBy(node), family: invokeList, branch: 0 }];
-    return lists.flatMap((list) => inlinesIn(node, list, lists));
+    const families = new Map(
+      Array.from(
+        groupedBy(lists, ({ family }) => family),
+        ([name, each]) => [name, familyOf(each)],
+      ),
+    );
+    return lists.flatMap((list) => inlinesIn(node, list, families.get(list.family) as Family));
   });
-  const named = namedCodeOf(machine);
-  const counted = found.map((inline) => {
+  const codes = found.map(({ code }) => code);
+  const copies = groupedBy([...codes, ...namedCodeOf(machine)], tokenOf);
+  const uses = groupedBy(codes, (code) => code);
+  const all = found.map((inline) => {
     const { code, source } = inline;
-    const copies = [...found.map((each) => each.code), ...named].filter((each) => tokenOf(each) === tokenOf(code));
-    const isShared = found.some((other) => other !== inline && other.code === code);
-    const among = { ...source.among, copies: copies.length, ...(isShared && { isShared }) };
+    const isShared = uses.get(code)?.length !== 1;
+    const among = {
+      ...source.among,
+      copies: copies.get(tokenOf(code))?.length as number,
+      ...(isShared && { isShared }),
+    };
     return { ...inline, source: { ...source, among } };
   });
-  inlines.set(machine, counted);
-  return counted;
+  const actors = all.filter(({ source }) => isActor(source));
+  const indexed = {
+    all,
+    byCode: groupedBy<Inline, unknown>(all, ({ code }) => code),
+    byPlace: new Map(all.map((inline) => [placeOf(inline.source), inline])),
+    byName: new Map(actors.map((inline) => [`xstate.invoke.${inline.source.index}.${inline.node.id}`, inline])),
+  };
+  inlines.set(machine, indexed);
+  return indexed;
 }
 
 const namedCodeOf = ({ implementations: { actions, actors } }: AnyStateMachine): object[] => [
@@ -57,12 +85,24 @@ const namedCodeOf = ({ implementations: { actions, actors } }: AnyStateMachine):
   ...Object.values(actors).filter((logic) => typeof logic === 'object'),
 ];
 
-function inlinesIn(node: AnyStateNode, list: ActionList, lists: readonly ActionList[]): Inline[] {
+/** What the lists of one family record about each other. */
+interface Family {
+  readonly places: ReadonlyMap<ActionList, number>;
+  readonly branches: readonly number[];
+  readonly delays: readonly number[];
+}
+
+const familyOf = (lists: readonly ActionList[]): Family => ({
+  places: new Map(lists.map((list, i) => [list, i])),
+  branches: lists.map(({ branch }) => branch),
+  delays: lists.map(({ delay }) => delay as number),
+});
+
+function inlinesIn(node: AnyStateNode, list: ActionList, { places, branches, delays }: Family): Inline[] {
   const { name, items, family } = list;
   const isInline = (item: unknown): item is object =>
     name === invokeList ? typeof item !== 'string' : isInlineAction(item);
   if (!items.some(isInline)) return [];
-  const branches = lists.filter((each) => each.family === family);
   const hashes = items.map((item) => (isInline(item) ? hashOf(textOf(item)) : undefined));
   // Whatever has a name gets a negative token. XState adds actions of its own for each delay, and those must not count.
   const tokens = items.map((item, i) => {
@@ -72,19 +112,21 @@ function inlinesIn(node: AnyStateNode, list: ActionList, lists: readonly ActionL
   const own = name === 'entry' || name === 'exit' ? [node.config[name] ?? []].flat().length : items.length;
   const among = {
     family,
-    branches: branches.map(({ branch }) => branch),
-    branch: branches.indexOf(list),
-    delays: list.delay === undefined ? undefined : branches.map(({ delay }) => delay as number),
+    branches,
+    branch: places.get(list) as number,
+    delays: list.delay === undefined ? undefined : delays,
     tokens: tokens.slice(0, own),
     digest: hashOf(`${hashes.filter(Boolean).toSorted()}`),
     traits: name === invokeList && new Set(tokens).size < tokens.length ? traitsOf(node) : undefined,
     copies: 1,
   };
+  const ranks = new Map<number, string>();
+  for (const alike of groupedBy(hashes.keys(), (index) => hashes[index]).values())
+    for (const [i, index] of alike.entries()) ranks.set(index, `${i + 1}/${alike.length}`);
   return items.flatMap((code, index) => {
     if (!isInline(code)) return [];
     const hash = hashes[index] as number;
-    const countTo = (end: number): number => hashes.slice(0, end).filter((each) => each === hash).length;
-    const rank = `${countTo(index + 1)}/${countTo(items.length)}`;
+    const rank = ranks.get(index) as string;
     const id = name === invokeList ? givenIdOf(node, index) : undefined;
     return {
       code,
@@ -117,13 +159,23 @@ function hasTraded({ index, among }: InlineSource, found: InlineSource): boolean
 
 /** Returns the code, or the name in `setup()` that an invocation with the same id now has. */
 export function findInline(machine: AnyStateMachine, source: InlineSource): object | string | undefined {
-  const all = inlinesOf(machine).filter((each) => isActor(each.source) === isActor(source));
+  const inPlace = inlinesOf(machine).byPlace.get(placeOf(source));
+  if (inPlace && isAsRecorded(source, inPlace.source)) return inPlace.code;
+  const all = inlinesOf(machine).all.filter((each) => isActor(each.source) === isActor(source));
   const named = withId(machine, source);
   if (named) return named;
   const found = source.among ? byEvidence(machine, all, source) : byOldRecord(all, source);
   // An invocation whose id is gone has been removed, unless its place still has its very text.
   return source.id === undefined || (hashOf(textOf(found)) === source.hash && isDistinctive(found)) ? found : undefined;
 }
+
+/** Whether nothing has changed about the code in a place, or around it. That is the usual case, and needs no search. */
+const isAsRecorded = ({ hash, id, among }: InlineSource, now: Inline['source']): boolean =>
+  hash === now.hash &&
+  id === now.id &&
+  among?.family === now.among.family &&
+  among.branch === now.among.branch &&
+  (['tokens', 'branches', 'delays', 'traits'] as const).every((name) => isUnchanged(among[name], now.among[name]));
 
 function withId(machine: AnyStateMachine, { id, state }: InlineSource): object | string | undefined {
   if (id === undefined) return undefined;
@@ -136,7 +188,7 @@ function withId(machine: AnyStateMachine, { id, state }: InlineSource): object |
 function byEvidence(machine: AnyStateMachine, all: readonly Inline[], source: InlineSource): object | undefined {
   const { tokens, copies, isShared, digest } = source.among as Inline['source']['among'];
   const token = tokens[source.index];
-  const alike = [...inlinesOf(machine).map(({ code }) => code), ...namedCodeOf(machine)].filter(
+  const alike = [...inlinesOf(machine).all.map(({ code }) => code), ...namedCodeOf(machine)].filter(
     (code) => tokenOf(code) === token,
   );
   const found = inOwnList(all, source);

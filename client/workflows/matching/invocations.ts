@@ -5,7 +5,7 @@
 import type { AnyActorLogic, AnyStateNode } from 'xstate';
 import type { Child } from '../instance.ts';
 import { type Answers, chosen } from '../mismatch.ts';
-import { byName, bySoleToken } from './lists.ts';
+import { byName, bySoleToken, groupedBy, isUnchanged } from './lists.ts';
 import { givenIdOf, invokedBy, isLeftBy, outcomesOf, pathOf, useOf } from './parts.ts';
 
 export interface Invocation {
@@ -13,6 +13,8 @@ export interface Invocation {
   readonly name: string;
   readonly isNamed: boolean;
   readonly src: string | AnyActorLogic;
+  /** What XState calls its actor. For an inline one, that names the invocation's place. */
+  readonly srcName: unknown;
   readonly logic: unknown;
   readonly systemId: string | undefined;
   /** What a child that it starts records. */
@@ -25,20 +27,20 @@ export function invocationsOf(node: AnyStateNode): readonly Invocation[] {
   const known = invocations.get(node);
   if (known) return known;
   const sources = invokedBy(node);
-  const found = node.invoke.map(({ id: name, systemId }, i) => {
+  const state = pathOf(node);
+  // An id alone identifies its invocation, so those that have one take no place among the others.
+  const unnamed = [...sources.keys()].filter((i) => givenIdOf(node, i) === undefined);
+  const places = new Map<number, Invocation['place']>();
+  for (const rivals of groupedBy(unnamed, (i) => sources[i]).values()) {
+    const tokens = rivals.map((i) => useOf(node, i));
+    const outcomes = rivals.map((i) => outcomesOf(node, i));
+    for (const [index, i] of rivals.entries()) places.set(i, { state, tokens, outcomes, index });
+  }
+  const found = node.invoke.map(({ id: name, systemId, src: srcName }, i) => {
     const src = sources[i] as Invocation['src'];
     const logic = typeof src === 'string' ? node.machine.implementations.actors[src] : src;
-    const isNamed = givenIdOf(node, i) !== undefined;
-    // An id alone identifies its invocation, so those that have one take no place among the others.
-    const isRival = (other: number): boolean => sources[other] === src && givenIdOf(node, other) === undefined;
-    const same = isNamed ? [] : [...sources.keys()].filter(isRival);
-    const place = {
-      state: pathOf(node),
-      tokens: same.map((other) => useOf(node, other)),
-      outcomes: same.map((other) => outcomesOf(node, other)),
-      index: same.indexOf(i),
-    };
-    return { node, name, isNamed, src, logic, systemId, place };
+    const place = places.get(i) ?? { state, tokens: [], outcomes: [], index: -1 };
+    return { node, name, isNamed: !places.has(i), src, srcName, logic, systemId, place };
   });
   invocations.set(node, found);
   return found;
@@ -59,17 +61,29 @@ export function deployedInvocations(
   answers: Answers,
 ): Map<Child, Invocation> {
   const all = states.flatMap(invocationsOf);
+  const named = groupedBy(
+    all.filter(({ isNamed }) => isNamed),
+    ({ name }) => name,
+  );
+  const unnamed = groupedBy(
+    all.filter(({ isNamed }) => !isNamed),
+    ({ place }) => place.state,
+  );
+  const rivals = new Map(Array.from(unnamed, ([state, inState]) => [state, rivalsAmong(inState)]));
   const found = new Map<Child, Invocation>();
-  const isFree = (invocation: Invocation): boolean => ![...found.values()].includes(invocation);
+  const taken = new Set<Invocation>();
+  const isFree = (invocation: Invocation): boolean => !taken.has(invocation);
   const claim = (find: (each: Pending) => Invocation | undefined): void => {
     for (const each of pending) {
       const invocation = found.has(each.child) ? undefined : find(each);
-      if (invocation && isFree(invocation)) found.set(each.child, invocation);
+      if (!invocation || !isFree(invocation)) continue;
+      found.set(each.child, invocation);
+      taken.add(invocation);
     }
   };
-  claim(({ child }) => all.find(({ name, isNamed }) => isNamed && name === child.name));
+  claim(({ child }) => named.get(child.name)?.[0]);
   claim((each) => {
-    if (each.child.invoked) return byRecord(each, all);
+    if (each.child.invoked) return byRecord(each, rivals);
     const invocation = byOldRecord(each, all, pending, ended);
     // An operator's choice proves that the machine has changed, and an old record cannot show that rivals have kept their order.
     return answers.size > 0 && invocation && invocation.place.tokens.length > 1 ? undefined : invocation;
@@ -86,12 +100,21 @@ export function deployedInvocations(
   return found;
 }
 
-function byRecord({ child, src }: Pending, all: readonly Invocation[]): Invocation | undefined {
-  const { state, tokens, outcomes, index } = child.invoked as Invocation['place'];
-  const inState = all.filter(({ place, isNamed }) => place.state === state && !isNamed);
+/** The invocations without an id that one state has of each actor. */
+type Rivals = ReadonlyMap<unknown, readonly Invocation[]>;
+
+function rivalsAmong(inState: readonly Invocation[]): Rivals {
+  const rivals = groupedBy<Invocation, unknown>(inState, ({ src }) => src);
   // An inline actor may have got a name in `setup()`.
-  const deployedSrc = (inState.find((each) => each.src === src) ?? inState.find(({ logic }) => logic === src))?.src;
-  const alike = inState.filter((each) => each.src === deployedSrc);
+  for (const { src, logic } of inState) if (!rivals.has(logic)) rivals.set(logic, rivals.get(src) as Invocation[]);
+  return rivals;
+}
+
+function byRecord({ child, src }: Pending, byState: ReadonlyMap<string, Rivals>): Invocation | undefined {
+  const { state, tokens, outcomes, index } = child.invoked as Invocation['place'];
+  const alike = byState.get(state)?.get(src) ?? [];
+  if (isUnchanged(tokens, alike[0]?.place.tokens) && isUnchanged(outcomes, alike[0]?.place.outcomes))
+    return alike[index];
   const found = byName(tokens, alike[0]?.place.tokens ?? [], index);
   // A minifier changes the texts of all inputs, but the transitions may still show that the invocations have changed places.
   const byOutcomes = bySoleToken(outcomes, alike[0]?.place.outcomes ?? [], index) ?? found;

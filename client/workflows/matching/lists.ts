@@ -6,6 +6,30 @@
 
 type Tokens = readonly number[];
 
+const equals = new WeakMap<readonly unknown[], readonly unknown[]>();
+
+/** Whether a recorded list is unchanged. All items of a list ask this, so it is compared only once. */
+export function isUnchanged(before: readonly unknown[] | undefined, now: readonly unknown[] | undefined): boolean {
+  if (before === now) return true;
+  if (!Array.isArray(before) || before.length !== now?.length) return false;
+  if (equals.get(before) === now) return true;
+  const isEqual = `${before}` === `${now}`;
+  if (isEqual) equals.set(before, now);
+  return isEqual;
+}
+
+/** The items with each key, in their order. */
+export function groupedBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
+  const groups = new Map<K, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    const group = groups.get(key);
+    if (group) group.push(item);
+    else groups.set(key, [item]);
+  }
+  return groups;
+}
+
 /** By its position, unless some text has moved. If the item's own text is unchanged, only a move of that text speaks against it. */
 export function byPosition(before: Tokens, now: Tokens, index: number): number | undefined {
   if (before.length !== now.length) return undefined;

@@ -9,7 +9,7 @@ export const pathOf = (node: AnyStateNode): string => node.path.join('.');
 export const isBelow = (node: AnyStateNode, ancestor: AnyStateNode): boolean =>
   node.parent !== undefined && (node.parent === ancestor || isBelow(node.parent, ancestor));
 
-const invocationsOf = (node: AnyStateNode) => [node.config.invoke ?? []].flat();
+const invocationsOf = ({ config: { invoke = [] } }: AnyStateNode) => (Array.isArray(invoke) ? invoke : [invoke]);
 export const invokedBy = (node: AnyStateNode): (string | AnyActorLogic)[] => invocationsOf(node).map(({ src }) => src);
 /** The id that the application has given to an invocation, if any. */
 export const givenIdOf = (node: AnyStateNode, index: number): string | undefined => invocationsOf(node)[index]?.id;
@@ -81,9 +81,10 @@ export interface ActionList {
 export function actionListsOf(node: AnyStateNode): ActionList[] {
   const events = [...node.transitions, ['always', node.always ?? []], ['initial', [node.initial]]] as const;
   const sources = invokedBy(node);
+  const places = new Map(node.invoke.map(({ id }, i) => [id, i] as const).reverse());
   const branches = events.flatMap(([event, list]) => {
     const [, kind, id] = /^xstate\.(after|done\.actor|error\.actor|snapshot|done\.state)\.(.*)/.exec(event) ?? [];
-    const invocation = node.invoke.findIndex((each) => each.id === id);
+    const invocation = places.get(id as string) ?? -1;
     const subject = invocation >= 0 ? (givenIdOf(node, invocation) ?? labelOf(sources[invocation])) : undefined;
     const isGenerated = invocation >= 0 || kind === 'after' || (kind === 'done.state' && id === node.id);
     return list.map((transition, i) => ({

@@ -30,26 +30,24 @@ export function renameAsDeployed(actors: Actors, id: string): AnyStateNode[] {
     });
   const invocations = deployedInvocations(pending, invoked.filter(hasEnded), states, answers);
   // A child machine that has ended has no outcome left to deliver. If its name is gone or taken, its state would never stop it.
-  const free = states.flatMap(invocationsOf).filter((each) => ![...invocations.values()].includes(each));
+  const taken = new Set(invocations.values());
+  const freeNames = new Set(states.flatMap(invocationsOf).flatMap((each) => (taken.has(each) ? [] : each.name)));
   for (const child of invoked.filter(hasEnded))
-    if (!free.some(({ name }) => name === child.name)) actors.update(child.id, { isDetached: true });
+    if (!freeNames.has(child.name)) actors.update(child.id, { isDetached: true });
+  const sources = new Map(pending.map(({ child, src }) => [child, src]));
   const deployedFields = (child: Child, invocation: Invocation): Partial<Child> => {
-    const { node, name, place, isNamed, src, logic, systemId } = invocation;
+    const { name, place, isNamed, src, srcName, logic, systemId } = invocation;
     const fields = { name, systemId, invoked: place, endedBeside: undefined };
-    const agrees = pending.some((each) => each.child === child && each.src === src);
+    const agrees = sources.get(child) === src;
     // Unless it has an id, the next deploy finds the invocation through the child's code, so the two must agree.
     if (!agrees && !isNamed) return { ...fields, src: sourceOf(machine, 'actors', src, logic, actors) };
     if (!agrees || typeof src === 'string' || !actors.has(child.id)) return fields;
     // An inline machine may outlast many deploys. It gets its place in the deployed machine, or else their changes would add up until it is in doubt.
-    const inlineName = node.invoke[invocationsOf(node).indexOf(invocation)]?.src;
-    return { ...fields, src: sourceOf(machine, 'actors', inlineName, logic, actors) };
+    return { ...fields, src: sourceOf(machine, 'actors', srcName, logic, actors) };
   };
-  const delays = effects.filter(isDelay);
+  const delayNames = effects.filter(isDelay).map(({ name }) => name);
   const renamed = (effect: Effect): Effect => {
-    if (isDelay(effect)) {
-      const others = new Set(delays.map(({ name }) => name).filter((name) => name !== effect.name));
-      return deployedDelay(effect, states, others, answers);
-    }
+    if (isDelay(effect)) return deployedDelay(effect, states, delayNames, answers);
     const invocation = effect.kind === 'actor' && invocations.get(effect);
     return invocation ? { ...effect, ...deployedFields(effect, invocation) } : effect;
   };
@@ -119,7 +117,6 @@ function markInvocations(actors: Actors, id: string, count: number, states: read
   const { effects } = actors.get(id);
   const isNew = (actorId: string): boolean => actorId.startsWith(`${count}.`);
   const places = new Map(states.flatMap(invocationsOf).map(({ name, place }) => [name, place]));
-  // One step can make thousands of machines, and finding the children of each would take quadratic time.
   if (places.size === 0 && isNew(id)) return;
   const children = actors.childrenOf(id);
   const invoked = children.filter((child) => places.has(child.name) && (child.isInvoked || isNew(child.id)));

@@ -31,8 +31,9 @@ export function sourceOf(
 ): Source {
   const named: Readonly<Record<string, unknown>> = machine.implementations[kind];
   if (typeof name === 'string' && named[name] === code) return name;
-  const places = inlinesOf(machine).filter((each) => each.code === code);
-  const inline = places.find(({ node, source }) => name === `xstate.invoke.${source.index}.${node.id}`) ?? places[0];
+  const { byName, byCode } = inlinesOf(machine);
+  const invoked = byName.get(name);
+  const inline = invoked && invoked.code === code ? invoked : byCode.get(code)?.[0];
   const what = kind === 'actions' ? 'an action' : 'an actor';
   return inline?.source ?? Object.keys(named).find((key) => named[key] === code) ?? storeExactly(code, scope, what);
 }
@@ -103,11 +104,11 @@ function optionsFor(
   src: Source,
   fits: (code: unknown) => boolean,
 ): (readonly [string, unknown])[] {
-  const inlines = inlinesOf(machine).filter(({ source }) => isActor(source) === (kind === 'actors'));
+  const inlines = inlinesOf(machine).all.filter(({ source }) => isActor(source) === (kind === 'actors'));
   const near = inlines.filter(({ source }) => source.state === Object(src).state);
   const optionOf = ({ source, code }: (typeof inlines)[number]) => [source, code] as const;
   const named = Object.entries(machine.implementations[kind]);
-  const far = inlines.filter((each) => !near.includes(each));
+  const far = inlines.filter(({ source }) => source.state !== Object(src).state);
   return [...near.map(optionOf), ...named, ...far.map(optionOf)]
     .filter(([, code]) => fits(code))
     .map(([source, code]) => [`run the ${nameOf(kind, source)}`, code]);

@@ -3,6 +3,7 @@ import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import type { Actor } from '../instance.ts';
 import { type Answers, chosen, mismatch } from '../mismatch.ts';
 import type { StateValue } from '../types.ts';
+import { groupedBy } from './lists.ts';
 import { isBelow, pathOf, statesOf } from './parts.ts';
 
 /** The states of a state value. It throws if one of them no longer exists. */
@@ -17,16 +18,18 @@ export function activeStatesOf(node: AnyStateNode, value: StateValue | undefined
 }
 
 /** One of these active states that is not parallel, but has several active children. */
-export const crowdedIn = (states: readonly AnyStateNode[]): AnyStateNode | undefined =>
-  states.find((node) => node.type === 'compound' && states.filter(({ parent }) => parent === node).length > 1);
+export function crowdedIn(states: readonly AnyStateNode[]): AnyStateNode | undefined {
+  const children = groupedBy(states, ({ parent }) => parent);
+  return states.find((node) => node.type === 'compound' && (children.get(node)?.length ?? 0) > 1);
+}
 
 /** Whether one of these active states is parallel, but has a region that is not among them. */
-export const lacksRegion = (states: readonly AnyStateNode[]): boolean =>
-  states.some(
-    (node) =>
-      node.type === 'parallel' &&
-      Object.values(node.states).some((region) => region.type !== 'history' && !states.includes(region)),
-  );
+export function lacksRegion(states: readonly AnyStateNode[]): boolean {
+  const regions = states.flatMap((node) => (node.type === 'parallel' ? Object.values(node.states) : []));
+  if (regions.length === 0) return false;
+  const active = new Set(states);
+  return regions.some((region) => region.type !== 'history' && !active.has(region));
+}
 
 /** Throws if the recorded state no longer exists, or was parallel and no longer is. */
 export function checkState(machine: AnyStateMachine, { state, isCrowded }: Actor, answers: Answers): void {

@@ -255,6 +255,13 @@ Records('an instance whose children do not fit in a record fails with that reaso
   assert.match(instance.current.failure?.reason ?? '', 'take more than 2621440 bytes');
 });
 
+Records('if invocations do not fit in a record, the reason says to give them ids', () => {
+  const state = 'long'.repeat(4_000);
+  const invoke = Array(200).fill({ src: 'charge' });
+  const instance = new PureInstance(aMachine({ a: { on: { go: state } }, [state]: { invoke } })).send({ type: 'go' });
+  assert.match(instance.current.failure?.reason ?? '', 'give ids to the invocations');
+});
+
 Records('an event that comes while the instance has failed takes effect after the retry', async () => {
   const instance = new PureInstance(aMachine({ a: { entry: () => JSON.parse('{'), on: { pay: 'paid' } } }));
   assert.is((await instance.end()).send({ type: 'pay' }).snapshot.value, 'a');

@@ -2,6 +2,7 @@
 import * as assert from 'uvu/assert';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { all, failureOf } from '../../client/outcomes.ts';
+import { manyInvocations } from '../../client/workflows/manyInvocations.ts';
 import { withTask } from '../../client/workflows/withTask.ts';
 import { until, untilTrue } from '../../support/waiting.ts';
 import type { Program } from './change.ts';
@@ -105,6 +106,21 @@ export const flows: readonly Program[] = [
         return text.includes('soon') ? text : undefined;
       });
       assert.not.match(stored, /48291377|hunter2/);
+    },
+  },
+  {
+    lines: ['hundreds of invocations'],
+    name: 'each of many invocations of one actor gets its own outcome',
+    async run({ log, library: { workflows } }) {
+      const flow = workflows(
+        log,
+        'invoking',
+        manyInvocations(40, 'named', async () => {}),
+        v1,
+      );
+      flow.work();
+      await flow.start('a', undefined);
+      assert.equal(await flow.result('a'), upTo(40));
     },
   },
   {
