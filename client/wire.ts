@@ -15,6 +15,7 @@ import type { acknowledgeMessages, failMessage, renewLease } from '../http/api/l
 import type { streamLine } from '../http/api/messageShapes.ts';
 import type { getMessage } from '../http/api/messages.ts';
 import type { putQueue } from '../http/api/queueControls.ts';
+import type { deleteQueue } from '../http/api/queueDeletion.ts';
 import type { getQueue } from '../http/api/queues.ts';
 import type { listStreams } from '../http/api/streamReads.ts';
 import type { changeStream, deleteStreams } from '../http/api/streams.ts';
@@ -93,10 +94,12 @@ export type JobOutcomes = Parsed<AnswerOf<typeof awaitJobs>>;
 /** The result of one step of counting, retrying or cancelling jobs. */
 export type JobCount = AnswerOf<typeof retryJobs | typeof cancelJobs>;
 
+export type QueueDeletionStep = AnswerOf<typeof deleteQueue>;
 export type AddedJobs = AnswerOf<typeof addJobs>;
 export type CompletedJobs = AnswerOf<typeof completeJobs>;
 
 export type QueueBody = SentBodyOf<typeof putQueue>;
+export type QueueDeletionBody = SentBodyOf<typeof deleteQueue>;
 export type JobIdsBody = SentBodyOf<typeof awaitJobs>;
 export type JobFilterBody = SentBodyOf<typeof retryJobs>;
 export type JobsQuery = SentQueryOf<typeof listJobs>;

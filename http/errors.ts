@@ -321,7 +321,7 @@ export const errors = {
   GROUP_LIMIT: {
     status: 403,
     error: 'Group limit reached',
-    hint: 'Delete consumer groups that are no longer needed. A token with write=dead/GROUP can create only that group.',
+    hint: 'Delete the consumer groups that are no longer needed, or the queues, with "distributed-log jobs QUEUE --delete". A token with write=dead/GROUP can create only that group.',
   },
   LETTER_LIMIT: {
     status: 403,
@@ -341,13 +341,23 @@ export const errors = {
   QUEUE_NOT_READY: {
     status: 503,
     error: 'Queue not ready',
-    hint: 'The queue is being restored, or the leader is still reading its existing jobs. Try again in a moment. If its group QUEUE.dead has been paused by hand, resume that.',
+    hint: 'The queue is being restored or deleted, or the leader is still reading its existing jobs. Try again in a moment. If its group QUEUE.dead has been paused by hand, resume that.',
     retryAfterMs: 1000,
+  },
+  QUEUE_DELETING: {
+    status: 409,
+    error: 'Queue being deleted',
+    hint: 'Its name can be used again afterwards. If the deletion was interrupted, finish it: distributed-log jobs QUEUE --delete',
+  },
+  QUEUE_IN_USE: {
+    status: 409,
+    error: 'Queue in use',
+    hint: 'Stop its producers and workers, and delete it again.',
   },
   JOB_NOT_FOUND: {
     status: 404,
     error: 'Job not found',
-    hint: 'Check the id and the queue. The job may also have finished and been cleaned up.',
+    hint: 'Check the id and the queue. The job may also have finished and been cleaned up. If it has died, it is still listed with state=dead, and can be retried.',
   },
   JOB_INVALID: { status: 400, error: 'Job invalid', hint: 'Nothing was changed. See the detail for what is wrong.' },
   CHAOS_REFUSED: {

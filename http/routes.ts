@@ -25,6 +25,7 @@ import * as jobAdding from './queues/adding.ts';
 import * as jobBatches from './queues/batches.ts';
 import * as queueControls from './queues/controls.ts';
 import * as queueCounts from './queues/counts.ts';
+import * as queueDeleting from './queues/deleting.ts';
 import * as jobListing from './queues/listing.ts';
 import * as jobOutcomes from './queues/outcomes.ts';
 import * as jobStatus from './queues/status.ts';
@@ -67,6 +68,7 @@ const files: readonly object[] = [
   jobAdding,
   jobBatches,
   queueCounts,
+  queueDeleting,
   jobListing,
   jobOutcomes,
   jobStatus,

@@ -1,5 +1,6 @@
 /** Checks what applications give to a queue, so that a mistake is an error instead of a lost option or a damaged value. */
 
+import { queueNamePattern } from '../../actors/database/schema/jobNames.ts';
 import { LogError } from '../common/errors.ts';
 import { isDate, tagOf } from '../runtime/realms.ts';
 import type { StandardSchema, Validation } from './types.ts';
@@ -80,4 +81,10 @@ export function checkedCopy(value: unknown): unknown {
   const keepDigits = (_: string, part: unknown, { source }: { source?: string } = {}): unknown =>
     part === Number(source) && source !== `${part}` ? Object(JSON).rawJSON(source) : part;
   return JSON.parse(text, /[\d.]{16}/.test(text) ? keepDigits : undefined).value;
+}
+
+/** The name must leave room for that of the group NAME.dead. */
+export function checkQueueName(name: string): void {
+  if (typeof name !== 'string' || !queueNamePattern.test(name))
+    throw new TypeError('the name of a queue has 1 to 59 of A-Za-z0-9._@-, and starts with a letter or digit');
 }

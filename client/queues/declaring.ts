@@ -27,6 +27,11 @@ export const declareQueue = (
   settings: QueueBody = {},
 ): Promise<QueueSettings> => askQueue(context, { route: '', method: 'PUT', body: settings, expects: 'queue' }, options);
 
+/** Lets the client's next job declare the queue again. */
+export function forgetDeclaration(nodes: Nodes, queue: string): void {
+  nextTimes.get(nodes)?.delete(queue);
+}
+
 /** Resolves with false, and creates nothing, if the queue has no streams. */
 export async function declareIfUsed(context: QueueContext, options: CallOptions): Promise<boolean> {
   const query = new URLSearchParams({ prefix: context.layout.prefix, limit: '1', consistency: 'linearizable' });

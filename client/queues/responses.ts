@@ -46,7 +46,7 @@ export const jobNotFound = (stream: string): LogError =>
   new LogError('JOB_NOT_FOUND', `${stream} was never added, or has finished and been cleaned up`, {
     stream,
     outcome: 'not_done',
-    hint: "To keep finished jobs longer, raise keepFinished in the workers' queue().",
+    hint: 'Raise keepFinished. A dead job is still in jobs().',
   });
 
 export const jobCancelled = (stream: string): LogError =>

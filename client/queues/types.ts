@@ -245,3 +245,25 @@ export interface RunningJob<Delivered> {
    */
   readonly attach: (...appends: Append[]) => void;
 }
+
+/** How much a queue has, as `deleteQueue()` counts it. */
+export interface QueueContents {
+  /** The jobs in all states, except for dead ones that have been cleaned up. */
+  readonly jobs: number;
+  /** The dead jobs that can be retried. */
+  readonly deadLetters: number;
+  /** The schedules, including those that have ended within the last day. */
+  readonly schedules: number;
+  /** The streams that hold all of this. */
+  readonly streams: number;
+  /** The consumer groups. */
+  readonly groups: number;
+}
+
+/** Options for `deleteQueue()`. */
+export interface DeleteQueueOptions extends CallOptions {
+  /** Only count what the queue has. Default: false. */
+  readonly dryRun?: boolean;
+  /** Called after each step, with what is left. */
+  readonly progress?: (left: QueueContents) => void;
+}

@@ -1,6 +1,6 @@
 /**
  * A temporary stream which shows that the restore of one backup is unfinished. While it exists, the nodes let nobody else resume a group
- * (http/groups/restoreGuard.ts). It is empty until the restore has verified all streams.
+ * (http/groups/resumeGuard.ts). It is empty until the restore has verified all streams.
  *
  * Once queues are released, the leader writes to their streams, so a repeated restore could not compare those again. It finds the
  * checkpoint instead, and does only the last steps. The stream is finished, so no group gets its message.

@@ -8,6 +8,7 @@ import { clientCommand, type Work } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { hasCode } from '../shared/streamCalls.ts';
 import { clean } from './clean.ts';
+import { askAndDelete } from './deleteQueue.ts';
 import { checkLength, jobOptionNames } from './jobInput.ts';
 import { planAdd, planForJob } from './oneJob.ts';
 import { pauseOrResume, planForMany } from './queueActions.ts';
@@ -15,7 +16,7 @@ import { planList, showCounts } from './queueViews.ts';
 
 const adding = ['add', 'add-file'] as const;
 const filtering = ['list', 'retry', 'cancel'] as const;
-const actions = [...adding, ...filtering, 'pause', 'resume', 'clean'] as const;
+const actions = [...adding, ...filtering, 'pause', 'resume', 'clean', 'delete'] as const;
 type Action = (typeof actions)[number];
 
 const actionsOfOptions: Readonly<Record<string, readonly Action[]>> = {
@@ -23,17 +24,20 @@ const actionsOfOptions: Readonly<Record<string, readonly Action[]>> = {
   tenant: [...adding, ...filtering],
   state: filtering,
   limit: ['list'],
+  yes: ['delete'],
 };
 
 export const jobs = clientCommand({
   word: 'jobs',
-  summary: 'add, count, list, retry or cancel jobs, or pause a queue',
+  summary: 'add, count, list, retry or cancel jobs, or pause or delete a queue',
   usage: '[QUEUE [ID …] [OPTION …]]',
   help: `Counts the jobs of all queues, or of one. With an ID, it shows that job's state, its progress, result or error, and its attempts.
 
   --wait                wait without a timeout, and print the result as JSON; fails if the job is dead or cancelled
   --pause, --resume     stop or start giving the queue's jobs to workers
   --clean               delete the finished and cancelled jobs now, with their results; dead letters stay
+  --delete              delete the queue with all its jobs, dead letters, schedules and settings; its workers stop
+  --yes                 with --delete, do not ask for confirmation
   --json                print lines of JSON
 
 To add a job:
@@ -61,7 +65,7 @@ To list, retry or cancel jobs:
 
 --retry and --cancel need IDs, --state or --tenant. For example: ${called} jobs mails --retry --state dead
 `,
-  flags: ['wait', 'replace', ...filtering, 'pause', 'resume', 'clean'],
+  flags: ['wait', 'replace', ...filtering, 'pause', 'resume', 'clean', 'delete', 'yes'],
   values: [...adding, ...jobOptionNames, 'state', 'limit'],
   files: [0, Number.POSITIVE_INFINITY],
   keepsDigits: true,
@@ -117,6 +121,8 @@ function planFor(name: string, ids: readonly string[], action: Action | undefine
       return (context) => pauseOrResume(name, action, context);
     case 'clean':
       return (context) => clean(name, context);
+    case 'delete':
+      return (context) => askAndDelete(name, given.has('yes'), context);
     case 'retry':
       return planForMany(name, action, ids, given);
     case 'cancel':

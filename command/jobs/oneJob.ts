@@ -59,7 +59,8 @@ const checkOf = ({ queue, id }: Subject): string =>
 const notFound = ({ queue, id }: Subject): ExitError =>
   new ExitError(
     'failed',
-    `The queue ${queue} has no job ${visible(id, true)}. It was never added, or has finished and been cleaned up.`,
+    `The queue ${queue} has no job ${visible(id, true)}. It was never added, or has finished and been cleaned up.\n` +
+      `A dead job outlasts its cleanup, and can still be retried. To find it: ${called} jobs ${queue} --list --state dead`,
   );
 
 async function statusOf(job: Job<unknown>, subject: Subject, { signal }: CommandContext) {

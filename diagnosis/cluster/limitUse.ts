@@ -20,7 +20,7 @@ export interface LimitUse {
 }
 
 const fewerQueues =
-  'Instead of a queue for each customer, use one queue and give each job a `tenant`. To delete a queue that is no longer needed: distributed-log group QUEUE --delete.';
+  'Instead of a queue for each customer, use one queue and give each job a `tenant`. To delete a queue that is no longer needed: distributed-log jobs QUEUE --delete.';
 
 const upgradeHint = (format: number): string =>
   format < formatOfThreeGroupsPerQueue ? ' For more room, run distributed-log upgrade.' : '';

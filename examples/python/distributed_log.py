@@ -436,12 +436,22 @@ class _Worker:
     def _run_jobs(self) -> None:
         try:
             while not self.stop.is_set():
-                claimed = self._ask("POST", "/claim", {"worker": self.name}, wait=CLAIM_SECONDS)
+                claimed = self._claim()
                 if claimed:
                     _Try(self, claimed).run()
         except Exception as error:
             self.error = error
             self.stop.set()
+
+    def _claim(self) -> Any:
+        """Fails if the queue has been deleted, instead of creating it again."""
+        body = {"worker": self.name}
+        try:
+            return self._ask("POST", "/claim", {**body, "declare": False}, wait=CLAIM_SECONDS)
+        except QueueError as error:
+            if error.code != "PARAMETER_INVALID":  # Nodes up to 0.12.0 do not know `declare`.
+                raise
+            return self._ask("POST", "/claim", body, wait=CLAIM_SECONDS)
 
     def _ask(self, method: str, route: str, body: dict, wait: float | None = None) -> Any:
         """Repeats a call through any outage. Returns None if the worker stops first."""

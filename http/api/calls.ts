@@ -15,6 +15,7 @@ import { leaseCalls } from './leases.ts';
 import { messageCalls } from './messages.ts';
 import { getMetrics } from './metrics.ts';
 import { putQueue, queueControlCalls } from './queueControls.ts';
+import { deleteQueue } from './queueDeletion.ts';
 import { queueCalls } from './queues.ts';
 import { restoreGroups } from './restore.ts';
 import { sessionCalls } from './session.ts';
@@ -45,6 +46,7 @@ export const calls: readonly Call[] = [
   ...jobActionCalls,
   ...batchCalls,
   ...queueControlCalls,
+  deleteQueue,
   // The node.
   ...healthCalls,
   ...clusterCalls,

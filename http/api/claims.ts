@@ -160,7 +160,7 @@ export const claimMessages = call({
     ),
     emptyAnswer('No stream became ready in time.', 'Log-Format', 'Log-Warning'),
   ],
-  errors: [...appendErrors, 'GROUP_NOT_FOUND', 'ARCHIVE_UNAVAILABLE', 'TOO_MANY_TAILS'],
+  errors: [...appendErrors, 'GROUP_NOT_FOUND', 'QUEUE_DELETING', 'ARCHIVE_UNAVAILABLE', 'TOO_MANY_TAILS'],
   examples: [
     example(`${audit}/claim`, { worker: 'w1' }, 200, firstLease),
     example(`${audit}/claim`, { worker: 'w2', max: 10 }, 200, secondLease),

@@ -139,7 +139,7 @@ export const resumeGroup = call({
     'Ends a pause. Resuming the group also ends its holds, but does not resume the streams that were paused one by one.',
   body: jsonBody(streamChoice),
   answers: [committed],
-  errors: ['GROUP_NOT_FOUND', 'STREAM_NOT_FOUND', 'RESTORE_UNFINISHED'],
+  errors: ['GROUP_NOT_FOUND', 'STREAM_NOT_FOUND', 'RESTORE_UNFINISHED', 'QUEUE_DELETING'],
   examples: [example(`${audit}/resume`, { stream: 'bank/a' }, 204)],
 });
 

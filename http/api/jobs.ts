@@ -109,6 +109,7 @@ export const addJob = call({
   errors: [
     'GROUP_DIFFERS',
     'GROUP_LIMIT',
+    'QUEUE_DELETING',
     'JOB_INVALID',
     'QUEUE_NOT_READY',
     'STREAM_CONFLICT',

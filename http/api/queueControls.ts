@@ -10,7 +10,7 @@ import { settingFields } from './groupSettings.ts';
 import { committed } from './groups.ts';
 import { changingQueue, keepFinished, mailSettings, mails, needsToWork, queue } from './queues.ts';
 
-const declaringErrors: readonly ErrorCode[] = ['GROUP_DIFFERS', 'GROUP_LIMIT'];
+const declaringErrors: readonly ErrorCode[] = ['GROUP_DIFFERS', 'GROUP_LIMIT', 'QUEUE_DELETING'];
 
 const newQueue = field.object('A queue. An existing one keeps the settings that are left out.', {
   keep_finished: field.nullish(keepFinished),
@@ -79,7 +79,7 @@ export const resumeQueue = call({
   path: '/v1/queues/:name/resume',
   summary: { en: 'Resume a queue', es: 'Reanudar una cola' },
   description: 'Ends a pause, and the holds that workers have asked for.',
-  errors: ['QUEUE_NOT_FOUND', 'GROUP_NOT_FOUND', 'RESTORE_UNFINISHED'],
+  errors: ['QUEUE_NOT_FOUND', 'GROUP_NOT_FOUND', 'RESTORE_UNFINISHED', 'QUEUE_DELETING'],
   examples: [{ path: `${mails}/resume`, status: 204 }],
 });
 

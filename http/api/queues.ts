@@ -38,7 +38,7 @@ export const needsToWork = ({ name }: Named): readonly Need[] => [
   `write=${deadLettersOf(name)}`,
 ];
 
-export const queueErrors: readonly ErrorCode[] = ['QUEUE_NOT_FOUND', 'QUEUE_NOT_READY'];
+export const queueErrors: readonly ErrorCode[] = ['QUEUE_NOT_FOUND', 'QUEUE_NOT_READY', 'QUEUE_DELETING'];
 /** The errors of a call that reads the messages of jobs. */
 export const jobErrors: readonly ErrorCode[] = [...queueErrors, 'OFFSET_GONE', 'ARCHIVE_UNAVAILABLE'];
 
@@ -71,7 +71,7 @@ export const keepFinished = shape.named(
 
 const queueFields = {
   ready: shape.flag(
-    'False during a restore, and while the leader reads the jobs that were added before the queue was declared.',
+    'False during a restore or a deletion, and while the leader reads the jobs that were added before the queue was declared.',
   ),
   keep_finished: keepFinished,
 };

@@ -27,6 +27,12 @@ const leased = { lease_ms: 30_000, headers: {}, failures: 0, added_at: exampleTi
 
 const jobClaim = field.object('A request for a job.', {
   worker: field.nullish(cutText("A name for the worker, which the job's status shows.")),
+  declare: field.optional(
+    field.flag(
+      'With false, a missing queue is not declared. A worker that has declared it then stops once it is deleted.',
+    ),
+    true,
+  ),
 });
 
 const claimedJob = shape.object('A job that no other worker gets until its lease ends.', {

@@ -1,5 +1,5 @@
 /**
- * The audit log: one line for each call that changes the cluster or injects a fault, with the caller, its address, the request
+ * The audit log: one line for each call that changes the cluster, deletes a queue or injects a fault, with the caller, its address, the request
  * and the outcome.
  *
  * The line is written when the outcome is known. A call that may kill this process is also logged beforehand. No line contains a

@@ -3,6 +3,7 @@
 import { roomIn } from '../../actors/database/decide/groups/room.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../actors/database/schema/groupOperations.ts';
 import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/database/schema/groupRows.ts';
+import { isBeingDeleted } from '../../actors/database/schema/jobMetadata.ts';
 import { shortened } from '../../actors/database/schema/limits.ts';
 import type { Refusal } from '../../actors/database/schema/operations.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
@@ -87,6 +88,12 @@ export function groupFailureOf(reason: GroupRefusalReason, name: string): HttpEr
   const group = shortened(name); // A restore can name a group with any text.
   return new HttpError(code, `the group ${JSON.stringify(group)} ${detail}`, { group });
 }
+
+/** A queue that is being deleted must not run the jobs that it has left (R126). */
+export const deletionError = ({ name, queue }: GroupRow): HttpError | undefined =>
+  isBeingDeleted(queue)
+    ? new HttpError('QUEUE_DELETING', `the queue ${JSON.stringify(name)} is being deleted`)
+    : undefined;
 
 /** The error for a refused write, which may have failed at the group or at one of its appends. */
 export function errorFor({ reason, name, stream }: Refusal, group: string): HttpError {

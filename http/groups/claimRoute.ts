@@ -19,7 +19,7 @@ import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { type Objection, objectionToGroup } from '../streams/queueRights.ts';
 import { awaited, runAsync } from './asyncTask.ts';
-import { groupFor, sayFormat } from './calls.ts';
+import { deletionError, groupFor, sayFormat } from './calls.ts';
 import { Claim, type ClaimAnswer } from './claim.ts';
 import type { ClaimPorts } from './claimPorts.ts';
 import { giveBackOf } from './leases.ts';
@@ -106,7 +106,7 @@ export async function runClaim(
       turn.pass(); // Each try begins here, and may wait long for a message.
       const group = yield* awaited(groupFor(edge, ctx, name, { ...step, lamportTime, linearizable }));
       objection = group instanceof HttpError ? undefined : objectionToGroup(edge, ctx, group.row);
-      return group;
+      return group instanceof HttpError ? group : (deletionError(group.row) ?? group);
     },
     *write(steps, waiting) {
       const result = yield* awaited(write(edge, steps, { ...step, ...waiting }));

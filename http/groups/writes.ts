@@ -12,7 +12,7 @@ import { route, WithStatus } from '../routing/route.ts';
 import { commit, type WriteNeeds } from '../streams/calls.ts';
 import { errorFor, groupFor, sayFormat } from './calls.ts';
 import { noRoomForQueue } from './queueRoom.ts';
-import { requireNoRestore } from './restoreGuard.ts';
+import { requireResumable } from './resumeGuard.ts';
 import { retryAll } from './retryAll.ts';
 import { putRequestOf, settingsOf, streamsError } from './settings.ts';
 
@@ -70,7 +70,7 @@ export async function writeTo(
     const group = orThrow(await groupFor(edge, ctx, name, { timeoutMs: options.timeoutMs }));
     const request = requestFor(group.row.id);
     const resumesGroup = request.kind === 'control' && request.action === 'resume' && request.stream === null;
-    if (resumesGroup) await requireNoRestore(edge, options);
+    if (resumesGroup) await requireResumable(edge, group.row.id, options);
     const { head } = await commit(edge, ctx, [{ head: request, messages: [] }], options);
     if (head?.kind !== 'refused') return undefined;
     // This node may have been behind, and a newer group may have the name by now.

@@ -8,6 +8,7 @@ import { isError, type StreamsView } from '../../actors/facade.ts';
 import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, refusalOf } from '../errors.ts';
+import { deletionError } from '../groups/calls.ts';
 import { waitForChore, waitForLetters } from '../groups/deaths.ts';
 
 /** The `restore` of 0.10.0 suspends a queue by pausing its second group, so an operator who pauses that group does the same (R93). */
@@ -43,6 +44,6 @@ export async function activeQueue(
   if (isError(view)) throw refusalOf(view);
   const group = queueNamed(view.table, name);
   if (!group) throw queueNotFound(name);
-  if (!isActive(group)) throw notReady(view, name);
+  if (!isActive(group)) throw deletionError(group.row) ?? notReady(view, name);
   return { view, group };
 }

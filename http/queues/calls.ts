@@ -10,7 +10,7 @@ import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
-import { denialToUse, errorFor } from '../groups/calls.ts';
+import { deletionError, denialToUse, errorFor, groupFailureOf } from '../groups/calls.ts';
 import { noRoomForQueue } from '../groups/queueRoom.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { write } from '../streams/calls.ts';
@@ -34,7 +34,8 @@ function currentQueue({ node }: Pick<Edge, 'node'>, name: string): Queue | HttpE
   const view = node.streams.view();
   if (isError(view)) return refusalOf(view);
   const group = queueNamed(view.table, name);
-  return group ? { view, group } : queueNotFound(name);
+  if (!group) return queueNotFound(name);
+  return deletionError(group.row) ?? { view, group };
 }
 
 /** The same, but only if the states of its jobs can be trusted. Use the result before the next `await`, because the table changes. */
@@ -90,6 +91,13 @@ export async function declareForWorker(edge: Edge, ctx: Exchange, name: string, 
     await writeChange(edge, name, newGroupOf(name), options);
     return declareQueue(edge, ctx, name, options);
   }
+}
+
+/** Finds the queue of a worker that has declared it before. If it is missing, it has therefore been deleted. */
+export async function findForWorker(edge: Edge, name: string, options: WriteOptions): Promise<Queue> {
+  const found = await lookUpQueue(edge, name, options, false);
+  if (found instanceof HttpError && found.code === 'QUEUE_NOT_FOUND') throw groupFailureOf('groupNotFound', name);
+  return orThrow(found);
 }
 
 /** Resolves with the queue after the change. */

@@ -7,6 +7,7 @@
  */
 
 import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
+import { isBeingDeleted } from '../../actors/database/schema/jobMetadata.ts';
 import { legacyDeadGroupName, prefixOf, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
 import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.ts';
 import type { StreamsView } from '../../actors/facade.ts';
@@ -57,6 +58,6 @@ export async function suspensionFor(
 export function releasesFor(edge: WriteNeeds, ctx: Exchange, { table: { groups } }: StreamsView): PutQueueRequest[] {
   return groups.all
     .filter(({ row }) => row.queue?.phase === 'suspended' && !groups.named(legacyDeadGroupName(row.name))?.row.isPaused)
-    .filter(({ row }) => !denialToWork(edge, ctx, row.name))
+    .filter(({ row }) => !isBeingDeleted(row.queue) && !denialToWork(edge, ctx, row.name))
     .map(({ row }) => ({ kind: 'putQueue', name: row.name, keep: null, isRestoring: false }));
 }

@@ -19,11 +19,14 @@ import { type Input, JsonText, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import type { Appends } from '../streams/appends.ts';
 import { activeQueue, notReady } from './access.ts';
-import { declareForWorker, findQueue, type Queue } from './calls.ts';
+import { declareForWorker, findForWorker, findQueue, type Queue } from './calls.ts';
 
 export const claimJob = route(api.claimJob, async ({ edge, ctx, turn, params: { name }, body, write }) => {
   // The call's own timeout is about the wait for a job, and may be 0.
-  const { group, view } = await declareForWorker(edge, ctx, name, { ...write, timeoutMs: defaultTimeoutMs });
+  const options = { ...write, timeoutMs: defaultTimeoutMs };
+  const { group, view } = await (body.declare
+    ? declareForWorker(edge, ctx, name, options)
+    : findForWorker(edge, name, options));
   if (!isActive(group)) await activeQueue(edge, name, view, defaultTimeoutMs);
   return runClaim(edge, ctx, turn, name, write, { worker: body.worker, max: defaultLeaseMessages, asJob: true });
 });

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createMachine, fromPromise } from 'xstate';
-import { connect, type Log, PermanentFailure } from '../../client/node.ts';
+import { connect, deleteQueue, type Log, PermanentFailure } from '../../client/node.ts';
 import { workflows } from '../../client/xstate.ts';
 import { memoryDisk } from '../../storage/memoryDisk.ts';
 import { atNodes } from '../support/nodeCalls.ts';
@@ -40,6 +40,13 @@ test('cancels and discards jobs', async (log, fill) => {
   await fill();
   assert.is(await first?.cancel(), true);
   assert.equal([await queue.cancel({ state: 'delayed' }), await queue.cancel({ state: 'dead' })], [2, 1]);
+});
+
+test('deletes a queue', async (log, fill) => {
+  await log.queue('q').addAll([1, 2, 3], { afterMs: hourMs });
+  await fill();
+  assert.is((await deleteQueue(log, 'q')).jobs, 3);
+  assert.equal([await log.listStreams({ prefix: 'jobs/' }), await log.listGroups()], [[], []]);
 });
 
 test('cancels and deletes workflow instances', async (log, fill) => {

@@ -82,6 +82,20 @@ function addManyJobs(cluster: RealCluster): Promise<void> {
   );
 }
 
+/** The worker's only thread is busy during the deletion, so its next claim finds no queue. */
+async function stopAfterDeletion(cluster: RealCluster): Promise<void> {
+  const code =
+    'from distributed_log import Queue\nQueue("doomed").work(lambda job: job.aborted.wait(), lease_ms=3000)\n';
+  writeFileSync(join(cluster.folder, 'doomed.py'), code);
+  const queue = queueAt(cluster, 'doomed');
+  await queue.add('a');
+  const ended = python(cluster, 'doomed.py', [cluster.node(1).url]).catch((error) => error);
+  await statusWhen(queue, 'a', ({ state }) => state === 'running');
+  assert.is((await queue.post('/delete')).cursor, null);
+  assert.match((await ended).stderr, /QueueError: GROUP_NOT_FOUND: .*the queue doomed has been deleted/);
+  assert.is((await queue.call('GET', '')).status, 404);
+}
+
 async function reportBadEndings(queue: QueueCalls): Promise<void> {
   const reasons = {
     date: /has run, but its result cannot be stored: .*date is not JSON serializable/,
@@ -142,7 +156,10 @@ withPython('adds and runs jobs, reports what it cannot store, outlasts its node,
   withRunningCluster({ env: { ...longTimeouts, API_TOKEN: token } }, async (cluster) => {
     for (const path of ['examples/python/distributed_log.py', 'test/examples/many.py', 'test/examples/trials.py'])
       copyFileSync(new URL(path, root), join(cluster.folder, path.replace(/.*\//, '')));
-    await workThroughFailover(cluster, Promise.all([followGuide(cluster), addManyJobs(cluster)]));
+    await workThroughFailover(
+      cluster,
+      Promise.all([followGuide(cluster), addManyJobs(cluster), stopAfterDeletion(cluster)]),
+    );
   }),
 );
 

@@ -144,7 +144,14 @@ Package('exports the same through import and require', async () => {
   const require = createRequire(import.meta.url);
   const [node, client] = [await import('distributed-log'), await import('distributed-log/client')];
   assert.equal(Object.keys(node).sort(), ['StartFault', 'openLog', 'readConfig', 'serve']);
-  assert.equal(Object.keys(client).sort(), ['LogError', 'PermanentFailure', 'RetryLater', 'connect', 'json']);
+  assert.equal(Object.keys(client).sort(), [
+    'LogError',
+    'PermanentFailure',
+    'RetryLater',
+    'connect',
+    'deleteQueue',
+    'json',
+  ]);
   assert.is(require('distributed-log').serve, node.serve);
   assert.is(require('distributed-log/client').connect, client.connect);
   const machines = await import('distributed-log/xstate');

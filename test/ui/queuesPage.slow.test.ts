@@ -84,6 +84,16 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
 test('say why each job has not run, who uses up the queue, and how a schedule has run', () =>
   withQueues((world) => checkPages(world, false)));
 heavy(test)('say the same in log format 7', () => withQueues((world) => checkPages(world, true), 7));
+test('delete a queue after a question that says how much will go', () =>
+  withQueues(async ({ log, open }) => {
+    const page = await open(owner, '?lang=en#queues/mail');
+    await page.getByRole('button', { name: 'Delete queue' }).click();
+    await see(page, /Jobs: [1-9]\d*\. Dead letters: 1\./);
+    await page.getByRole('button', { name: 'Confirm' }).click();
+    await see(page, 'The queue mail is deleted.');
+    await see(page, 'There is no queue with this name.');
+    assert.equal(await log.listStreams({ prefix: 'jobs/mail/' }), []);
+  }));
 test('show the beginning of a value and a result that are nested 100,000 deep', () =>
   withQueues(async ({ cluster, open }) => {
     const deep = `${'['.repeat(100_000)}${']'.repeat(100_000)}`;

@@ -63,7 +63,7 @@ async function begin(order: Order): Promise<void> {
   }
 }
 
-const warnOfLeaving = (event: Event): void => event.preventDefault();
+export const warnOfLeaving = (event: Event): void => event.preventDefault();
 
 /** A stop lets the step in flight end, so that the count is true. */
 async function act(): Promise<void> {

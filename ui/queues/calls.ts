@@ -1,6 +1,13 @@
 /** The calls below `/v1/queues`. They need log format 8. */
 import type { JobCounts, JobState } from '../../client/index.ts';
-import type { CountedQueue, JobCount, JobFilterBody, QueueJson } from '../../client/wire.ts';
+import type {
+  CountedQueue,
+  JobCount,
+  JobFilterBody,
+  QueueDeletionBody,
+  QueueDeletionStep,
+  QueueJson,
+} from '../../client/wire.ts';
 import type { AnswerOf, SentQueryOf } from '../../http/api/call.ts';
 import type { getJob, listJobs } from '../../http/api/jobs.ts';
 import type { getQueueActivity } from '../../http/api/queues.ts';
@@ -91,6 +98,9 @@ export async function stepOf(
   };
   return (await post(`/v1/queues/${queue}/${action}`, body)).json();
 }
+
+export const stepOfDeletion = async (queue: string, body: QueueDeletionBody): Promise<QueueDeletionStep> =>
+  (await post(`/v1/queues/${queue}/delete`, body)).json();
 
 export type QueueActivity = AnswerOf<typeof getQueueActivity>;
 export type Durations = NonNullable<QueueActivity['running']>;

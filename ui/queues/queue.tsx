@@ -14,6 +14,7 @@ import { JobOperation } from './actions.tsx';
 import { Activity } from './activity.tsx';
 import { filterIn } from './address.ts';
 import { countsOf, lacksStates } from './calls.ts';
+import { DeleteButton, QueueDeletion } from './deletion.tsx';
 import { GroupJobs } from './format7/groupJobs.tsx';
 import { Jobs } from './jobList.tsx';
 import { runsQueue } from './jobs.ts';
@@ -43,6 +44,7 @@ export function Queue({ name }: { readonly name: string }) {
             <a href="#queues">{w.queues}</a> / {name}
           </h3>
           {group && <Action group={name} isQueue={'queue' in group} action={group.paused ? 'resume' : 'pause'} />}
+          {(group || !!streams?.length) && <DeleteButton queue={name} />}
         </div>
         {(group?.paused || group?.stalled) && <QueueState group={group} />}
       </div>
@@ -51,6 +53,7 @@ export function Queue({ name }: { readonly name: string }) {
       {hasNoGroup && streams && <p class="banner warn">{streams.length > 0 ? w.noGroup : w.noSuchQueue}</p>}
       <Outcome />
       <JobOperation />
+      <QueueDeletion />
       {group && <Contents group={group} />}
       <JobSearch queues={[name]} listsAll={hasNoGroup} />
       <Schedules prefix={`${prefix}schedules/`} />

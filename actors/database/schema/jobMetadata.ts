@@ -96,6 +96,11 @@ export interface QueueSettings {
   readonly raises?: readonly Raise[];
 }
 
+/** A queue that is being deleted is suspended, and has these limits, which no client can set. Earlier releases can store that too (R126). */
+export const deletionMark: FinishLimits = { keepSeconds: null, keepStreams: null };
+export const isBeingDeleted = (queue: QueueSettings | undefined): boolean =>
+  queue?.phase === 'suspended' && queue.keep.keepSeconds === null && queue.keep.keepStreams === null;
+
 /** The jobs that have finished before `at` are kept by at least these limits. */
 export interface Raise {
   readonly at: Lamport;

@@ -53,6 +53,12 @@ const wordingsFor = (queue: string): Readonly<Record<string, Wording>> => ({
     problem: `the queue ${queue} has been deleted`,
     hint: 'Start its workers again, which creates it anew.',
   },
+  QUEUE_DELETING: {
+    hint: `Its name can be used again afterwards. If the deletion was interrupted, finish it: distributed-log jobs ${queue} --delete`,
+  },
+  JOB_NOT_FOUND: {
+    hint: `Check the id and the queue. To keep finished jobs longer, raise keepFinished in the workers' queue(). A dead job outlasts its cleanup, and can still be retried. To find it, use jobs({ state: 'dead' }), or: distributed-log jobs ${queue} --list --state dead`,
+  },
   TOO_MANY_TAILS: {
     problem: 'too many calls are waiting for jobs at this node',
     hint: 'Try again in a moment, or use another node.',

@@ -21,7 +21,8 @@ import { type Erasures, withErasure } from '../schema/erasures.ts';
 import { finishOf } from '../schema/finish.ts';
 import { jobCountOf, stepOfJob, timesPerJobOf } from '../schema/folding.ts';
 import type { PositionOperation } from '../schema/groupOperations.ts';
-import type { JobMetadata } from '../schema/jobMetadata.ts';
+import type { GroupId } from '../schema/groupRows.ts';
+import { isBeingDeleted, type JobMetadata } from '../schema/jobMetadata.ts';
 import { type StreamSizes, streamSizes } from '../schema/limits.ts';
 import type {
   AppendOperation,
@@ -321,7 +322,7 @@ export class StreamTable {
         if (head.endsHolds) this.groups.get(head.row.id)?.limiter.endHolds();
         return this.groups.put(head.row, head.isFromNow, at);
       case 'ungroup':
-        return this.groups.remove(head.id);
+        return this.#removeGroup(head.id);
       case 'checkpoint':
         // A draft has every row already.
         if (!this.#base) this.#restoreAll(head);
@@ -359,6 +360,13 @@ export class StreamTable {
     const before = removed.includes(id) ? undefined : this.streams.get(id);
     if (before) this.#replace(before, { row: { ...before.row, isDeleted: true, job: null }, positions: [] });
     for (const each of removed) this.#replace(this.streams.get(each), undefined);
+  }
+
+  /** A new queue must not inherit the figures of a deleted one. A draft leaves them to its committed table, which shares them. */
+  #removeGroup(id: GroupId): void {
+    const row = this.groups.get(id)?.row;
+    if (!this.#base && row && isBeingDeleted(row.queue)) this.jobs.stats.delete(row.name);
+    this.groups.remove(id);
   }
 
   #truncate({ id, cut, bytes, settledBytes }: TruncateOperation): void {

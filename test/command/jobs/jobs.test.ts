@@ -46,6 +46,32 @@ test('--clean deletes finished and cancelled jobs, and spares open ones and dead
   assert.equal(left.map((line) => JSON.parse(line).id).sort(), ['dead', 'delayed', 'inLine', 'waiting']);
 });
 
+test('--delete says how much will go, asks first, and needs --yes without a terminal', async (user, log) => {
+  await log.queue('mail').addAll([1, 2]);
+  await log.queue('mail').schedule('daily', 1, { everyMs: 86_400_000 });
+  const contents = '2 jobs, 0 dead letters and 1 schedule';
+  const answer = (input: string) => run(user.urls, ['jobs', 'mail', '--delete'], { input, isTTY: true });
+  assert.match((await user.exits(2, 'jobs mail --delete')).err, new RegExp(`with ${contents}.*add --yes`, 's'));
+  assert.is((await answer('n\n')).code, 1);
+  assert.is((await answer('y\n')).out, `Deleted the queue mail, with ${contents}.\n`);
+  assert.equal([await log.listStreams(), await log.listGroups()], [[], []]);
+  assert.is(await printed(user, 'jobs mail --delete --json'), '{"queue":"mail","deleted":false}\n');
+});
+
+test('--delete says how to finish after a failure', async (user, log) => {
+  await log.queue('q').addAll(Array(1_001).fill(1));
+  let posts = 0;
+  const { code, err } = await behindProxy(
+    user.node.url,
+    ({ method }, response) =>
+      method === 'POST' && ++posts > 3 && response.writeHead(403, json).end('{"code":"RIGHT_MISSING","error":"No"}'),
+    (url) => run([url], ['jobs', 'q', '--delete', '--yes']),
+  );
+  assert.is(code, 4, err);
+  assert.match(err, /To finish: .* jobs q --delete/);
+  assert.match(await printed(user, 'jobs q --delete --yes'), /^Deleted the queue q, with 1 job,/);
+});
+
 test('reads the same value from files of any encoding and line ends, and names a bad file', async (user, log) => {
   log.queue('echo').work(({ value }) => value);
   const text = '{\n  "name": "Zoë"\n}\n';

@@ -7,6 +7,11 @@ export const reasons: readonly Reason[] = [
     reason: 'Only a call that never ended now resolves. With real timers, the library uses the same ones as before.',
   },
   {
+    lines: ['deletes a queue with all that it has', 'where a dead job is'],
+    reason:
+      'These add a call and change hints. The new errors arise only once that call is made, and a test checks how a worker of the release stops.',
+  },
+  {
     lines: ['that was traced on Node 20'],
     reason:
       'Those programs did not start. The tests of the package check that it has every file that an entry point loads.',

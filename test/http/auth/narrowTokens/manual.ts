@@ -40,6 +40,7 @@ export const toManage = (queue: string): readonly Grant[] => [
   `write:jobs/${queue}/`,
   `write=dead/${queue}`,
 ];
+export const toDelete = (queue: string): readonly Grant[] => [...toManage(queue), `read=dead/${queue}`];
 export const toConsume = (group: string, streams: string): readonly Grant[] => [
   streams.endsWith('*') ? `read:${streams.slice(0, -1)}` : `read=${streams}`,
   `write=dead/${group}`,

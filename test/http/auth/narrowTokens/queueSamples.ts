@@ -2,7 +2,7 @@
 import { jobStates } from '../../../../actors/database/schema/jobNames.ts';
 import type { Grant } from '../../../../http/api/rights.ts';
 import { keepFinished, settings, thrown } from './groupSamples.ts';
-import { toAddJobs, toManage } from './manual.ts';
+import { toAddJobs, toDelete, toManage } from './manual.ts';
 import { later, type Sample, sample } from './sample.ts';
 import { hourMs, type Scene } from './scene.ts';
 
@@ -34,6 +34,7 @@ function writeSamples({ receipts: { job: receipt } }: Scene): readonly Sample[] 
     sample(['write=jobs/fresh/a'], 'POST /v1/queues/fresh/add-many', { jobs: [{ id: 'a', value: 1 }] }),
     manage('complete-many', { jobs: [{ receipt, result: 1 }] }),
     manage('claim?timeout=0', { worker: 'w' }),
+    ...[true, false].map((declare) => manage('claim?timeout=0', { declare })),
     manage('renew', { receipt }),
     manage('progress', { receipt, progress: 1 }),
     manage('release', { receipt, still_running: true }),
@@ -50,6 +51,9 @@ function writeSamples({ receipts: { job: receipt } }: Scene): readonly Sample[] 
     ...['waiting', 'running'].map((state) => manage('cancel', { state })),
     ...['job-running', 'job-first', 'job-replayed', 'job-dead'].map(cancel),
     manage('pause', {}),
+    sample(toDelete('mail'), `POST ${mail}/delete`, {}),
+    sample(toDelete('mail'), `POST ${mail}/delete`, { dry_run: true }),
+    sample(toDelete('fresh'), 'POST /v1/queues/fresh/delete', { cursor: '1-1-0' }),
     sample(toManage('fresh'), 'POST /v1/queues/fresh/pause'),
     sample(toManage('paused'), 'POST /v1/queues/paused/resume', {}),
   ];

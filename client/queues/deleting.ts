@@ -1,0 +1,81 @@
+/** Implements `deleteQueue()`. It is no method, so that test doubles of `Log` need not have it, and browsers do not load it. */
+
+import { InvalidAnswer, LogError } from '../common/errors.ts';
+import { sourceOf } from '../copies.ts';
+import { jsonType, keyFor, type StreamSource, write } from '../streams/calls.ts';
+import type { CallOptions, DeleteQueueOptions, QueueContents, Session } from '../types.ts';
+import type { QueueDeletionBody, QueueDeletionStep } from '../wire.ts';
+import { callOptions, checkOptions, checkQueueName } from './checks.ts';
+import { forgetDeclaration } from './declaring.ts';
+
+/**
+ * Permanently deletes a queue with its jobs in all states, its dead letters, schedules and settings, and stops its workers. Resolves with
+ * what the queue had, once nothing is left of it. A queue that does not exist has nothing.
+ *
+ * After a failure, some jobs may be left. They do not run, and a repeat deletes them. `timeoutMs` applies to each step.
+ */
+export async function deleteQueue<T>(
+  log: Session<T>,
+  name: string,
+  options: DeleteQueueOptions = {},
+): Promise<QueueContents> {
+  checkQueueName(name);
+  checkOptions('deleteQueue', options, ['dryRun', 'progress', ...callOptions]);
+  const source = sourceOf<StreamSource>(log);
+  const preview = await askForStep(source, name, { dry_run: true }, options).catch((error) => {
+    throw failureOf(error, { outcome: 'not_done' });
+  });
+  if (options.dryRun) return contentsOf(preview);
+  let cursor: string | undefined;
+  do {
+    const step = await askForStep(source, name, { cursor }, options).catch((error) => {
+      const hasBegun = cursor !== undefined || Object(error).outcome !== 'not_done';
+      throw hasBegun ? interruption(error) : error;
+    });
+    cursor = step.cursor ?? undefined;
+    options.progress?.(contentsOf(step));
+  } while (cursor);
+  forgetDeclaration(source.nodes, name);
+  return contentsOf(preview);
+}
+
+async function askForStep(
+  source: StreamSource,
+  name: string,
+  body: QueueDeletionBody,
+  options: CallOptions,
+): Promise<QueueDeletionStep> {
+  if (source.closing.aborted) throw new LogError('CLOSED', 'the client was closed', { outcome: 'not_done' });
+  return write(source, options, {
+    key: keyFor(source),
+    call: (tryMs) => ({
+      path: `/v1/queues/${name}/delete?timeout=${tryMs}`,
+      headers: jsonType,
+      body: JSON.stringify(body),
+    }),
+    read: async ({ response }) => {
+      const step = Object(await response.json());
+      if (!step.left || step.cursor === undefined) throw new InvalidAnswer('from a queue');
+      return step;
+    },
+  });
+}
+
+function contentsOf({ left }: QueueDeletionStep): QueueContents {
+  const { jobs, dead_letters: deadLetters, schedules, streams, groups } = left;
+  return { jobs, deadLetters, schedules, streams, groups };
+}
+
+const failureOf = (error: unknown, fields: Partial<Pick<LogError, 'outcome' | 'hint'>>): unknown =>
+  error instanceof LogError
+    ? new LogError(error.code, error.message, { ...error, cause: error.cause, ...fields })
+    : error;
+
+/** Any other hint is about a single request, and its key. */
+const interruption = (error: unknown): unknown =>
+  failureOf(error, {
+    outcome: 'unknown',
+    ...(Object(error).code !== 'QUEUE_IN_USE' && {
+      hint: 'The queue may be partly deleted. Repeat the call to finish.',
+    }),
+  });

@@ -1,0 +1,149 @@
+/** The button that deletes a queue, with its question and its progress. */
+import { signal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import type { QueueDeletionStep } from '../../client/wire.ts';
+import { may } from '../access.ts';
+import { onFirstClick } from '../clicks.ts';
+import { Confirm } from '../confirm.tsx';
+import { format, wordsOf } from '../preferences.ts';
+import { dictionary } from '../words.ts';
+import { warnOfLeaving } from './actions.tsx';
+import { stepOfDeletion } from './calls.ts';
+import { words } from './parts.tsx';
+
+const texts = dictionary(
+  {
+    button: 'Delete queue',
+    question: (queue: string) => `Delete the queue ${queue}?`,
+    contents: (jobs: string, letters: string, schedules: string) =>
+      `Jobs: ${jobs}. Dead letters: ${letters}. Schedules: ${schedules}.`,
+    effect:
+      'All of them are deleted, even running jobs, and so are the settings of the queue. Its workers stop. This cannot be undone.',
+    deleting: (queue: string, jobs: string) => `Deleting the queue ${queue}. Jobs left: ${jobs}.`,
+    deleted: (queue: string) => `The queue ${queue} is deleted.`,
+    unfinished: (queue: string) => `The queue ${queue} may be partly deleted. Delete it again to finish.`,
+    unchanged: 'Nothing was deleted.',
+  },
+  {
+    button: 'Borrar la cola',
+    question: (queue: string) => `¿Borrar la cola ${queue}?`,
+    contents: (jobs: string, letters: string, schedules: string) =>
+      `Trabajos: ${jobs}. Mensajes fallidos: ${letters}. Horarios: ${schedules}.`,
+    effect:
+      'Se borra todo, incluso los trabajos en curso, y también los ajustes de la cola. Sus trabajadores se detienen. No se puede deshacer.',
+    deleting: (queue: string, jobs: string) => `Borrando la cola ${queue}. Trabajos restantes: ${jobs}.`,
+    deleted: (queue: string) => `La cola ${queue} se ha borrado.`,
+    unfinished: (queue: string) => `Puede que la cola ${queue} esté borrada en parte. Bórrala de nuevo para terminar.`,
+    unchanged: 'No se ha borrado nada.',
+  },
+);
+
+type Contents = QueueDeletionStep['left'];
+
+type Deletion = { readonly queue: string } & (
+  | { readonly phase: 'counting' | 'deleted' }
+  | { readonly phase: 'asking'; readonly total: Contents }
+  | { readonly phase: 'deleting'; readonly total: Contents; readonly left: Contents }
+  | { readonly phase: 'unchanged' | 'unfinished'; readonly error: string }
+);
+
+/** There is one at a time. It goes on while the user looks at other pages. */
+const current = signal<Deletion | null>(null);
+const isBusy = (): boolean => current.value?.phase === 'counting' || current.value?.phase === 'deleting';
+
+function dismiss(): void {
+  if (!isBusy()) current.value = null;
+}
+
+async function ask(queue: string): Promise<void> {
+  current.value = { queue, phase: 'counting' };
+  try {
+    const { left } = await stepOfDeletion(queue, { dry_run: true });
+    current.value = { queue, phase: 'asking', total: left };
+  } catch (error) {
+    current.value = { queue, phase: 'unchanged', error: (error as Error).message };
+  }
+}
+
+async function deleteAll(queue: string, total: Contents): Promise<void> {
+  addEventListener('beforeunload', warnOfLeaving);
+  try {
+    let step: QueueDeletionStep = { left: total, cursor: null };
+    do {
+      current.value = { queue, phase: 'deleting', total, left: step.left };
+      step = await stepOfDeletion(queue, { cursor: step.cursor ?? undefined });
+    } while (step.cursor);
+    current.value = { queue, phase: 'deleted' };
+  } catch (error) {
+    current.value = { queue, phase: 'unfinished', error: (error as Error).message };
+  }
+  removeEventListener('beforeunload', warnOfLeaving);
+}
+
+export function DeleteButton({ queue }: { readonly queue: string }) {
+  const grants = [`write:jobs/${queue}/`, `write=dead/${queue}`, `read=dead/${queue}`] as const;
+  const missing = grants.find((grant) => !may(grant));
+  return (
+    <button
+      type="button"
+      class="small danger"
+      disabled={!!missing || isBusy()}
+      title={missing && words.value.needsRight(missing)}
+      onClick={onFirstClick(() => ask(queue))}
+    >
+      {wordsOf(texts).button}
+    </button>
+  );
+}
+
+/** A page with that button needs one of these. It stays when the queue and its button are gone. */
+export function QueueDeletion() {
+  useEffect(() => dismiss, []);
+  const deletion = current.value;
+  const isShown = deletion && deletion.phase !== 'asking';
+  return (
+    <>
+      <div role="status" class={isShown ? 'banner outcome job-operation' : 'unseen'}>
+        {isShown && <Status {...deletion} />}
+      </div>
+      {deletion?.phase === 'asking' && <Question {...deletion} />}
+    </>
+  );
+}
+
+function Question({ queue, total }: { readonly queue: string; readonly total: Contents }) {
+  const w = wordsOf(texts);
+  const f = format.value;
+  return (
+    <Confirm
+      ask={w.question(queue)}
+      will={[w.contents(f.count(total.jobs), f.count(total.dead_letters), f.count(total.schedules)), w.effect]}
+      onConfirm={() => deleteAll(queue, total)}
+      onClose={() => current.value?.phase === 'asking' && dismiss()}
+    />
+  );
+}
+
+function Status(deletion: Deletion) {
+  const w = wordsOf(texts);
+  const { queue } = deletion;
+  switch (deletion.phase) {
+    case 'deleting': {
+      const { total, left } = deletion;
+      return (
+        <>
+          <span>{w.deleting(queue, format.value.count(left.jobs))}</span>
+          <progress aria-label={w.button} max={total.streams} value={total.streams - left.streams} />
+        </>
+      );
+    }
+    case 'deleted':
+      return <span class="good">✓ {w.deleted(queue)}</span>;
+    case 'unchanged':
+      return <span class="bad">{`${w.unchanged} (${deletion.error})`}</span>;
+    case 'unfinished':
+      return <span class="bad">{`${w.unfinished(queue)} (${deletion.error})`}</span>;
+    default:
+      return <span>{words.value.counting}</span>;
+  }
+}
