@@ -47,6 +47,8 @@ export class GroupsRestore {
   /** The groups that the backup lacks, but that connected workers have created for its queues. They are paused and resumed too. */
   #adopted: readonly GroupSummary[] = [];
   #stage: 'new' | 'paused' | 'inUse' = 'new';
+  /** Whether the cluster is too old to be told the order of the ready streams. */
+  #losesOrder = false;
 
   constructor(groups: readonly ListedGroup[], queues: QueuesRestore, calls: StreamCalls, job: RestoreJob) {
     this.#groups = groups;
@@ -135,14 +137,20 @@ export class GroupsRestore {
 
   /** One missing stream fails the whole write, so this halves the list until it has found that stream. */
   async #placeAtOnce(placements: readonly Placement[]): Promise<void> {
-    const positions = placements.map(({ stream, offset, position: { lost, ...state } }) => ({
+    const setsOrder = !this.#losesOrder && !this.isInUse && placements.some(({ position }) => position.ready_since);
+    const positions = placements.map(({ stream, offset, position: { lost, ready_since, ...state } }) => ({
       stream,
       offset,
       ...state,
+      ...(setsOrder && { ready_since }),
     }));
     try {
       await this.#calls.restore({ positions });
     } catch (error) {
+      if (setsOrder && hasCode(error, 'FORMAT_TOO_OLD', 'PARAMETER_INVALID')) {
+        this.#losesOrder = true;
+        return this.#placeAtOnce(placements);
+      }
       if (hasCode(error, 'GROUP_RUNNING')) await this.requirePaused();
       if (!isMissing(error) || !placements.some((each) => each.mayHaveExpired())) throw error;
       if (placements.length === 1) return;
@@ -168,6 +176,8 @@ export class GroupsRestore {
     if (this.#isEmpty) return;
     const resume = [...this.#groups.filter(({ paused }) => !paused), ...this.#adopted].map(({ group }) => group);
     await this.#calls.restore({ resume });
+    if (this.#losesOrder)
+      this.#job.warn('Waiting jobs and streams have lost their order, because restoring that needs log format 10.\n');
     const { lost } = this.notes;
     if (lost > 0)
       this.#job.warn(

@@ -11,6 +11,8 @@ export interface SavedPosition extends Omit<ListedPosition, 'unacknowledged'> {
   readonly acknowledged: number;
   /** The unacknowledged messages that were trimmed or truncated, so that the backup does not have them. */
   readonly lost: number;
+  /** The old offset of the first unacknowledged message, which gives the stream its place among the ready ones. */
+  readonly ready_since?: string | undefined;
 }
 
 /** `count` is the number of messages that the backup has of the stream. The failures of a lost message are dropped with it. */

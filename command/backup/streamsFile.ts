@@ -161,8 +161,15 @@ export async function* piecesIn(path: string, reading: Reading, names?: NameSet)
   let timers: SavedTimer[] = [];
   let time: Date | undefined;
   let bytes = 0;
+  let firstOffset: string | undefined;
+  /** Only the offsets of the last piece are at hand, so a stream that lags by more than that goes by its first message. */
+  function savedPosition(position: ListedPosition): SavedPosition {
+    const saved = savedPositionOf(position, count);
+    if (saved.acknowledged === count) return saved;
+    return { ...saved, ready_since: offsets.at(saved.acknowledged - count) ?? firstOffset };
+  }
   function* endPiece(isLast: boolean): Generator<StreamPiece> {
-    const positions = (isLast && stream?.positions?.map((position) => savedPositionOf(position, count))) || [];
+    const positions = (isLast && stream?.positions?.map(savedPosition)) || [];
     const finish = stream && savedFinishOf(stream, offsets, count === values.length);
     if (stream)
       yield {
@@ -195,7 +202,10 @@ export async function* piecesIn(path: string, reading: Reading, names?: NameSet)
       }
       const { offset, value } = entry;
       if (values.length === pieceMessages || (bytes > 0 && bytes + value.length > pieceBytes)) yield* endPiece(false);
-      if (count === 0) time = entry.time;
+      if (count === 0) {
+        time = entry.time;
+        firstOffset = offset;
+      }
       values.push(value);
       offsets.push(offset);
       count++;

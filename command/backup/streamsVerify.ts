@@ -109,8 +109,8 @@ export async function verifyAndPlace(
     if (finish?.limits && row.finish && !haveSameLimits(row.finish, finish.limits))
       lateLimits.push({ stream: row.stream, expected: row.tail, finish: finish.limits });
     for (const position of positions) {
-      const { acknowledged, paused, failures } = position;
-      if (acknowledged === finish?.count && !paused && !failures) continue; // The finish has put the group there.
+      const { acknowledged, paused, failures, ready_since } = position;
+      if (acknowledged === finish?.count && !paused && !failures && !ready_since) continue; // The finish has put the group there.
       placements.push({ stream: row.stream, offset: offsetAfter(acknowledged), position, mayHaveExpired: mayBeGone });
     }
     streams++;

@@ -36,6 +36,11 @@ const restoredPosition = field.object(
     error: field.nullish(cutText('The error of the last failure.')),
     permanent: field.nullish(field.flag('The message becomes a dead letter without another try.'), false),
     retry_at: field.nullish(wallTime('When the back-off ends.')),
+    ready_since: field.nullish(
+      offset(
+        'Ready streams go in the order of these offsets, which may come from an earlier log. It needs log format 10.',
+      ),
+    ),
   },
   needs('error', 'failures'),
   needs('permanent', 'failures'),

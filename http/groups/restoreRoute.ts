@@ -6,7 +6,7 @@ import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.t
 import { shortened } from '../../actors/database/schema/limits.ts';
 import type { RefusalReason } from '../../actors/database/schema/operations.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import { formatOfJobs, formatOfRestoredGroups } from '../../actors/protocol/formats/logFormats.ts';
+import { formatOfJobs, formatOfReadyTimes, formatOfRestoredGroups } from '../../actors/protocol/formats/logFormats.ts';
 import * as api from '../api/restore.ts';
 import { refusalIn } from '../cluster/clusterRoutes.ts';
 import { HttpError, invalid, orThrow } from '../errors.ts';
@@ -24,7 +24,9 @@ import { denialToUse, groupFailureOf } from './calls.ts';
 export const restoreGroups = route(api.restoreGroups, async ({ edge, ctx, body, write }) => {
   const { positions = [], resume = [], queues, first_offset: firstOffset } = body;
   const view = orThrow(await viewAt(edge.node, { timeoutMs: write.timeoutMs, linearizable: true }));
-  if (view.format < (queues || firstOffset ? formatOfJobs : formatOfRestoredGroups))
+  const format = queues || firstOffset ? formatOfJobs : formatOfRestoredGroups;
+  const hasOrder = positions.some(({ ready_since }) => ready_since !== undefined);
+  if (view.format < (hasOrder ? formatOfReadyTimes : format))
     throw new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`);
   if (firstOffset) return skipOffsets(edge, ctx, firstOffset, view);
 
@@ -32,7 +34,7 @@ export const restoreGroups = route(api.restoreGroups, async ({ edge, ctx, body, 
   const ids = new Map([...names].map((name) => [name, usableGroupIn(edge, ctx, view, name)]));
   const idOf = (name: string): GroupId => ids.get(name) as GroupId;
   const requests = [
-    ...positions.map((position) => placementOf(view, idOf(position.group), position)),
+    ...positions.flatMap((position) => requestsFor(view, idOf(position.group), position)),
     ...resume.map((name): GroupRequest => ({ kind: 'control', group: idOf(name), action: 'resume', stream: null })),
   ];
   setHeaders(ctx, { 'Lamport-Time': nextToken(write.lamportTime, view.commit) });
@@ -76,12 +78,12 @@ function usableGroupIn(edge: WriteNeeds, ctx: Exchange, view: StreamsView, name:
   return orThrow(denialToUse(edge, ctx, row) ?? objectionToGroup(edge, ctx, row)?.(view) ?? row.id);
 }
 
-function placementOf({ table }: StreamsView, group: GroupId, position: api.RestoredPosition): GroupRequest {
+function requestsFor({ table }: StreamsView, group: GroupId, position: api.RestoredPosition): GroupRequest[] {
   const row = table.named(position.stream);
   // A stream of another group gets the same response as a missing one, because the caller may have no right to know of it.
   if (!row || !table.groups.covering(position.stream).some((each) => each.row.id === group))
     throw groupFailureOf('streamNotInGroup', position.group);
-  return {
+  const place: GroupRequest = {
     kind: 'place',
     group,
     stream: row.id,
@@ -93,6 +95,8 @@ function placementOf({ table }: StreamsView, group: GroupId, position: api.Resto
     isDead: position.permanent,
     retryAt: position.retry_at ?? 0,
   };
+  const since = position.ready_since;
+  return since === undefined ? [place] : [place, { kind: 'readyTime', group, stream: row.id, since }];
 }
 
 function errorFor(reason: RefusalReason): HttpError {

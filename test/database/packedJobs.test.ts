@@ -326,7 +326,7 @@ Slots('have an image whose bytes change only together with the number of its lay
   twins.complete(group, leasesOf(group).slice(1));
   twins.commit();
   const image = Buffer.concat([...encodeImage(twins.withSlots.image().image, 200)]);
-  assert.equal([imageLayout, crc32(image)], [5, 3_507_321_031]);
+  assert.equal([imageLayout, crc32(image)], [6, 3_302_759_537]);
 });
 
 Slots('hash a key and its bytes alike, and differently for each seed', () => {

@@ -200,6 +200,7 @@ const operations: Draws<Operation> = {
   ),
   change: record({ kind: kind('change'), id: number, settings, usedAt: number }),
   touch: record({ kind: kind('touch'), id: number, usedAt: number }),
+  readyTime: record({ kind: kind('readyTime'), group: number, stream: number, since: number }),
   endWait: record({ kind: kind('endWait'), claim: text }),
   forget: record({ kind: kind('forget'), id: number, producer: text }),
   refused: record({
@@ -214,21 +215,24 @@ const operations: Draws<Operation> = {
   copy: record({ kind: kind('copy') }),
   copied: record({ kind: kind('copied'), id: number, copy }),
   checkpoint: sometimes(
-    record({
-      kind: kind('checkpoint'),
-      groups: list(group),
-      streams: list(listed),
-      summary: maybe(summary),
-      packed,
-      timers: list(
-        sometimes(record({ stream: positive, name: text, dueAt: number, value: text, setAt: number }), repeating),
-      ),
-    }),
-    record({
-      windows: fc.tuple(
-        record({ group: number, tenant: maybe(tenant), heldUntil: number, starts: fc.tuple(number, number) }),
-      ),
-    }),
+    sometimes(
+      record({
+        kind: kind('checkpoint'),
+        groups: list(group),
+        streams: list(listed),
+        summary: maybe(summary),
+        packed,
+        timers: list(
+          sometimes(record({ stream: positive, name: text, dueAt: number, value: text, setAt: number }), repeating),
+        ),
+      }),
+      record({
+        windows: fc.tuple(
+          record({ group: number, tenant: maybe(tenant), heldUntil: number, starts: fc.tuple(number, number) }),
+        ),
+      }),
+    ),
+    record({ readyTimes: fc.tuple(record({ group: number, stream: number, since: number })) }),
   ),
   group: record({ kind: kind('group'), row: group, isFromNow: flag }),
   ungroup: record({ kind: kind('ungroup'), id: number }),
@@ -333,6 +337,7 @@ const requests: Draws<StreamRequest> = {
   postpone: record({ kind: kind('postpone'), group: number, receipt }),
   beginSuspect: record({ kind: kind('beginSuspect'), group: number, receipt }),
   rest: record({ kind: kind('rest'), group: number, receipt, ms: number }),
+  readyTime: record({ kind: kind('readyTime'), group: number, stream: number, since: number }),
   endWait: record({ kind: kind('endWait'), group: number, claim: text }),
   take: record({ kind: kind('take'), group: number, stream: text, worker: text, isOutOfTurn: flag }),
   pass: record({

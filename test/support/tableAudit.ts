@@ -110,6 +110,10 @@ function compareGroup(group: Group, all: readonly Stream[]): Comparisons {
       }),
     ],
     canGrant: [group.ready.size > 0 || group.needsSweep, ready.length > 0 || group.needsSweep],
+    readyTimes: [
+      [...group.readyTimes.keys()].filter((id) => !lagging.some((each) => each.id === id && !each.isHeld)),
+      [],
+    ],
     readyCount: [group.readyCount, ready.length],
     ready: [[...group.ready].sort(), ready.flatMap(({ id }) => (group.lags.has(id) ? id : [])).sort()],
   };

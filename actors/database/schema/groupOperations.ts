@@ -6,12 +6,15 @@ import {
   type GroupRow,
   type Point,
   type Position,
+  type ReadyTime,
   readGroup,
   readPoint,
   readPosition,
+  readReadyTime,
   writeGroup,
   writePoint,
   writePosition,
+  writeReadyTime,
 } from './groupRows.ts';
 import { type LettersRow, readLettersRow, writeLettersRow } from './letters.ts';
 import { given, readText } from './rows.ts';
@@ -33,6 +36,7 @@ export type GroupOperation =
   | ({ readonly kind: 'letters'; readonly time: number } & LettersRow)
   /** It changes no row, and only reaches the node at which this claim waits. */
   | { readonly kind: 'endWait'; readonly claim: string }
+  | ({ readonly kind: 'readyTime' } & ReadyTime)
   | PositionOperation;
 
 /** Why the leader refused a request to a group. The order is part of the log format. */
@@ -92,6 +96,11 @@ export const groupOperationCodecs: HeadCodecs<GroupOperation> = {
         charge: readCharge(from),
       };
     },
+  },
+  readyTime: {
+    code: 22,
+    write: writeReadyTime,
+    read: (from) => ({ kind: 'readyTime', ...readReadyTime(from) }),
   },
   letters: {
     code: 12,

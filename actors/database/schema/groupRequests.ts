@@ -4,6 +4,7 @@ import { type ByteReader, type ByteWriter, readList, writeList } from '../../pro
 import {
   formatOfClaimSlots,
   formatOfLimits,
+  formatOfReadyTimes,
   formatOfRestoredGroups,
   formatOfSharedLeases,
   formatOfShortcuts,
@@ -19,10 +20,13 @@ import {
   groupLimits,
   type Point,
   type Position,
+  type ReadyTime,
   type Receipt,
   readPoint,
+  readReadyTime,
   readReceipt,
   writePoint,
+  writeReadyTime,
   writeReceipt,
 } from './groupRows.ts';
 import {
@@ -178,6 +182,8 @@ export type GroupRequest =
   | ControlRequest
   | LettersRequest
   | PlaceRequest
+  /** Gives a ready stream of a paused group the place that it has in a backup (R128). */
+  | ({ readonly kind: 'readyTime' } & ReadyTime)
   | ShortcutRequest
   | ReceiptRequest;
 
@@ -185,6 +191,7 @@ export type GroupRequest =
 export function formatForGroup(request: GroupRequest): number {
   if (request.kind === 'claim' && request.slots !== undefined) return formatOfClaimSlots;
   if (request.kind === 'ack' && request.isUnstarted) return formatOfUnstartedJobs;
+  if (request.kind === 'readyTime') return formatOfReadyTimes;
   if (isShortcut(request)) return formatOfShortcuts;
   if (needsFormat8(request)) return formatOfSupervision;
   if (request.kind === 'place') return formatOfRestoredGroups;
@@ -428,6 +435,11 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       retryAt: from.varint(),
       error: readOptional(from, readText),
     }),
+  },
+  readyTime: {
+    code: 131,
+    write: writeReadyTime,
+    read: (from) => ({ kind: 'readyTime', ...readReadyTime(from) }),
   },
   beginSuspect: {
     code: 115,

@@ -139,6 +139,13 @@ export interface Position extends Point {
   readonly place: Lamport;
 }
 
+/** The Lamport time from which a stream has been ready in a group. It gives the stream its place in the ready queue (R128). */
+export interface ReadyTime {
+  readonly group: GroupId;
+  readonly stream: StreamId;
+  readonly since: Lamport;
+}
+
 /** The position of a group that has no row for this stream. */
 export const startOf = (
   group: GroupId,
@@ -338,6 +345,15 @@ function withTerms(from: ByteReader, { number, size, worker }: Omit<Lease, 'shar
   if (terms & leaseFlags.hasStart) lease.startedAt = from.varint();
   return lease;
 }
+
+export function writeReadyTime(out: ByteWriter, { group, stream, since }: ReadyTime): void {
+  out.varint(group).varint(stream).varint(since);
+}
+export const readReadyTime = (from: ByteReader): ReadyTime => ({
+  group: from.varint(),
+  stream: from.varint(),
+  since: from.varint(),
+});
 
 export function writeReceipt(out: ByteWriter, { stream, lease, offset, count }: Receipt): void {
   out.varint(stream).varint(lease).varint(offset).varint(count);

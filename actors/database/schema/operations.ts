@@ -17,12 +17,15 @@ import { type GroupOperation, groupOperationCodecs, groupRefusalReasons } from '
 import {
   type GroupRow,
   type Position,
+  type ReadyTime,
   readGroup,
   readPoint,
   readPosition,
+  readReadyTime,
   writeGroup,
   writePoint,
   writePosition,
+  writeReadyTime,
 } from './groupRows.ts';
 import { type JobMetadata, readMetadata, writeMetadata } from './jobMetadata.ts';
 import { type GroupsSummary, readLettersRow, writeLettersRow } from './letters.ts';
@@ -178,6 +181,8 @@ export interface CheckpointOperation {
   readonly timers: readonly Timer[];
   /** Only format 7 has these. */
   readonly windows?: readonly WindowRow[];
+  /** From format 10, the times at which this part's streams became ready, where their rows do not tell them (R128). */
+  readonly readyTimes?: readonly ReadyTime[];
 }
 
 export type Operation =
@@ -258,6 +263,11 @@ function readAppend(from: ByteReader): AppendOperation {
   if (flags & appendFlags.finishes) append.finish = readFinishLimits(from);
   if (flags & appendFlags.hasMetadata) append.job = readMetadata(from);
   return append;
+}
+
+function readWindows(from: ByteReader): Pick<CheckpointOperation, 'windows'> {
+  const windows = given(from, readList(from, readWindow));
+  return windows.length > 0 ? { windows } : {};
 }
 
 export const operationCodec = new StepCodec<LoggedOperation>({
@@ -361,17 +371,21 @@ export const operationCodec = new StepCodec<LoggedOperation>({
   },
   checkpoint: {
     code: 6,
-    write: (out, { groups, streams, summary, packed, timers, windows = [] }) => {
+    write: (out, { groups, streams, summary, packed, timers, windows = [], readyTimes = [] }) => {
       writeList(out, groups, writeGroup);
       writeList(out, streams, (_, { row, producers, positions }) => {
         writeRow(out, row);
         writeList(out, producers, writeProducerRow);
         writeList(out, positions, writePosition);
       });
-      if (summary || packed.length + timers.length + windows.length > 0) writeOptional(out, summary, writeSummary);
-      if (packed.length + timers.length + windows.length > 0) out.bytes(packed);
-      if (timers.length + windows.length > 0) writeList(out, timers, writeTimer);
-      if (windows.length > 0) writeList(out, windows, writeWindow);
+      const last = [summary ? 1 : 0, packed.length, timers.length, windows.length, readyTimes.length].findLastIndex(
+        Boolean,
+      );
+      if (last >= 0) writeOptional(out, summary, writeSummary);
+      if (last >= 1) out.bytes(packed);
+      if (last >= 2) writeList(out, timers, writeTimer);
+      if (last >= 3) writeList(out, windows, writeWindow);
+      if (last >= 4) writeList(out, readyTimes, writeReadyTime);
     },
     read: (from) => ({
       kind: 'checkpoint',
@@ -384,7 +398,8 @@ export const operationCodec = new StepCodec<LoggedOperation>({
       summary: from.left > 0 ? given(from, readOptional(from, readSummary)) : null,
       packed: from.left > 0 ? given(from, from.bytes()) : noBytes,
       timers: from.left > 0 ? given(from, readList(from, readTimer)) : noTimers,
-      ...(from.left > 0 && { windows: given(from, readList(from, readWindow)) }),
+      ...(from.left > 0 && readWindows(from)),
+      ...(from.left > 0 && { readyTimes: given(from, readList(from, readReadyTime)) }),
     }),
   },
 });

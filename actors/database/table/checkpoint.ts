@@ -10,8 +10,9 @@
 
 import type { Lamport } from '../../protocol/epoch.ts';
 import { ByteWriter, writeList } from '../../protocol/formats/bytes.ts';
-import { formatOfTimers } from '../../protocol/formats/logFormats.ts';
+import { formatOfReadyTimes, formatOfTimers } from '../../protocol/formats/logFormats.ts';
 import type { WindowRow } from '../schema/groupLimits.ts';
+import type { ReadyTime } from '../schema/groupRows.ts';
 import { streamSizes } from '../schema/limits.ts';
 import type { CheckpointedStream, CheckpointOperation } from '../schema/operations.ts';
 import { encodedOf, type Stream } from '../schema/packing.ts';
@@ -22,11 +23,13 @@ import type { StreamTable } from './table.ts';
 
 /** Each row counts this much more than its size, so that a part of small rows takes only a few milliseconds (R76). */
 const rowBytes = 200;
+const readyTimeBytes = 24;
 
 export class Checkpoint {
   readonly #table: StreamTable;
   readonly #partBytes: number;
   readonly #isPacked: boolean;
+  readonly #hasReadyTimes: boolean;
   /** The time of the last write before the first part, and the same for the first timer. Newer rows are left out. */
   #streamsUpTo: Lamport | undefined;
   #timersUpTo: Lamport | undefined;
@@ -41,6 +44,7 @@ export class Checkpoint {
     this.#table = table;
     this.#partBytes = partBytes;
     this.#isPacked = format >= formatOfTimers;
+    this.#hasReadyTimes = format >= formatOfReadyTimes;
   }
 
   get isComplete(): boolean {
@@ -54,7 +58,13 @@ export class Checkpoint {
     this.#bytes = 0;
     const streams: CheckpointedStream[] = [];
     const packed = new ByteWriter();
-    this.#takeStreams((stream) => (this.#isPacked ? this.#pack(packed, stream) : this.#list(streams, stream)));
+    const readyTimes: ReadyTime[] = [];
+    const listsTimes = this.#hasReadyTimes && groups.readyTimeCount > 0;
+    this.#takeStreams((stream) => {
+      if (this.#isPacked) this.#pack(packed, stream);
+      else this.#list(streams, stream);
+      if (listsTimes) this.#addReadyTimes(readyTimes, stream);
+    });
     const timers = this.#streams || this.#timers === null ? [] : this.#takeTimers();
     const windows = this.#timers === null ? this.#takeWindows() : [];
     return {
@@ -65,6 +75,7 @@ export class Checkpoint {
       packed: packed.finish(),
       timers,
       ...(windows.length > 0 && { windows }),
+      ...(readyTimes.length > 0 && { readyTimes }),
     };
   }
 
@@ -90,6 +101,11 @@ export class Checkpoint {
     const whole = this.#table.whole(stream);
     streams.push(whole);
     this.#pack(new ByteWriter(), whole);
+  }
+  #addReadyTimes(readyTimes: ReadyTime[], { row }: Stream): void {
+    const times = this.#table.groups.readyTimesIn(row);
+    readyTimes.push(...times);
+    this.#bytes += readyTimeBytes * times.length;
   }
 
   #takeTimers(): Timer[] {

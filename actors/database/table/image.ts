@@ -29,7 +29,7 @@ import { Block, bytesPerSlot } from './packed/block.ts';
 import { isWellFormed, type PackedQueueImage } from './packed/packedQueue.ts';
 import type { TableImage } from './table.ts';
 
-export const imageLayout = 5;
+export const imageLayout = 6;
 /** The layout of 0.11.0. A node reads that too, so that its first start after the upgrade is quick. */
 export const layoutWithoutSlots = 4;
 
@@ -152,6 +152,7 @@ function* encodeGroup(blocks: BlockWriter, group: GroupImage): Writing {
   yield* blocks.list(group.tracked, writeNumber);
   yield* blocks.list(group.lags, writeNumber);
   yield* blocks.item(group, (out) => writeOptional(out, group.unswept, writeText));
+  yield* blocks.list(group.readyTimes, writePair);
   yield* blocks.list(group.windows, writeWindow);
   yield* blocks.list(group.ready.tenants, (out, [name, lag]) => void out.text(name).varint(lag));
   yield* blocks.item(group.ready.lanes.length, writeNumber);
@@ -171,6 +172,7 @@ function* decodeGroup(blocks: BlockReader): Reading<GroupImage> {
     tracked: yield* blocks.list(readNumber),
     lags: yield* blocks.list(readNumber),
     unswept: yield* blocks.item((from) => readOptional(from, readText)),
+    readyTimes: yield* blocks.list(readPair),
     windows: yield* blocks.list(readWindow),
     ready: {
       tenants: yield* blocks.list((from) => [readText(from), from.varint()] as const),

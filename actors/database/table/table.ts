@@ -57,7 +57,7 @@ import { PackedStreams, type StreamMap } from './streams/streamMap.ts';
 
 const noProducers: ReadonlyMap<string, ProducerRow> = new Map();
 /** A row takes this much in addition to its packed size. */
-const bytesInCheckpoint = { row: 3, producer: 64, letter: 16 };
+const bytesInCheckpoint = { row: 3, producer: 64, letter: 16, readyTime: 24 };
 
 export interface TableSnapshot {
   readonly streams: Pick<StreamMap, 'named' | 'within' | 'totalsOf'>;
@@ -188,8 +188,9 @@ export class StreamTable {
   get checkpointBytes(): number {
     const rows = this.stored.packedBytes + bytesInCheckpoint.row * this.size;
     const timers = (this.timers.all as PackedMap<string, Timer>).bytes;
-    const letters = this.groups.takenLetters;
-    return rows + timers + bytesInCheckpoint.producer * this.producerCount + bytesInCheckpoint.letter * letters;
+    const letters = bytesInCheckpoint.letter * this.groups.takenLetters;
+    const readyTimes = bytesInCheckpoint.readyTime * this.groups.readyTimeCount;
+    return rows + timers + bytesInCheckpoint.producer * this.producerCount + letters + readyTimes;
   }
 
   /** The streams and timers as they are now, for a read that takes several turns. Only a committed table has them. */
@@ -287,6 +288,7 @@ export class StreamTable {
   }
 
   #applyOne(head: Operation, messages: readonly Buffer[], at: Lamport): void {
+    this.groups.changedAt = head.kind === 'checkpoint' ? 0 : at;
     switch (head.kind) {
       case 'append':
         return this.#append(head, messages, at);
@@ -296,7 +298,9 @@ export class StreamTable {
         return this.#setMetadata(head.id, head.job);
       case 'letters':
         if (head.taken.length > 0) this.#erased(at, head.time);
-        return this.groups.get(head.group)?.take(head);
+        return this.groups.get(head.group)?.take(head, at);
+      case 'readyTime':
+        return this.groups.setReadyTime(head);
       case 'delete':
         this.#erased(at, head.time);
         return this.#delete(head);
@@ -405,7 +409,7 @@ export class StreamTable {
     if (time > 0) this.erasures = withErasure(this.erasures, at, time);
   }
 
-  #restoreAll({ groups, summary, streams, packed, timers, windows = [] }: CheckpointOperation): void {
+  #restoreAll({ groups, summary, streams, packed, timers, windows = [], readyTimes = [] }: CheckpointOperation): void {
     for (const row of groups) this.groups.restore(row, summary);
     if (summary) {
       this.clock = summary.clock;
@@ -420,6 +424,7 @@ export class StreamTable {
       isKnown &&= own.holds(encoded);
       if (!isKnown || producers.length > 0) this.#restore(decode(), producers, encoded);
     }
+    for (const time of readyTimes) this.groups.setReadyTime(time);
     // Without the stream, a node would skip the write that fires or cancels the timer, and keep it for ever.
     for (const timer of timers) if (own.has(timer.stream)) this.timers.set(timer);
     for (const window of windows) this.groups.get(window.group)?.limiter.restore(window);

@@ -62,6 +62,8 @@ export const formatOfUnstartedJobs = 10;
 export const formatOfThreeGroupsPerQueue = 10;
 /** A claim can say how many slots its worker has (R123). */
 export const formatOfClaimSlots = 10;
+/** Checkpoints and restores say when streams became ready (R128). */
+export const formatOfReadyTimes = 10;
 
 // These depend on the newest format that a peer's release knows, whichever format the cluster has agreed on.
 

@@ -2,6 +2,8 @@
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { useFormat } from '../../formats/format5.ts';
+import { QueueCalls } from '../../http/queues/queueCalls.ts';
+import { addWaitingJobs, readyOrder, runAll } from '../../http/queues/waitingJobs.ts';
 import { libraryOf } from '../../support/releases.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
@@ -226,6 +228,30 @@ Backup('a job whose last failure has no letter yet is dead after the restore', a
     await other.succeeds(['restore', file]);
     assert.match((await other.succeeds('jobs q --list --state dead')).out, /^dead +dying .*no way\n$/);
     await finishes(other, ['dying']);
+  })();
+});
+
+Backup('waiting jobs keep their order, and a restore says if the log format is too old for that', async (user) => {
+  const queueOf = ({ node }: User) => new QueueCalls(node.cluster.leader, 'q');
+  await useFormat(user.node.cluster, 9);
+  await addWaitingJobs(user.node.cluster);
+  const file = await backUp(user);
+  async function restoreTo(other: User): Promise<string> {
+    await other.node.cluster.advance(70_000); // The back-offs have ended by the first cluster's clock.
+    return (await other.succeeds(['restore', file])).err;
+  }
+  await asUser(async (other) => {
+    assert.not.match(await restoreTo(other), 'lost their order');
+    // A backup has no time for a replay, or for a sequence's next turn. They go by their oldest messages.
+    const order = await runAll(queueOf(other));
+    assert.equal(order.toSorted(), readyOrder.toSorted());
+    const isListed = (id: unknown): boolean => id !== 'replayed' && id !== 'line-2';
+    assert.equal(order.filter(isListed), readyOrder.filter(isListed));
+  })();
+  await asUser(async (other) => {
+    await useFormat(other.node.cluster, 9);
+    assert.match(await restoreTo(other), 'lost their order');
+    assert.equal((await runAll(queueOf(other))).toSorted(), readyOrder.toSorted());
   })();
 });
 

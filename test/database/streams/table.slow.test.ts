@@ -243,7 +243,7 @@ Table('has an image whose bytes change only together with the number of its layo
   world.write(toGroup({ kind: 'claim', group: 1, worker: 'w', max: 1 }));
   world.write(append('p/b', { finish: { keepSeconds: 1, keepStreams: null } }));
   const bytes = Buffer.concat([...encodeImage(world.table.image().image, 300)]);
-  assert.equal([imageLayout, crc32(bytes)], [5, 43_241_080]);
+  assert.equal([imageLayout, crc32(bytes)], [6, 299_602_158]);
 });
 
 Table('has drafts that run ahead of it, and show all writes however many of them it has got', () => {

@@ -17,6 +17,16 @@ export const reasons: readonly Reason[] = [
       'Those programs did not start. The tests of the package check that it has every file that an entry point loads.',
   },
   {
+    lines: ['waiting jobs ran sorted by id'],
+    reason:
+      'Only a wrong order changes. The tests of backups check that a cluster on an older format can still be restored.',
+  },
+  {
+    lines: ['too long for a single add'],
+    reason:
+      'A correct program sends each job that is left out alone, and a test checks that both calls take the same jobs.',
+  },
+  {
     lines: ['Only 800 queues could have workers'],
     reason: 'Only a refusal comes later. The tests of groups check that the older formats keep their limits.',
   },

@@ -35,6 +35,8 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, decisi
       return takeLetters(table, group, request, decisionTime.now);
     case 'place':
       return place(table, group, request, decisionTime);
+    case 'readyTime':
+      return group.row.isPaused ? request : 'groupDiffers';
     case 'endWait':
       return { kind: 'endWait', claim: request.claim };
     case 'claim':

@@ -8,7 +8,7 @@ import type { StreamId } from '../../schema/rows.ts';
 
 export interface BacklogImage {
   readonly streams: readonly StreamId[];
-  /** About when each became ready. */
+  /** When each became ready. */
   readonly since: readonly Lamport[];
 }
 
@@ -23,6 +23,9 @@ export class Backlog {
 
   get size(): number {
     return this.#streams.length;
+  }
+  get oldestSince(): Lamport {
+    return this.#sinceAt(0);
   }
   image(): BacklogImage {
     return { streams: this.#streams.slice(), since: this.#since.slice() };
@@ -52,14 +55,12 @@ export class Backlog {
     return first;
   }
 
-  /** A copy with the streams that pass the test, each once. */
-  filtered(isReady: (id: StreamId) => boolean): Backlog {
+  /** A copy with the streams for which `sinceOf` has a time, each once. */
+  filtered(sinceOf: (id: StreamId) => Lamport | undefined): Backlog {
     const kept = new Backlog();
-    const seen = new Set<StreamId>();
-    for (const [at, id] of this.#streams.entries()) {
-      if (seen.has(id) || !isReady(id)) continue;
-      seen.add(id);
-      kept.add(id, this.#sinceAt(at));
+    for (const id of new Set(this.#streams)) {
+      const since = sinceOf(id);
+      if (since !== undefined) kept.add(id, since);
     }
     return kept;
   }

@@ -6,6 +6,7 @@
  *
  * Invariant, over the streams that this node knows (R49): `#held` has exactly the held positions.
  */
+import type { Lamport } from '../../../protocol/epoch.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { Limiter, type Obstacle, type WindowRow } from '../../schema/groupLimits.ts';
 import { deadLettersOf, type GroupRow, noLimits, type Point, type Position, startOf } from '../../schema/groupRows.ts';
@@ -201,7 +202,7 @@ export class Group {
   }
   /** Counts the lag of a group that a starting node finds in a checkpoint. */
   recount(): void {
-    for (const stream of [...this.#streams.within(this.#tracker.range)]) this.changed(undefined, stream);
+    for (const stream of [...this.#streams.within(this.#tracker.range)]) this.changed(undefined, stream, 0);
   }
   get needsSweep(): boolean {
     return this.#tracker.needsSweep;
@@ -218,8 +219,8 @@ export class Group {
     for (const tenant of this.#ready.tenants.values()) this.#ready.wake(tenant);
   }
 
-  /** Call this for every change to one of its streams, or to the letters that wait in it. */
-  changed(before: Stream | undefined, after: Stream | undefined): void {
+  /** Call this for every change to one of its streams, or to the letters that wait in it. `at` is 0 for a change from a checkpoint. */
+  changed(before: Stream | undefined, after: Stream | undefined, at: Lamport): void {
     this.#noteChange();
     const ready = this.#ready;
     const stream = after ?? (before as Stream);
@@ -228,7 +229,8 @@ export class Group {
     const tenant = ready.tenantOf(settings);
     const tenantBefore = settingsBefore === settings ? tenant : ready.tenantOf(settingsBefore);
     const position = after && this.positionOf(after);
-    const ownLagBefore = before ? this.ownLagOf(before, this.positionOf(before)) : 0;
+    const positionBefore = before && this.positionOf(before);
+    const ownLagBefore = before ? this.ownLagOf(before, positionBefore) : 0;
     const ownLag = after ? this.ownLagOf(after, position) : 0;
     const lag = after && !after.row.isDeleted ? ownLag + this.letters.countWaitingIn(id) : 0;
     invariant(ownLag >= 0, 'R53', "a group's position lies beyond the tail of its stream");
@@ -239,7 +241,7 @@ export class Group {
     else if (heldBefore) this.#held.remove(heldBefore, tenantBefore);
     else if (held) this.#held.add(held, tenant);
 
-    const standing = { position, lag, ownLag, isHeld: !!held, ownLagBefore, wasHeld: !!heldBefore };
+    const standing = { position, lag, ownLag, isHeld: !!held, positionBefore, ownLagBefore, wasHeld: !!heldBefore, at };
     this.#tracker.changed(stream, before, standing);
     ready.tidy(tenant);
     if (tenantBefore !== tenant) ready.tidy(tenantBefore);
@@ -260,6 +262,18 @@ export class Group {
     const held = this.held.get(id);
     if (held) this.#held.remove(held, this.#ready.tenantOf(noRouting));
     this.#tracker.jobEnded(id, !!held);
+  }
+
+  /** The times at which streams became ready, where their rows do not tell them (R128). */
+  get readyTimes(): ReadonlyMap<StreamId, Lamport> {
+    return this.#tracker.readyTimes.stored;
+  }
+  /** It has no effect unless the stream is ready. */
+  setReadyTime(id: StreamId, since: Lamport): void {
+    const stream = this.#streams.get(id);
+    if (!stream || this.held.has(id) || this.lagOf(stream) === 0) return;
+    this.#noteChange();
+    this.#tracker.setReadyTime(stream, since);
   }
 
   // --------------------------------------------------------------------------------------------------------- limits
@@ -284,6 +298,7 @@ export class Group {
     if (this.row.isPaused || ready.size === 0) return undefined;
     const ofGroup = this.limiter.allowanceOf(null, this.#held.counts, clock);
     if (typeof ofGroup !== 'number') return undefined;
+    this.#tracker.sort();
     ready.wakeDue(clock);
     for (let queue = ready.firstQueue; queue; queue = ready.firstQueue) {
       const ofTenant = this.limiter.allowanceOf(queue.tenant, ready.tenantOf(queue), clock);
@@ -319,15 +334,15 @@ export class Group {
 
   // -------------------------------------------------------------------------------------------------------- letters
 
-  take(letters: LettersRow): void {
+  take(letters: LettersRow, at: Lamport): void {
     this.#noteChange();
-    this.#refresh(this.letters.take(letters));
+    this.#refresh(this.letters.take(letters), at);
   }
   replaceLetters(row?: LettersRow): void {
     const before = [...this.letters.waiting.keys()];
     this.letters = new Letters(row);
     this.#noteChange();
-    this.#refresh([...before, ...this.letters.waiting.keys()]);
+    this.#refresh([...before, ...this.letters.waiting.keys()], 0);
   }
   /** Call this before a stream is deleted. */
   forget(stream: StreamId): void {
@@ -335,7 +350,7 @@ export class Group {
     if (stream === this.letters.stream) this.replaceLetters();
     else this.letters.reopenWaitingIn(stream);
   }
-  #refresh(ids: readonly StreamId[]): void {
-    for (const stream of ids.flatMap((id) => this.#streams.get(id) ?? [])) this.changed(stream, stream);
+  #refresh(ids: readonly StreamId[], at: Lamport): void {
+    for (const stream of ids.flatMap((id) => this.#streams.get(id) ?? [])) this.changed(stream, stream, at);
   }
 }

@@ -16,6 +16,7 @@ interface Listed {
   readonly needsSweep: boolean;
   readonly limiter: Limiter;
   readonly letters: Letters;
+  readonly readyTimes: ReadonlyMap<unknown, unknown>;
 }
 
 export const shortlistConditions = {
@@ -26,6 +27,7 @@ export const shortlistConditions = {
   withWindows: (group) => group.limiter.hasWindows,
   withLetters: (group) => group.letters.stream > 0,
   withTakenLetters: (group) => group.letters.taken.size > 0,
+  withReadyTimes: (group) => group.readyTimes.size > 0,
 } satisfies Record<string, (group: Listed) => boolean>;
 
 export type ShortlistName = keyof typeof shortlistConditions;

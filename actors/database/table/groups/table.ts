@@ -6,7 +6,7 @@
 
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
-import { deadLettersOf, type GroupId, type GroupRow, type Position } from '../../schema/groupRows.ts';
+import { deadLettersOf, type GroupId, type GroupRow, type Position, type ReadyTime } from '../../schema/groupRows.ts';
 import type { GroupsSummary } from '../../schema/letters.ts';
 import type { StreamSizes } from '../../schema/limits.ts';
 import { atTailOf, type Stream } from '../../schema/packing.ts';
@@ -29,6 +29,8 @@ export type GroupsSnapshot = Pick<GroupTable, 'all' | 'covering'>;
 
 export class GroupTable {
   readonly shortlists = new Shortlists<Group>();
+  /** The Lamport time of the operation that is being applied, or 0 for a checkpoint, whose rows are older than itself. */
+  changedAt: Lamport = 0;
   readonly #streams: StreamMap;
   readonly #sizes: StreamSizes;
   readonly #byId = new Map<GroupId, Group>();
@@ -68,6 +70,12 @@ export class GroupTable {
   get takenLetters(): number {
     let count = 0;
     for (const { letters } of this.shortlists.get('withTakenLetters')) count += letters.taken.size;
+    return count;
+  }
+  /** The number of ready times that a checkpoint must list (R128). */
+  get readyTimeCount(): number {
+    let count = 0;
+    for (const { readyTimes } of this.shortlists.get('withReadyTimes')) count += readyTimes.size;
     return count;
   }
   get(id: GroupId): Group | undefined {
@@ -129,6 +137,21 @@ export class GroupTable {
       if (position) positions.push(position);
     }
     return positions;
+  }
+
+  /** The times at which the stream became ready in its groups, where its row does not tell them (R128). */
+  readyTimesIn({ id, name }: StreamRow): ReadyTime[] {
+    const times: ReadyTime[] = [];
+    for (const { row, readyTimes } of this.covering(name)) {
+      const since = readyTimes.get(id);
+      if (since !== undefined) times.push({ group: row.id, stream: id, since });
+    }
+    return times;
+  }
+  setReadyTime({ group: id, stream, since }: ReadyTime): void {
+    const group = this.#byId.get(id);
+    const name = this.#streams.get(stream)?.row.name;
+    if (group && name !== undefined && this.covering(name).includes(group)) group.setReadyTime(stream, since);
   }
 
   /** Call this before a stream becomes the finished `row`. It returns the positions that remain: pauses and revoked leases (R86, R88). */
@@ -224,6 +247,7 @@ export class GroupTable {
 
   changed(before: Stream | undefined, after: Stream | undefined): void {
     const name = (after ?? before)?.row.name;
-    for (const group of name === undefined ? noGroups : this.covering(name)) group.changed(before, after);
+    for (const group of name === undefined ? noGroups : this.covering(name))
+      group.changed(before, after, this.changedAt);
   }
 }
