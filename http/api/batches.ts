@@ -6,8 +6,7 @@ import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { jsonAnswer, jsonBody } from './content.ts';
 import { example } from './examples.ts';
-import { jobHeaders, jobKey, jobPriority, jobTenant, jobValue } from './jobStatus.ts';
-import { ann } from './jobs.ts';
+import { ann, newJob } from './jobs.ts';
 import { jobResult, receipt } from './leases.ts';
 import { changingQueue, mails, needsToWork } from './queues.ts';
 import { receiptText } from './receipts.ts';
@@ -25,14 +24,6 @@ const batchOf = <Value, Sent>(description: string, job: field.Field<Value, Sent>
 const places = (description: string) =>
   shape.list(`${description} They are given as places in \`jobs\`, which count from 0.`, shape.integer(''));
 
-export const plainJob = field.object('A job without a delay, a sequence or a unique key.', {
-  id: jobKey('While a job with this id exists, nothing is added.'),
-  value: jobValue,
-  headers: field.optional(field.verbatim(jobHeaders)),
-  tenant: field.optional(jobTenant),
-  priority: field.optional(jobPriority),
-});
-
 const addedJobs = shape.object('The jobs that were not added. All others were.', {
   known: places('The jobs whose id exists already, or came earlier in this call.'),
   left_out: places('The jobs that were not added for any other reason. Add such a job alone to learn why.'),
@@ -47,7 +38,15 @@ export const addJobs = call({
   description:
     `Adds up to ${maxJobsInBatch} jobs in one write. Each is added or left out on its own, and needs the right to write its stream ` +
     `\`${prefixOf('NAME')}ID\`. The call neither needs nor declares the queue. It needs log format 9.`,
-  body: jsonBody(shape.named('NewJobs', batchOf('The jobs to add.', plainJob))),
+  body: jsonBody(
+    shape.named(
+      'NewJobs',
+      batchOf(
+        'The jobs to add. One without an `id`, or with a delay, a sequence or a unique key, is left out.',
+        newJob,
+      ),
+    ),
+  ),
   isRepeatable: true,
   answers: [jsonAnswer(200, 'The new jobs are committed.', shape.named('AddedJobs', addedJobs), 'Lamport-Time')],
   examples: [

@@ -69,7 +69,7 @@ const startTime = field.parsedText(
   },
 );
 
-const newJob = field.object(
+export const newJob = field.object(
   'A job to add. Its `id` and its `sequence` become parts of stream names, which have at most 255 bytes in all.',
   {
     value: jobValue,

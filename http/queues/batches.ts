@@ -3,7 +3,6 @@ import { type BatchReply, timesOfBatch } from '../../actors/database/decide/jobs
 import { outcomeFor } from '../../actors/database/reading/jobMessages.ts';
 import { prefixOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import type { BatchRequest, PlainJob } from '../../actors/database/schema/jobRequests.ts';
-import { nameError } from '../../actors/database/schema/limits.ts';
 import type { Routing } from '../../actors/database/schema/rows.ts';
 import * as api from '../api/batches.ts';
 import { orThrow } from '../errors.ts';
@@ -11,12 +10,10 @@ import type { Exchange } from '../exchange.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { directRoute } from '../routing/route.ts';
-import type { ValueOf } from '../schema/fields.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { firstMessageAt } from '../streams/replies.ts';
-
-type GivenJob = ValueOf<typeof api.plainJob>;
+import { type NewJob, plainMessageOf } from './newJob.ts';
 
 /** What the leader gets for one job: an element of the request's list, and a message. */
 interface Passed<Item> {
@@ -28,19 +25,17 @@ export const addJobs = directRoute(api.addJobs, async ({ edge, ctx, params: { na
   const { access } = edge;
   const mayAddAll = !access.isNeeded || !access.refusalOf(ctx.req, [`write:${prefixOf(queue)}`]);
   const jobs = body.jobs.map((job): Passed<PlainJob> | undefined => {
-    if (!job) return undefined;
+    if (!job?.id) return undefined;
     const name = streamOf(queue, job.id);
-    if (nameError(name) || (!mayAddAll && access.refusalOf(ctx.req, [`write=${name}`]))) return undefined;
-    return { item: { name, routing: routingOf(job) }, message: messageOf(job) };
+    const message = plainMessageOf(name, job);
+    if (!message || (!mayAddAll && access.refusalOf(ctx.req, [`write=${name}`]))) return undefined;
+    return { item: { name, routing: routingOf(job) }, message };
   });
   const { known, leftOut } = await writeBatch(edge, ctx, jobs, (jobs) => ({ kind: 'addJobs', jobs }), write);
   return { known, left_out: leftOut };
 });
 
-const messageOf = ({ value, headers }: GivenJob): Buffer =>
-  Buffer.from(headers === undefined ? `{"value":${value}}` : `{"value":${value},"headers":${headers}}`);
-
-const routingOf = ({ tenant, priority }: GivenJob): Routing | null =>
+const routingOf = ({ tenant, priority }: NewJob): Routing | null =>
   tenant || priority ? { ...(tenant && { tenant }), ...(priority && { priority }) } : null;
 
 export const completeJobs = directRoute(api.completeJobs, async ({ edge, ctx, params: { name }, body, write }) => {

@@ -2,7 +2,7 @@
 
 import { timeText } from '../../actors/database/schema/envelopes.ts';
 import { lastPartOf, ownTimer, streamOf } from '../../actors/database/schema/jobNames.ts';
-import { maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
+import { maxTextBytes, nameError, timerLimits } from '../../actors/database/schema/limits.ts';
 import { type AppendRequest, noMessage } from '../../actors/database/schema/requests.ts';
 import type { Step } from '../../actors/database/schema/steps.ts';
 import { noTimers, type TimerRequest } from '../../actors/database/schema/timers.ts';
@@ -13,7 +13,7 @@ import type { addJob } from '../api/jobs.ts';
 import { HttpError } from '../errors.ts';
 import { objectJson } from './objectJson.ts';
 
-type NewJob = BodyOf<typeof addJob>;
+export type NewJob = BodyOf<typeof addJob>;
 type Append = Step<AppendRequest>;
 
 /** `id` is the job's own id, if it has one. Throws an `HttpError` if a name or the whole job is too long. */
@@ -25,6 +25,21 @@ export function appendsForJob(queue: string, id: string, job: NewJob): readonly 
   if (bytes <= maxBodyBytes) return appends;
   const detail = `a job must be smaller than ${maxBodyBytes} bytes, or half of that with a sequence`;
   throw new HttpError('BODY_TOO_LARGE', detail);
+}
+
+/** What the name of a job's progress has in addition to that of its record. */
+const progressBytes = 'progress/'.length;
+
+/**
+ * The message with which a batch adds a job to this record. It is undefined if `appendsForJob` would refuse the job, or would need more
+ * than a message for it.
+ */
+export function plainMessageOf(record: string, job: NewJob): Buffer | undefined {
+  const { value, headers, sequence, unique, at, after_ms } = job;
+  if ((sequence ?? unique ?? at ?? after_ms) !== undefined) return undefined;
+  if (Buffer.byteLength(record) + progressBytes > maxTextBytes || nameError(record)) return undefined;
+  const message = Buffer.from(oneLine(`{"value":${value}${headers === undefined ? '' : `,"headers":${headers}`}}`));
+  return record.length + message.length <= maxBodyBytes ? message : undefined;
 }
 
 /** `stream` is the longest name that the field becomes a part of. */

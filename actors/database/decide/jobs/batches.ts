@@ -5,7 +5,7 @@
 
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { doneOutcome, outcomeStateOf } from '../../reading/jobMessages.ts';
-import { canEndPlainly, type JobRow, jobAt, keepsJobs, queueNamed, queueOf } from '../../reading/jobState.ts';
+import { canEndPlainly, type JobRow, jobAt, queueNamed, queueOf } from '../../reading/jobState.ts';
 import type { FinishLimits } from '../../schema/finish.ts';
 import type { Lease, Receipt } from '../../schema/groupRows.ts';
 import type { QueueSettings } from '../../schema/jobMetadata.ts';
@@ -68,7 +68,7 @@ export function decideCompletions(
   const batch = new BatchWrite(table, context, limits);
   const group = queueNamed(table, queue);
   // A finish would count the whole lease against a rate, and let the lease keep its place under a limit (R84, R88).
-  if (!keepsJobs(group) || group.row.limits) {
+  if (!group || group.row.limits) {
     for (const place of receipts.keys()) batch.reply.leftOut.push(place);
     return { steps: batch.finish(receipts.length) };
   }
@@ -142,8 +142,9 @@ class BatchWrite {
   /** Returns false if the job is left out. */
   complete({ id, name }: JobRow, outcome: Buffer, finish: FinishLimits): boolean {
     if (this.#taken.has(id)) return false;
+    const table = this.#table;
     const head =
-      canEndPlainly(this.#table, id, outcome, this.#limits) && outcomeStateOf(outcome) === 'done'
+      canEndPlainly(table, id, outcome, this.#limits) && outcomeStateOf(outcome) === 'done' && queueOf(table, name)
         ? plainEnd(name, id, this.#context.now, 'done', finish)
         : this.#decide(keptAppend(name, { ifMissing: null, finish }), outcome);
     if (head.kind === 'append') this.#take(id, head, outcome);
