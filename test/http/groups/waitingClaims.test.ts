@@ -24,7 +24,7 @@ async function batchesAfter(node: TestNode, index: number): Promise<string[][]> 
 }
 
 /** Creates a group for `NAME/*`, and starts a claim. Resolves once that has had the time to reach the leader. */
-async function waitingClaim(cluster: TestCluster, node: TestNode, name: string, query = '') {
+async function waitingClaim(cluster: TestCluster, node: TestNode, name: string, query = '', worker = '') {
   await put(node, `groups/${name}`, { streams: `${name}/*` });
   const { streams } = node.parts.facade;
   const { write } = streams;
@@ -33,7 +33,7 @@ async function waitingClaim(cluster: TestCluster, node: TestNode, name: string, 
     isSent = true;
     return write(steps, options);
   };
-  const answer = post(node, `groups/${name}/claim?${query}`);
+  const answer = post(node, `groups/${name}/claim?${query}`, { worker });
   await untilTrue('the claim to be sent', () => isSent);
   streams.write = write;
   await cluster.advance(100);
@@ -53,6 +53,48 @@ test('get their leases in the batch of the messages, at the leader and at a foll
     );
     assert.equal(await batchesAfter(node, index), [['append,append,append', 'position,position']]);
   }
+});
+
+test('fill the free slots of all workers first, and get leases ahead only from the rest', async ([one], cluster) => {
+  for (const [streams, expected] of [
+    [3, [1, 2]],
+    [7, [5, 2]],
+    [30, [10, 10]],
+  ] as const) {
+    const name = `slots${streams}`;
+    const responses: ReturnType<typeof post>[] = [];
+    for (const slots of [1, 2]) {
+      const query = `leases=10&supervised=true&slots=${slots}`;
+      responses.push((await waitingClaim(cluster, one, name, query, `worker${slots}`)).answer);
+    }
+    await append(one, ...Array.from({ length: streams }, (_, i) => ({ stream: `${name}/${i}`, values: [1] })));
+    const granted = (await Promise.all(responses)).map(({ json }) => 1 + (json.more as unknown[]).length);
+    assert.equal(granted, expected);
+  }
+});
+
+test('keep a write from taking its lease, if they have waited long or the writer has no free slot', async ([
+  one,
+], cluster) => {
+  const take = async (group: string, stream: string, worker: string): Promise<number> => {
+    const { json } = await append(one, { stream: `${group}/${stream}`, values: [1], take: { group, worker } });
+    return (json.taken as unknown[]).length;
+  };
+  const idle = await waitingClaim(cluster, one, 'passed', '', 'other');
+  assert.equal([await take('passed', 'a', 'other'), await take('passed', 'b', 'writer')], [1, 1]);
+  // Now the writer has as much to do as the other worker.
+  assert.is(await take('passed', 'c', 'writer'), 0);
+  assert.is((await idle.answer).status, 200);
+
+  await put(one, 'groups/full', { streams: 'full/*' });
+  for (const [i, worker] of ['writer', 'other', 'other'].entries()) assert.is(await take('full', `${i}`, worker), 1);
+  const own = await waitingClaim(cluster, one, 'full', 'supervised=true&slots=1', 'writer');
+  const other = await waitingClaim(cluster, one, 'full', 'supervised=true&slots=3', 'other');
+  assert.is(await take('full', 'a', 'writer'), 0);
+  assert.is((await other.answer).status, 200);
+  assert.is(await take('full', 'b', 'writer'), 1);
+  await append(one, { stream: 'full/c', values: [1] });
+  assert.is((await own.answer).status, 200);
 });
 
 test('cost no entry while they wait, and get no lease once they have ended', async ([one, , three], cluster) => {

@@ -301,15 +301,6 @@ export const libraryBugs: readonly LibraryBug[] = [
     settings: {},
   },
   {
-    name: 'a job regains its unique key although it has begun',
-    file: 'startedRegainsKey',
-    replaces: 'actors/database/decide/jobs/unstarted',
-    breaks: 'L37',
-    measured: 1,
-    plan: { ...calm, formats: [10], hasOldLibrary: false, queue: { ...plainQueue, holdingJobs: 2 } },
-    settings: {},
-  },
-  {
     name: 'a job that is released unstarted does not regain its unique key',
     file: 'keyNeverRegained',
     replaces: 'actors/database/decide/jobs/unstarted',

@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createMachine, fromPromise } from 'xstate';
+import { RetryLater } from '../../../../client/common/handlerErrors.ts';
 import { workflows } from '../../../../client/xstate.ts';
 import type { AppProcess } from '../machine.ts';
 import { play, type Scenario } from '../scenario.ts';
@@ -149,6 +150,8 @@ Fairness('unique jobs that were claimed ahead and released unstarted have their 
         if (value === 'quick') return;
         started.push(value);
         await own.host.sleep(1000);
+        // This job waits again too, but it has begun.
+        throw new RetryLater({ afterMs: 1, hold: 'group' });
       },
       { concurrency: 1 },
     );
