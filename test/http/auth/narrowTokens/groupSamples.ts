@@ -1,4 +1,5 @@
 /** The samples for the routes of groups. Each route gets a plain group, a queue's group, and if it can a queue's second group. */
+import { offsetText } from '../../../../actors/database/schema/envelopes.ts';
 import type { Grant } from '../../../../http/api/rights.ts';
 import { toConsume, toManage } from './manual.ts';
 import { conflicting, later, type Sample, sample } from './sample.ts';
@@ -90,7 +91,14 @@ function workerSamples(scene: Scene): readonly Sample[] {
 
 function operatorSamples({ letters, offsets }: Scene): readonly Sample[] {
   const restore = (rights: readonly Grant[], body: object): Sample => sample(rights, 'POST /v1/restore', body);
-  const failure = { paused: true, failures: 2, error: 'no', permanent: true, retry_at: later };
+  const failure = {
+    paused: true,
+    failures: 2,
+    error: 'no',
+    permanent: true,
+    retry_at: later,
+    ready_since: offsetText(1),
+  };
   return [
     post('billing', 'pause', { stream: 'orders/order-waiting' }),
     post('mail', 'pause', { stream: 'jobs/mail/job-waiting' }),

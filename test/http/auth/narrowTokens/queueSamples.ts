@@ -17,6 +17,10 @@ const jobIds = [...jobStates, 'replayed', 'second'].map((state) => `job-${state}
 
 function writeSamples({ receipts: { job: receipt } }: Scene): readonly Sample[] {
   const options = { headers: { trace: '7' }, tenant: 'acme', priority: 2 };
+  const leftOut = [
+    { id: 'other', value: 1, sequence: 'line', after_ms: hourMs },
+    { value: 1, unique: 'taken', replace: true, at: later },
+  ];
   const manage = (call: string, body?: object): Sample => sample(managing, `POST ${mail}/${call}`, body);
   const cancel = (id: string): Sample =>
     sample([...toFollow(id), `write=jobs/mail/${id}`], `POST ${mail}/job/cancel`, { id });
@@ -31,6 +35,7 @@ function writeSamples({ receipts: { job: receipt } }: Scene): readonly Sample[] 
     sample(producing, `POST ${mail}/jobs`, { value: 1, unique: 'taken', replace: true, at: later }),
     sample(toAddJobs('fresh'), 'POST /v1/queues/fresh/jobs', { id: 'fresh', value: 1 }),
     sample(['write=jobs/mail/fresh'], `POST ${mail}/add-many`, { jobs: [{ id: 'fresh', value: 1, ...options }] }),
+    sample(['write=jobs/mail/fresh'], `POST ${mail}/add-many`, { jobs: [{ id: 'fresh', value: 1 }, ...leftOut] }),
     sample(['write=jobs/fresh/a'], 'POST /v1/queues/fresh/add-many', { jobs: [{ id: 'a', value: 1 }] }),
     manage('complete-many', { jobs: [{ receipt, result: 1 }] }),
     manage('claim?timeout=0', { worker: 'w' }),
