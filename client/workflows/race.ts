@@ -7,17 +7,19 @@
  */
 import { maxConflictPauseMs } from '../common/limits.ts';
 import { sleep } from '../runtime/waiting.ts';
-import { appendAll } from '../streams/calls.ts';
+import { appendAll, type StreamSource } from '../streams/calls.ts';
 import type { Bounds } from './calls.ts';
 import type { History } from './history.ts';
-import type { Instances } from './instances.ts';
 import { maxYieldMs } from './messages.ts';
 
 const lossesBeforeAsking = 3;
 const minYieldMs = 500;
 
 export interface Racer {
-  readonly instances: Pick<Instances, 'source' | 'read'>;
+  readonly instances: {
+    readonly source: StreamSource;
+    read(stream: string, bounds: Bounds, known: History): Promise<History>;
+  };
   readonly stream: string;
   readonly bounds: Bounds;
   /** Only callers ask. A worker's step can wait, because whoever wins records its events too. */
