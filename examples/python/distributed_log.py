@@ -203,7 +203,7 @@ class Queue:
         for the rest. A signal stops them all, and the call in the main thread returns last.
 
         An outage does not end a worker. If it cannot go on, for example because its token lacks a
-        right, it raises a QueueError.
+        right or its queue has been deleted, it raises a QueueError.
         """
         if not callable(handler):
             raise TypeError("the handler must be a function that takes a job")
@@ -380,6 +380,7 @@ class _Worker:
         self.grace_is_over = threading.Event()
         self.error: Exception | None = None
         self.loop = _EventLoop()
+        self.has_old_node_until = -math.inf
 
     def run(self, settings: dict, concurrency: int, grace: float) -> None:
         with _process.running(self):
@@ -445,13 +446,17 @@ class _Worker:
 
     def _claim(self) -> Any:
         """Fails if the queue has been deleted, instead of creating it again."""
-        body = {"worker": self.name}
+        body: dict = {"worker": self.name}
+        if time.monotonic() >= self.has_old_node_until:
+            body["declare"] = False
         try:
-            return self._ask("POST", "/claim", {**body, "declare": False}, wait=CLAIM_SECONDS)
-        except QueueError as error:
-            if error.code != "PARAMETER_INVALID":  # Nodes up to 0.12.0 do not know `declare`.
-                raise
             return self._ask("POST", "/claim", body, wait=CLAIM_SECONDS)
+        except QueueError as error:
+            if error.code != "PARAMETER_INVALID" or "declare" not in body:
+                raise
+        # Nodes up to 0.12.0 refuse `declare`, and asking each time would double the claims.
+        self.has_old_node_until = time.monotonic() + CLAIM_SECONDS
+        return None
 
     def _ask(self, method: str, route: str, body: dict, wait: float | None = None) -> Any:
         """Repeats a call through any outage. Returns None if the worker stops first."""

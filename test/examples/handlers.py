@@ -191,6 +191,42 @@ def unstarted():
     assert queue.add(2, unique="key") == (id, False)
 
 
+def deletion():
+    """Of three workers, one waits for a job, one runs a job, and one only claims after the deletion."""
+    started, aborted, is_blocked, deleted = (threading.Event() for _ in range(4))
+
+    async def run_until_aborted(job):
+        started.set()
+        try:
+            await asyncio.sleep(600)
+        finally:
+            aborted.set()
+
+    def outlast_deletion(job):
+        is_blocked.set()
+        deleted.wait()
+
+    def work(handler):
+        return error_of(lambda: queue.work(handler, lease_ms=6000))
+
+    ids_of([1, 2])
+    pool = concurrent.futures.ThreadPoolExecutor(3)
+    workers = [pool.submit(work, handler) for handler in (run_until_aborted, outlast_deletion)]
+    started.wait()
+    is_blocked.wait()
+    workers.append(pool.submit(work, lambda job: None))
+    queue.result(queue.add(3).id)
+
+    step = queue._nodes.write("/delete", {})
+    while step["cursor"]:
+        step = queue._nodes.write("/delete", {"cursor": step["cursor"]})
+    deleted.set()
+    for worker in workers:
+        assert "has been deleted" in worker.result() or "is being deleted" in worker.result(), worker.result()
+    assert aborted.is_set()
+    assert "QUEUE_NOT_FOUND" in error_of(queue.status, "any")
+
+
 def cleanup():
     outcomes_of(ids_of([1]), lambda job: None, keep_finished={"count": 50})
     assert not logged, logged

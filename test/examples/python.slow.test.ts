@@ -34,6 +34,10 @@ withPython('runs, cancels and separates handlers of every kind', () =>
   }),
 );
 
+withPython('stops when its queue is deleted, and does not bring it back', () =>
+  withLocalNode(({ url }) => play('handlers.py', 'deletion', url)),
+);
+
 withPython("leaves its deaths for a library's worker with onDead", () =>
   withLocalNode(async ({ url }) => {
     await play('handlers.py', 'generators', url);
