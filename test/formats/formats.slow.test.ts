@@ -325,8 +325,8 @@ for (const version of recordedVersions) {
         await cluster.ready();
         mustMatch(await settingsOf(node), recording.settings, 'the settings');
         mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
-        // The image's layout has changed since version 7, so the node must notice that and read its log.
-        if (version >= 7) await node.logged(version === 7 ? 'image_dropped' : 'image_loaded');
+        // The image's layout has changed since version 9, so the node must notice that and read its log.
+        if (version >= 7) await node.logged('image_dropped');
         await continuesAll(node, recording, version);
 
         // Without the archive, only its copy in the log can supply the kept stream.
