@@ -21,4 +21,11 @@ export interface Correction {
   readonly onlyInSoak?: boolean;
 }
 
-export const corrections: readonly Correction[] = [];
+export const corrections: readonly Correction[] = [
+  {
+    reason: 'The hint did not say where a dead job is after its cleanup.',
+    label: /^/,
+    is: /JOB_NOT_FOUND.*A dead job outlasts its cleanup/s,
+    was: /JOB_NOT_FOUND/,
+  },
+];
