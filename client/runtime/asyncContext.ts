@@ -1,5 +1,5 @@
 /**
- * Controls the async context, in which `AsyncLocalStorage` and tracers keep a request's user or span (R120).
+ * Controls the async context, in which `AsyncLocalStorage` and tracers keep a request's user or span (R120, R121).
  *
  * Left alone, a context flows into whatever a call sets off: a worker that it wakes, a batch that it opens, or a socket. So code that runs
  * for somebody else first enters the context that it belongs to. An `await` needs no such care, because it resumes in its own context.

@@ -1064,15 +1064,22 @@ def _parse_token(text: str) -> str:
 
 
 def _parse_urls(texts: Iterable[str]) -> list[str]:
-    """The errors quote no address, because one may hold a password, or be a misplaced token."""
+    """Leaves out an address that is unusable, as long as another one remains.
+
+    No message quotes an address, because one may hold a password, or be a misplaced token.
+    """
     urls = [_parse_url(text) for text in texts]
+    usable = [url for url in urls if url]
     if not urls or None in urls:
         fault = f"address {urls.index(None) + 1} is not" if urls else "there are none"
-        raise ValueError(
+        problem = (
             "urls must be addresses such as http://127.0.0.1:8001, without a space, a user name or "
             f"a password, but {fault}. Check urls or DISTRIBUTED_LOG_URLS"
         )
-    return urls
+        if not usable:
+            raise ValueError(problem)
+        logger.warning("%s. The other addresses are used", problem)
+    return usable
 
 
 def _parse_url(text: str) -> str | None:

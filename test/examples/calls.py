@@ -58,8 +58,11 @@ def addresses():
     assert not logged, logged
     with_password = url.replace("//", f"//anna:{token}@")
     for bad in (token, with_password, f"http://127.0.0.1:{token}", f"{url}/a b", f"{url}/é", "http://a..b"):
-        refusal = refusal_of([url, bad])
-        assert "address 2 is not" in refusal and token not in refusal, refusal
+        refusal = refusal_of([bad])
+        assert "address 1 is not" in refusal and token not in refusal, refusal
+        assert Queue("addresses", [url, bad]).add(1).is_new
+        warning = f"{logged.pop()}"
+        assert "address 2 is not" in warning and token not in warning, warning
     assert "there are none" in refusal_of([])
 
 
