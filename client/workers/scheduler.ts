@@ -143,7 +143,7 @@ export class Scheduler implements Neighbour, ClaimerOwner, ReservationsOwner, Tr
     const asked = this.#claimer.asked + this.reservations.asked;
     if (isStopping || held === 1) this.#triage.startSuspect();
     this.#claimer.checkBlocking(held);
-    if (mayBegin && !this.#triage.isCoolingDown && !this.#slots.isReturning)
+    if (mayBegin && this.#triage.allowsClaims && !this.#slots.isReturning)
       this.#claimer.claimFor({ unfinished: this.#slots.unfinished, held, asked });
     this.#keepChecking(held > 0);
     // Open claims go on, and what they bring is released. Aborting one could lose its response, which would count as a crash.

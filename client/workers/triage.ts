@@ -11,7 +11,7 @@ import { type Neighbour, Suspects } from './suspects.ts';
 /** After a worker has left a suspect to others, it cools down for at most this long. Its next claim might bring the same lease. */
 const cooldownMs = 1_000;
 
-export type TriageOwner = Neighbour & Pick<SlotsOwner, 'settle'>;
+export type TriageOwner = Neighbour & Pick<SlotsOwner, 'settle' | 'advanceSoon'>;
 
 export class Triage {
   readonly #owner: TriageOwner;
@@ -19,6 +19,8 @@ export class Triage {
   readonly #slots: Slots;
   readonly #shares: Shares;
   readonly #suspects: Suspects;
+  /** The suspects that have a share, but that no node has confirmed. */
+  readonly #unconfirmed = new Set<HeldLease>();
   /** A lease that must run alone first waits here until the others are settled. */
   #nextAlone: HeldLease | undefined;
   /** Then it is here, until it is settled. */
@@ -33,9 +35,12 @@ export class Triage {
     this.#suspects = Suspects.of(context.runtime);
   }
 
-  /** A worker that is cooling down claims nothing. */
-  get isCoolingDown(): boolean {
-    return this.#cancelCooldown !== undefined;
+  /**
+   * A worker claims nothing while it cools down, or while a suspect is unconfirmed. That suspect's lease may have run out on its way
+   * here. If it always does, its share would turn away the next suspect every time.
+   */
+  get allowsClaims(): boolean {
+    return this.#cancelCooldown === undefined && this.#unconfirmed.size === 0;
   }
   endCooldown(): void {
     this.#cancelCooldown?.();
@@ -43,10 +48,10 @@ export class Triage {
   }
 
   admit(held: HeldLease): void {
-    const { lease, claim } = held;
+    const { lease } = held;
     // If the worker may begin nothing, the slots release the lease.
     if (this.#context.stopping.aborted || this.#suspects.holdsBack(this.#owner)) this.#slots.enqueue(held);
-    else if (needsShare(lease) && !this.#shares.admit(lease, claim.receivedAt)) this.#leaveToOthers(held);
+    else if (needsShare(lease)) this.#admitToShare(held);
     else if (!lease.alone) this.#slots.enqueue(held);
     else if (this.#suspects.isTaken) this.#leaveToOthers(held);
     else {
@@ -64,9 +69,20 @@ export class Triage {
 
   noteSettled(held: HeldLease): void {
     this.#shares.release(held.lease);
+    this.#unconfirmed.delete(held);
     if (held !== this.#alone) return;
     this.#alone = undefined;
     this.#suspects.settled();
+  }
+
+  #admitToShare(held: HeldLease): void {
+    if (!this.#shares.admit(held.lease, held.claim.receivedAt)) return this.#leaveToOthers(held);
+    this.#unconfirmed.add(held);
+    held.onConfirmed = () => {
+      this.#unconfirmed.delete(held);
+      this.#owner.advanceSoon();
+    };
+    this.#slots.enqueue(held);
   }
 
   async #runAlone(held: HeldLease): Promise<void> {

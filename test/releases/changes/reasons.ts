@@ -3,6 +3,11 @@ import type { Reason } from './change.ts';
 
 export const reasons: readonly Reason[] = [
   {
+    lines: ['too large to reach its worker within its lease'],
+    reason:
+      "Only a job that never ran now does. The library's simulation checks that other work still goes on beside a suspect.",
+  },
+  {
     lines: ['could hang if a test had faked the timers'],
     reason: 'Only a call that never ended now resolves. With real timers, the library uses the same ones as before.',
   },

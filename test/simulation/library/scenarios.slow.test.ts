@@ -122,18 +122,19 @@ Scenarios('a small append and a large claim both succeed on a slow link', () =>
   }),
 );
 
-Scenarios(
-  'a message that cannot arrive within its lease neither dies nor holds up those that were claimed with it',
-  () =>
-    play(async ({ own, start, until }) => {
-      const values = ['x'.repeat(500_000), 'small', 'small'];
-      await own.log.appendAll(values.map((value, i) => ({ stream: `mixed/${i}`, values: [value] })));
-      const settings = { streams: 'mixed/*', concurrency: 4, tries: 1, leaseMs: 1000, backoffMs: 0 };
-      start(({ log }) => log.consume('mixed', settings, () => {}), { bytesPerSecond: 200_000 });
-      await until('the small ones', async () => (await own.log.listGroups())[0]?.lag === 1);
-      assert.equal(await lettersOf(own.log, 'mixed'), []);
-    }),
-);
+for (const small of [['small'], ['small', 'small']])
+  Scenarios(
+    `a message that cannot arrive within its lease neither dies nor holds up ${small.length} that it was claimed with`,
+    () =>
+      play(async ({ own, start, until }) => {
+        const values = ['x'.repeat(500_000), ...small];
+        await own.log.appendAll(values.map((value, i) => ({ stream: `mixed/${i}`, values: [value] })));
+        const settings = { streams: 'mixed/*', concurrency: 4, tries: 1, leaseMs: 1000, backoffMs: 0 };
+        start(({ log }) => log.consume('mixed', settings, () => {}), { bytesPerSecond: 200_000 });
+        await until('the small ones', async () => (await own.log.listGroups())[0]?.lag === 1);
+        assert.equal(await lettersOf(own.log, 'mixed'), []);
+      }),
+  );
 
 Scenarios('behind a gateway that limits messages, calls go over HTTP, and the socket is tried again later', () =>
   play(async ({ own, start, until }) => {
@@ -360,6 +361,24 @@ Scenarios('a healthy job survives two different jobs that each crash its worker 
     await until('both crashes', () => crashed.size === 2);
     await until('all jobs', isDone(log, 'mixed'));
     assert.equal([healthyRuns, await lettersOf(log, 'mixed')], [3, []]);
+  }),
+);
+
+Scenarios('a worker goes on claiming while a suspect runs in its share', () =>
+  play(async ({ own: { log }, start, until }) => {
+    const runs: string[] = [];
+    const main = (process: AppProcess): unknown =>
+      process.log.consume<string>('mixed', { streams: 'mixed/*', concurrency: 4, leaseMs: 1000 }, async ({ value }) => {
+        if (runs.push(value) > 2) await never;
+        process.kill();
+        start(main);
+      });
+    await log.stream('mixed/suspect').append(['suspect']);
+    start(main);
+    await until('the third run', () => runs.length === 3);
+    await log.stream('mixed/other').append(['other']);
+    await until('the other job', () => runs.includes('other'));
+    assert.equal(runs, ['suspect', 'suspect', 'suspect', 'other']);
   }),
 );
 
