@@ -30,6 +30,7 @@ async function backUp(user: User): Promise<string> {
   return file;
 }
 
+const queueOf = ({ node }: User): QueueCalls => new QueueCalls(node.cluster.leader, 'q');
 const useFormat7 = ({ node }: User): Promise<void> => useFormat(node.cluster, 7);
 
 /** The end of a back-off is converted between two clocks, so it can move a little. */
@@ -75,6 +76,22 @@ Backup(
     })();
   },
 );
+
+Backup('a unique job that was in its first lease has its key again, unless a newer job has that', async (user) => {
+  const holderOf = async (at: User, unique: string): Promise<unknown> =>
+    (await queueOf(at).post('/jobs', { value: 1, unique })).id;
+  const queue = queueOf(user);
+  const running = await holderOf(user, 'regained');
+  await holderOf(user, 'taken');
+  await queue.claim();
+  await queue.claim();
+  const newer = await holderOf(user, 'taken');
+  const file = await backUp(user);
+  await asUser(async (other) => {
+    await other.succeeds(['restore', file]);
+    assert.equal([await holderOf(other, 'regained'), await holderOf(other, 'taken')], [running, newer]);
+  })();
+});
 
 Backup("a sequence's jobs that are due together keep their order", async (user) => {
   const steps = ['open', 'deposit', 'withdraw', 'close', 'audit'];
@@ -232,7 +249,6 @@ Backup('a job whose last failure has no letter yet is dead after the restore', a
 });
 
 Backup('waiting jobs keep their order, and a restore says if the log format is too old for that', async (user) => {
-  const queueOf = ({ node }: User) => new QueueCalls(node.cluster.leader, 'q');
   await useFormat(user.node.cluster, 9);
   await addWaitingJobs(user.node.cluster);
   const file = await backUp(user);

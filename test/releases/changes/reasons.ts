@@ -3,6 +3,10 @@ import type { Reason } from './change.ts';
 
 export const reasons: readonly Reason[] = [
   {
+    lines: ['could have the `unique` key of a newer job'],
+    reason: 'Only a wrong holder changes. The tests of backups check that a job without a rival keeps its key.',
+  },
+  {
     lines: ['too large to reach its worker within its lease'],
     reason:
       "Only a job that never ran now does. The library's simulation checks that other work still goes on beside a suspect.",

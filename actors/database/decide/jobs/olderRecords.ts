@@ -3,7 +3,7 @@ import { objectIn } from '../../../protocol/formats/json.ts';
 import type { Task } from '../../../protocol/task.ts';
 import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { digestOf, isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
-import { type JobRow, stateOf, timerOf } from '../../reading/jobState.ts';
+import { asOpenJob, type JobRow, stateOf, timerOf } from '../../reading/jobState.ts';
 import { type JobMetadata, plainMetadata, unknownLine } from '../../schema/jobMetadata.ts';
 import { lastPartOf, type OutcomeState, siblingOf, streamOf } from '../../schema/jobNames.ts';
 import { maxTextBytes } from '../../schema/limits.ts';
@@ -57,7 +57,8 @@ export function* findingsOf(
   return { line: streamOf(queue, sequence ?? '', 'sequences'), unique };
 }
 
-export function metadataFor({ table, group, journal }: JobLifecycle, row: StreamRow, found: Findings): JobMetadata {
+export function metadataFor(lifecycle: JobLifecycle, row: StreamRow, found: Findings): JobMetadata {
+  const { table, group, journal } = lifecycle;
   const runFlag = found.isRun && runFlagIn(journal.moment.format);
   if (found.outcome) return runFlag ? { state: found.outcome, ...runFlag } : plainMetadata(found.outcome);
   const { digest, unique } = found;
@@ -74,7 +75,19 @@ export function metadataFor({ table, group, journal }: JobLifecycle, row: Stream
   const state =
     line === undefined && !timerOf(table, record) ? stateAt(group.positionIn(row.id)) : stateOf(table, group, record);
   const hasStarted = (state !== 'waiting' && state !== 'delayed') || table.named(siblingOf(row.name, 'attempts'));
-  const isFree =
-    unique && Buffer.byteLength(unique) <= maxTextBytes && table.jobs.withKey(group.row.name, unique) === undefined;
-  return { ...metadata, state, unique: isFree && !hasStarted ? unique : undefined };
+  const hasKey = unique && !hasStarted && freeKeyFor(lifecycle, row, unique);
+  return { ...metadata, state, unique: hasKey ? unique : undefined };
+}
+
+/**
+ * Returns whether this job may have the key, and then takes that from its holder. A job that was running during a backup is restored as
+ * waiting, but a newer one may have had its key by then (R124). The ids of unique jobs usually begin with their time.
+ */
+function freeKeyFor(lifecycle: JobLifecycle, row: StreamRow, key: string): boolean {
+  const { table, group } = lifecycle;
+  if (Buffer.byteLength(key) > maxTextBytes) return false;
+  const holder = asOpenJob(table.get(table.jobs.withKey(group.row.name, key) ?? 0));
+  if (holder && holder.name > row.name) return false;
+  if (holder) lifecycle.setMetadata(holder, { ...holder.job, unique: undefined });
+  return true;
 }
