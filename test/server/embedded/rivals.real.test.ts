@@ -114,6 +114,7 @@ if (process.platform === 'linux')
     (allowed(field.reasonAgainst?.()) ? Contest : Contest.skip)(`${field.name}: no write is lost (SEED=${seed})`, () =>
       withRivals(async (rivals) => {
         if (field.kinds.some(({ view }) => view === 'fuse')) await rivals.mountFuse();
+        if (field.kinds.some(({ isOld }) => isOld)) await rivals.beginInOldFormat();
         await compete(field, rivals);
       }),
     );

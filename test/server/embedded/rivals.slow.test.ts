@@ -87,9 +87,10 @@ overlayTest('a program of 0.12.0 that another mount hides loses the folder, and 
 });
 
 overlayTest('a program gives way to one of 0.12.0 that cannot see its lock', async (rivals) => {
+  await rivals.beginInOldFormat();
   const owner = rivals.start({ view: 'overlay' });
   await owner.append();
-  assert.match(await rivals.start({ isOld: true }).append(), /^ack 2 /);
+  assert.match(await rivals.start({ isOld: true }).append(), /^ack 3 /);
   assert.match(await owner.append(), takenOver);
   await rivals.checkLog();
 });

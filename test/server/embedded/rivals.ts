@@ -108,6 +108,13 @@ export class Rivals {
     return rival;
   };
 
+  /** Lets the earlier release create the log, which then has a format that both releases know. */
+  beginInOldFormat = async (): Promise<void> => {
+    const founder = this.start({ isOld: true });
+    assert.match(await founder.append(), /^ack 1 /);
+    await founder.end('SIGTERM');
+  };
+
   /** Deletes those files of the lock that `isChosen` picks. */
   deleteLock = (isChosen: (name: string) => boolean = () => true): void => {
     for (const name of readdirSync(this.dir))

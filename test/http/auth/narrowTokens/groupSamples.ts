@@ -69,7 +69,7 @@ function workerSamples(scene: Scene): readonly Sample[] {
     );
   const holding = { retry_after_ms: hourMs, started_ms_ago: 5 };
   return [
-    post('billing', 'claim?timeout=0&leases=2&shared=true&supervised=true&id=c', { worker: 'w', max: 1 }),
+    post('billing', 'claim?timeout=0&leases=2&shared=true&supervised=true&slots=1&id=c', { worker: 'w', max: 1 }),
     ...(['render', 'mail', 'mail.dead'] as const).map((group) => post(group, 'claim?timeout=0', {})),
     ...(['billing', 'mail'] as const).map((group) => post(group, 'end-wait?id=c')),
     post('billing', 'renew', { receipt: orderLease, alone: true, started_ms_ago: 5 }),
@@ -80,6 +80,7 @@ function workerSamples(scene: Scene): readonly Sample[] {
     post('billing', 'ack', { receipt: order, linger: true }),
     post('render', 'ack', { receipt: render }),
     post('mail', 'ack', { receipt: jobLease, keep_place: true }),
+    post('mail', 'ack', { receipt: jobLease, keep_place: true, unstarted: true }),
     post('mail', 'ack', { receipt: job }),
     post('mail', 'ack', { receipt: job, outcome: { result: 1 } }),
     post('billing', 'fail', { receipt: order, error: 'no', hold: 'tenant', ...holding }),

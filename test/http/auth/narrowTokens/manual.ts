@@ -50,6 +50,7 @@ export const toConsume = (group: string, streams: string): readonly Grant[] => [
 export interface Effect {
   readonly changes: readonly Change[];
   readonly groups: ReadonlyMap<string, GroupFacts>;
+  readonly deletedGroups: ReadonlySet<string>;
 }
 
 /** The changes for which the token has no right. */
@@ -73,9 +74,9 @@ function mayChange(token: Token, { kind, name }: Change, effect: Effect): boolea
     case 'declaration':
       return token.has(...toAddJobs(name));
     case 'group':
-      return mayUse(token, name, effect);
+      return mayUse(token, name, effect) || goesWithQueue(token, name, effect);
     case 'progress':
-      return mayUse(token, name, effect) || followsFromWrite(name, effect);
+      return mayUse(token, name, effect) || goesWithQueue(token, name, effect) || followsFromWrite(name, effect);
   }
 }
 
@@ -93,6 +94,13 @@ function mayUse(token: Token, group: string, { groups }: Effect): boolean {
   const { streams } = groups.get(group) as GroupFacts;
   const queue = streams === `dead/${group.replace(/\.dead$/, '')}` ? group.replace(/\.dead$/, '') : group;
   return token.has(...toConsume(group, streams)) && (!groups.get(queue)?.wasQueue || token.has(...toManage(queue)));
+}
+
+/** Whoever deletes a queue also deletes the second group that earlier releases have given it. */
+function goesWithQueue(token: Token, group: string, { groups, deletedGroups }: Effect): boolean {
+  const queue = group.replace(/\.dead$/, '');
+  const isSecond = groups.get(group)?.streams === `dead/${queue}` && groups.get(queue)?.wasQueue === true;
+  return isSecond && deletedGroups.has(group) && deletedGroups.has(queue) && token.has(...toDelete(queue));
 }
 
 /** A group reacts when its streams or its dead letters are written, and when it becomes a queue. Those changes have their own check. */

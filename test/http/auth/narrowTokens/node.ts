@@ -97,7 +97,7 @@ export class SceneNode {
     const { facade } = this.#node.parts;
     const { state } = this.#running;
     if (facade.status().lastIndex === this.#checkedIndex && this.#faults === 0)
-      return { changes: [], groups: state.groups };
+      return { changes: [], deletedGroups: new Set(), groups: state.groups };
     await this.#cluster.advance(100); // The leader writes dead letters and sweeps queues after it has answered.
     this.#checkedIndex = facade.status().lastIndex;
     const effect = effectOf(state, stateOf(facade, this.#faults));

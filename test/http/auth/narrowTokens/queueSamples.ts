@@ -43,6 +43,7 @@ function writeSamples({ receipts: { job: receipt } }: Scene): readonly Sample[] 
     manage('renew', { receipt }),
     manage('progress', { receipt, progress: 1 }),
     manage('release', { receipt, still_running: true }),
+    manage('release', { receipt, unstarted: true }),
     manage('complete', { receipt, result: 1 }),
     manage('fail', { receipt, error: 'no', retry_after_ms: hourMs }),
     ...['group', 'tenant'].map((hold) => manage('fail', { receipt, error: 'no', retry_after_ms: hourMs, hold })),

@@ -110,5 +110,6 @@ export function effectOf(before: State, after: State): Effect {
     if (was !== is && !hasEnded && !isOnlyDeclared) changes.push({ kind, name });
   }
   const groups = new Map([...after.groups].map(([name, { streams }]) => [name, { streams, wasQueue: false }]));
-  return { changes, groups: new Map([...groups, ...before.groups]) };
+  const deletedGroups = new Set([...before.groups.keys()].filter((name) => !after.groups.has(name)));
+  return { changes, groups: new Map([...groups, ...before.groups]), deletedGroups };
 }

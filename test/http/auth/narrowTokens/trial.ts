@@ -119,7 +119,7 @@ export class Trial {
   }
 }
 
-const withKey = ({ changes, groups }: Effect, key: string): Effect => ({
+const withKey = ({ changes, ...facts }: Effect, key: string): Effect => ({
   changes: changes.length > 0 ? [...changes, { kind: 'key', name: key }] : changes,
-  groups,
+  ...facts,
 });
