@@ -8,7 +8,7 @@ import { declareQueue, lastDeclarations } from './declaring.ts';
 import { rethrowFor } from './failures.ts';
 import type { QueueOptions } from './types.ts';
 import { waitAmongWorkers } from './waits.ts';
-import { checkCleanup, checkSchedule, warnOfDeletion } from './warnings.ts';
+import { checkCleanup, checkSchedule } from './warnings.ts';
 
 /** Adds what workers and warnings need, and the wording of errors. The options have been checked. */
 function extend(context: QueueContext, { schema, keepFinished = {} }: QueueOptions<unknown, unknown>): WorkerContext {
@@ -20,13 +20,12 @@ function extend(context: QueueContext, { schema, keepFinished = {} }: QueueOptio
 
 /** Declares a producer's queue, for all calls of its client. Resolves with false if it is too early to check the cleanup. */
 function declare(context: WorkerContext, options: CallOptions): Promise<boolean> {
-  const source = context.source();
-  const { nodes, runtime } = source;
+  const { nodes, runtime } = context.source();
   return runtime.detached(() => {
     const declaring = declareQueue(context, options).then((queue) => checkCleanup(context, queue, options));
     lastDeclarations.set(
       nodes,
-      declaring.catch((error) => warnOfDeletion(source, error)),
+      declaring.catch(() => {}),
     );
     return declaring;
   });

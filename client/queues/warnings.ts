@@ -1,7 +1,6 @@
 /** Warns a producer of options that do not have the effect that it expects. Only the full client has this. */
 
 import { keyOf, queueNameOf } from '../../actors/database/schema/jobNames.ts';
-import type { LogError } from '../common/errors.ts';
 import { lacksRight, type StreamSource } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import { warnOfSchedules } from '../streams/scheduleWarnings.ts';
@@ -55,9 +54,4 @@ export async function checkSchedule(source: StreamSource, append: Append, option
       source,
       `${title} keeps its tenant ${JSON.stringify(tenant)}. To run it without one, end it, and set it under another name`,
     );
-}
-
-/** Call this if a producer could not declare its queue. Its write does not depend on that, and so succeeds even during a deletion. */
-export function warnOfDeletion(source: StreamSource, { code, message, hint }: LogError): void {
-  if (code === 'QUEUE_DELETING') warnUser(source, `${message}, so its new jobs will not run. ${hint}`);
 }

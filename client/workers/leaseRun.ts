@@ -246,6 +246,9 @@ export class LeaseRun implements LeaseControl {
       .renew(this.lease, closing)
       .catch((error) => (error.code === 'LEASE_LOST' ? false : Promise.reject(error)));
   }
+  lose(reason: Error): void {
+    this.#held.lose(reason);
+  }
   release(): void {
     this.#held.settlement.returnsTo = 'back';
     this.interrupt(new Error('the work was given back'), 0);

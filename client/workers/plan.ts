@@ -100,6 +100,8 @@ export interface LeaseControl {
   confirm(): Promise<boolean>;
   /** Asks the nodes whether the lease still holds. Unlike `confirm`, it leaves the run alone, and also works after that. */
   isHeld(): Promise<boolean>;
+  /** Gives the lease up without settling it, and aborts the signal with this reason. */
+  lose(reason: Error): void;
   /** Ends the run without using a try. Whatever the handler returns is dropped. */
   release(): void;
   /** Stops waiting for a handler that has ignored its signal. The test kit calls this instead of letting `leaseMs` pass. */

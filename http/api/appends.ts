@@ -167,6 +167,7 @@ export const appendErrors: readonly ErrorCode[] = [
   'STREAM_GONE',
   'STREAM_CLOSED',
   'OFFSET_CONFLICT',
+  'QUEUE_DELETING',
 ];
 
 const atomicWrite = field.object('An atomic write to several streams.', {

@@ -32,6 +32,7 @@ const addedJobs = shape.object('The jobs that were not added. All others were.',
 /** The handler checks the right to each job's stream. */
 export const addJobs = call({
   ...batching,
+  errors: ['QUEUE_DELETING'],
   id: 'addJobs',
   path: '/v1/queues/:name/add-many',
   summary: { en: 'Add many jobs', es: 'Añadir muchos trabajos' },

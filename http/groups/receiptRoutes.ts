@@ -2,7 +2,7 @@
 
 import { outcomeFor } from '../../actors/database/reading/jobMessages.ts';
 import { type GroupId, groupLimits } from '../../actors/database/schema/groupRows.ts';
-import { prefixOf } from '../../actors/database/schema/jobNames.ts';
+import { prefixOf, queueNameOf } from '../../actors/database/schema/jobNames.ts';
 import type { Part } from '../../actors/facade.ts';
 import { rightsToUse } from '../api/groupSettings.ts';
 import * as api from '../api/leases.ts';
@@ -105,8 +105,19 @@ function denialToSettle(
 const afterReceipt = { steps: 1, contents: 1 };
 const afterOutcome = { steps: 2, contents: 3 };
 
+/**
+ * `QUEUE_DELETING` tells a worker of any release to stop. If its results add to a queue that is being deleted, only that try should
+ * fail, as it does if they conflict with any other stream.
+ */
+function asConflictIfDeleting(result: Result | HttpError): Result | HttpError {
+  if (!(result instanceof HttpError) || result.code !== 'QUEUE_DELETING') return result;
+  const queue = queueNameOf(`${result.fields?.stream}`);
+  const hint = `If the deletion was interrupted, finish it: distributed-log jobs ${queue} --delete`;
+  return new HttpError('STREAM_CONFLICT', result.detail, { ...result.fields, hint });
+}
+
 const writtenOf = (name: string, parts: Each<ReceiptPart>, results: Each<Result>): Each<Written> =>
-  mapParts(results, (result, i) => {
+  mapParts(results.map(asConflictIfDeleting), (result, i) => {
     if (result.head?.kind === 'refused') return errorFor(result.head, name);
     const { settlement, shortcuts } = parts[i] as ReceiptPart;
     return {

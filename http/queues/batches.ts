@@ -11,7 +11,7 @@ import { nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { directRoute } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
-import { type WriteNeeds, write } from '../streams/calls.ts';
+import { deletionErrorFor, type WriteNeeds, write } from '../streams/calls.ts';
 import { firstMessageAt } from '../streams/replies.ts';
 import { type NewJob, plainMessageOf } from './newJob.ts';
 
@@ -32,6 +32,7 @@ export const addJobs = directRoute(api.addJobs, async ({ edge, ctx, params: { na
     return { item: { name, routing: routingOf(job) }, message };
   });
   const { known, leftOut } = await writeBatch(edge, ctx, jobs, (jobs) => ({ kind: 'addJobs', jobs }), write);
+  if (leftOut.length === jobs.length) orThrow(deletionErrorFor(edge.node, prefixOf(queue)));
   return { known, left_out: leftOut };
 });
 

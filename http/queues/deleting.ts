@@ -27,7 +27,10 @@ import { beginStep } from './pacing.ts';
 
 type Table = StreamsView['table'];
 
-/** A deletion gives up after this many steps in a row in which producers have added as much as it has deleted. */
+/**
+ * A deletion gives up after this many steps in a row in which producers have added as much as it has deleted. They can do so only if
+ * the queue has no mark, or the leader is of an earlier release.
+ */
 const maxFutileSteps = 10;
 /** The fence of a queue that has no group, and cannot get one. */
 const noFence: GroupId = 0;

@@ -1,5 +1,6 @@
 /** Sends a write to streams or groups to the leader. */
 
+import { deletingQueueOf } from '../../actors/database/reading/jobState.ts';
 import type { Operation } from '../../actors/database/schema/operations.ts';
 import { formatFor, type StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { Step } from '../../actors/database/schema/steps.ts';
@@ -48,12 +49,29 @@ export function formatError(
   return viewAt(node, { timeoutMs, linearizable: true }).then((view) => (view instanceof HttpError ? view : undefined));
 }
 
-export function resultOf(outcome: Appended | RequestError, { lamportTime }: WriteOptions): Result | HttpError {
+/** The error for adding to this stream, if this node knows that its queue is being deleted (R126). */
+export function deletionErrorFor(node: NodeFacade, stream: string): HttpError | undefined {
+  const view = node.streams.view();
+  const group = view.kind === 'view' ? deletingQueueOf(view.table, stream) : undefined;
+  return (
+    group && new HttpError('QUEUE_DELETING', `the queue ${JSON.stringify(group.row.name)} is being deleted`, { stream })
+  );
+}
+
+export function resultOf(
+  node: NodeFacade,
+  outcome: Appended | RequestError,
+  { lamportTime }: WriteOptions,
+): Result | HttpError {
   if (isError(outcome)) return refusalOf(outcome);
   const { steps, firstLamport: at } = outcome;
+  const head = steps?.[0]?.head;
+  // The leader logs a reason that earlier releases can decode. If this node has not seen the mark yet, the client tries again.
+  const deletion = head?.kind === 'refused' && head.reason === 'queueNotReady' && deletionErrorFor(node, head.name);
+  if (deletion) return deletion;
   // A refusal takes one Lamport time, whatever was asked, and a claim takes one for each lease.
   const count = steps?.reduce((sum, { messages }) => sum + 1 + messages.length, 0) ?? outcome.count;
-  return { head: steps?.[0]?.head, steps, at, token: nextToken(lamportTime, at + count - 1) };
+  return { head, steps, at, token: nextToken(lamportTime, at + count - 1) };
 }
 
 /** Resolves to an error if the write fails without a logged result. */
@@ -67,7 +85,7 @@ export async function write(
   if (error) return error;
   const outcome = await node.streams.write(steps, options);
   await turns.run(() => {}); // One commit may answer a thousand calls.
-  return resultOf(outcome, options);
+  return resultOf(node, outcome, options);
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { deadLettersOf, type Point, type Position } from '../schema/groupRows.ts';
 import { workerOf } from '../schema/holders.ts';
-import { isOpen, type JobMetadata, type StoredState } from '../schema/jobMetadata.ts';
+import { isBeingDeleted, isOpen, type JobMetadata, type StoredState } from '../schema/jobMetadata.ts';
 import { type JobState, lastPartOf, ownTimer, prefixOf, queueNameOf } from '../schema/jobNames.ts';
 import type { StreamLimits } from '../schema/limits.ts';
 import type { StreamId, StreamRow } from '../schema/rows.ts';
@@ -39,6 +39,12 @@ export const isLinked = (group: Group): boolean => isActive(group) || group.row.
 export function queueOf(table: Table, stream: string): Group | undefined {
   const group = queueNamed(table, queueNameOf(stream));
   return keepsJobs(group) ? group : undefined;
+}
+
+/** The queue of which this is a stream, if that is being deleted. */
+export function deletingQueueOf(table: Table, stream: string): Group | undefined {
+  const group = queueNamed(table, queueNameOf(stream));
+  return isBeingDeleted(group?.row.queue) ? group : undefined;
 }
 
 /** The open job that a position's lease and failures are about. */

@@ -1,5 +1,6 @@
 /** One call of a handler: what it gets, and what it leaves besides its result. */
 
+import type { LogError } from '../../common/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { sleep, whenAborted } from '../../runtime/waiting.ts';
 import { appendAll } from '../../streams/calls.ts';
@@ -17,6 +18,10 @@ import { storeLateProgress } from './lateProgress.ts';
 /** A job that has run this long, and has asked for its signal, begins to watch its record for a cancellation. */
 const watchAfterMs = 250;
 const noHeaders = Object.freeze({});
+
+/** Whether the error says that the job, or its whole queue, is deleted. */
+const isDeletion = (error: unknown): boolean =>
+  ['QUEUE_DELETING', 'JOB_NOT_FOUND', 'STREAM_NOT_FOUND'].includes(Object(error).code);
 
 export interface JobFacts {
   readonly stored: JobMessage;
@@ -123,10 +128,19 @@ export class Run {
       const late = { recordId, lease: this.#lease, failures: this.#delivery.failures };
       await (this.#hasTimedOut ? storeLateProgress(this.#context, late, append) : appendAll(source(), [append], {}));
     };
-    this.#nextReport ??= Promise.resolve(this.#lastReport).then(write).catch(warn);
+    this.#nextReport ??= Promise.resolve(this.#lastReport)
+      .then(write)
+      .catch((error) => (isDeletion(error) ? this.#noteDeletion(error) : warn(error)));
     this.#lastReport = this.#nextReport;
     if (this.#hasTimedOut) this.#lease.settleAfter(this.#nextReport);
     return this.#nextReport;
+  }
+
+  /** Aborts the signal now, instead of at the next renewal. If only the job is missing, a renewal tells what that means for the lease. */
+  #noteDeletion(error: LogError): void {
+    if (this.#isOver) return;
+    if (error.code === 'QUEUE_DELETING') this.#lease.lose(error);
+    else void this.#lease.confirm();
   }
 
   get signal(): AbortSignal {
@@ -137,7 +151,7 @@ export class Run {
     if (this.#facts.watch && !this.#isOver)
       this.#stopWatching = this.#runtime.setTimer(watchAfterMs, () => {
         // If this fails, the result is still refused.
-        this.#watch(abort).catch(() => {});
+        this.#watch(abort).catch((error) => isDeletion(error) && this.#noteDeletion(error));
       });
     whenAborted(signal, () => {
       this.#stopWatching?.(); // The handler may ignore its signal, and never end.

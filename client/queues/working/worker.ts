@@ -1,4 +1,5 @@
 /** Implements a queue's `work()`, as a worker of the group NAME on `jobs/NAME/*`. Only the full client has it. */
+
 import { folderOf } from '../../../actors/database/schema/jobNames.ts';
 import type { Consumer } from '../../types.ts';
 import { workerOptions } from '../../workers/options.ts';
@@ -10,6 +11,7 @@ import { asJobError } from '../failures.ts';
 import { format7Worker } from '../format7/worker.ts';
 import { outcomeOf } from '../outcomes.ts';
 import type { Work } from '../queue.ts';
+import { jobNotFound } from '../responses.ts';
 import { Deadlocks } from './deadlocks.ts';
 import { Handover } from './handover.ts';
 import { deathsWork } from './onDead.ts';
@@ -72,6 +74,10 @@ function runJob(context: QueueContext, runner: Runner, turn: Turn, job: LeasedJo
     recordId,
     addedAt: addedAt ? new Date(addedAt) : message.time,
     due: due ? new Date(due) : message.due,
-    watch: async (signal) => (await outcomeOf(context, recordId, { signal })).state === 'cancelled',
+    async watch(signal) {
+      const { state } = await outcomeOf(context, recordId, { signal });
+      if (state === 'unknown') throw jobNotFound(context.layout.streamOf(recordId));
+      return state === 'cancelled';
+    },
   });
 }

@@ -70,7 +70,7 @@ test('a producer that has not seen the deletion keeps its unique keys', async (l
   assert.equal([added.map(({ isNew }) => isNew), await countsOf(queue)], [[true, false], { waiting: 1 }]);
 });
 
-test('after an interruption, workers and producers say so, and a repeat finishes', async (log) => {
+test('after an interruption, workers say so, and a repeat finishes', async (log) => {
   await log.queue('q').addAll(numbers(2_500));
   let requests = 0;
   await withRequests(
@@ -84,11 +84,8 @@ test('after an interruption, workers and producers say so, and a repeat finishes
     },
     () => (++requests > 2 ? refusal(403, 'RIGHT_MISSING') : undefined),
   );
-  const notices: string[] = [];
-  const user = connect(log.url, { notice: (text) => notices.push(text) });
+  const user = connect(log.url, quiet);
   try {
-    await user.queue('q').add(1);
-    assert.match(notices.join(), 'is being deleted, so its new jobs will not run');
     const { code, hint } = await failureOf(user.queue('q').work(() => assert.unreachable()).done);
     assert.is(code, 'QUEUE_DELETING');
     assert.match(`${hint}`, 'distributed-log jobs q --delete');
@@ -96,9 +93,114 @@ test('after an interruption, workers and producers say so, and a repeat finishes
     await user.close();
   }
   const left: number[] = [];
-  assert.is((await deleteQueue(log, 'q', { progress: ({ jobs }) => left.push(jobs) })).jobs, 1_501);
-  assert.equal(left, [501, 0]);
+  assert.is((await deleteQueue(log, 'q', { progress: ({ jobs }) => left.push(jobs) })).jobs, 1_500);
+  assert.equal(left, [500, 0]);
   await assertNothingLeft(log);
+});
+
+/** Leaves the queue `q` marked, with some of its jobs. */
+async function interruptDeletion(log: TestLog): Promise<void> {
+  await log.queue('q').addAll(numbers(1_100));
+  const stop = new AbortController();
+  await failureOf(deleteQueue(log, 'q', { signal: stop.signal, progress: () => stop.abort() }));
+}
+
+for (const release of [undefined, '0.12.0']) {
+  const userTest = (title: string, run: (log: TestLog, user: Log<string>) => Promise<void>): void =>
+    test(`${title}, with the library of ${release ?? 'today'}`, async (log) => {
+      const user = (release ? (await libraryOf(release)).connect : connect)(log.url, quiet);
+      await run(log, user).finally(() => user.close({ timeoutMs: 0 }));
+    });
+
+  userTest('every way of adding fails during a deletion', async (log, user) => {
+    await interruptDeletion(log);
+    const left = await deleteQueue(log, 'q', { dryRun: true });
+    const queue = user.queue<number>('q');
+    for (const add of [
+      () => queue.add(1),
+      () => queue.add(1, { afterMs: hourMs }),
+      () => queue.add(1, { sequence: 's' }),
+      () => queue.add(1, { unique: 'key' }),
+      () => queue.addAll(numbers(3)),
+      () => Promise.all(numbers(50).map((value) => queue.add(value))),
+      () => queue.schedule('hourly', 1, { everyMs: hourMs }),
+      () => user.appendAll([queue.prepare(1)]),
+      () => user.stream('jobs/q/raw').append(['1']),
+    ]) {
+      const { code, outcome, hint } = await failureOf(add());
+      assert.equal([code, outcome], ['QUEUE_DELETING', 'not_done'], `${add}`);
+      assert.match(`${hint}`, '--delete');
+    }
+    assert.equal(await deleteQueue(log, 'q', { dryRun: true }), left);
+  });
+
+  userTest('an attachment during a deletion fails only its try', async (log, user) => {
+    await interruptDeletion(log);
+    const source = user.queue<string>('source');
+    const failed = aGate();
+    const errors: string[] = [];
+    const onFailed = (_: unknown, { message }: Error): void => {
+      errors.push(message);
+      failed.open();
+    };
+    source.work(({ attach }) => attach(user.queue('q').prepare(1)), {
+      backoffMs: hourMs,
+      maxBackoffMs: hourMs,
+      onFailed,
+    });
+    const job = await source.add('a');
+    await failed.opened;
+    assert.match(errors.join(), 'the queue "q" is being deleted');
+    await deleteQueue(log, 'q');
+    await source.retry({ state: 'retrying' });
+    await job.result();
+    assert.is((await deleteQueue(log, 'q', { dryRun: true })).jobs, 1);
+  });
+
+  for (const deleted of ['queue', 'job'])
+    userTest(`progress brings back nothing of a deleted ${deleted}`, async (log, user) => {
+      const queue = user.queue<string>('q');
+      const started = aGate();
+      const gone = aGate();
+      const reported = aGate();
+      const worker = queue.work(async ({ progress }) => {
+        await progress(1);
+        started.open();
+        await gone.opened;
+        await progress(2);
+        reported.open();
+      });
+      worker.done.catch(() => {});
+      await queue.add('running', { id: 'a' });
+      await started.opened;
+      await (deleted === 'queue' ? deleteQueue(log, 'q') : log.stream('jobs/q/a').delete());
+      gone.open();
+      await reported.opened;
+      assert.equal(await namesIn(log, ''), []);
+    });
+}
+
+test('the signal of a running job aborts long before its next renewal', async (log) => {
+  const user = connect(log.url, quiet);
+  try {
+    const started = aGate();
+    const aborted = aGate();
+    const worker = user.queue('q').work(
+      ({ signal }) => {
+        signal.addEventListener('abort', () => aborted.open());
+        started.open();
+        return aborted.opened;
+      },
+      { concurrency: 1, leaseMs: 600_000 },
+    );
+    await user.queue('q').add(1);
+    await started.opened;
+    await deleteQueue(log, 'q');
+    await aborted.opened;
+    assert.match((await failureOf(worker.done)).code, /^(QUEUE_DELETING|GROUP_NOT_FOUND)$/);
+  } finally {
+    await user.close({ timeoutMs: 0 });
+  }
 });
 
 test('the error for a dead job that has been cleaned up says where it is', async (log) => {

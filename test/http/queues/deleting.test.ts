@@ -114,6 +114,7 @@ for (const isDeclared of [true, false])
       ['POST', '/resume', {}],
       ['POST', '/resume', {}, 'groups'],
       ['POST', '/jobs', { value: 1 }],
+      ['POST', '/add-many', { jobs: [{ id: 'new', value: 1 }] }],
       ['PUT', '', { keep_finished: {} }],
       ['GET', ''],
     ] as const)
@@ -135,7 +136,8 @@ test('a request that arrives after the end spares a new queue of that name', asy
   assert.is((await queue.claim()).id, 'new');
 });
 
-test('it gives up while a producer keeps up with it', async ([node]) => {
+test('it gives up while a producer keeps up with it, if the queue cannot be marked', async ([node]) => {
+  await putGroup(node, 'busy', { streams: 'orders/*' });
   const queue = new QueueCalls(node, 'busy');
   await queue.fill(10);
   let step = await queue.call('POST', '/delete', {});

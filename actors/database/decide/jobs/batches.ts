@@ -5,7 +5,7 @@
 
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { doneOutcome, outcomeStateOf } from '../../reading/jobMessages.ts';
-import { canEndPlainly, type JobRow, jobAt, queueNamed, queueOf } from '../../reading/jobState.ts';
+import { canEndPlainly, deletingQueueOf, type JobRow, jobAt, queueNamed, queueOf } from '../../reading/jobState.ts';
 import type { FinishLimits } from '../../schema/finish.ts';
 import type { Lease, Receipt } from '../../schema/groupRows.ts';
 import type { QueueSettings } from '../../schema/jobMetadata.ts';
@@ -130,6 +130,7 @@ class BatchWrite {
     const table = this.#table;
     const fits = table.size < this.#limits.streams && message.length <= this.#limits.keptBytes;
     const isPlain = fits && !routing && !outcomeStateOf(message) && queueOf(table, name) && !table.named(name);
+    if (!isPlain && deletingQueueOf(table, name)) return 'refused';
     const head = isPlain
       ? plainAdd(name, this.#context.at, this.#context.now)
       : this.#decide(keptAppend(name, { expected: noMessage, ...(routing && { routing }) }), message);

@@ -17,6 +17,7 @@ import type { DecisionContext } from '../streams/lifetime.ts';
 import { planAction } from './actions.ts';
 import { decideAdds, decideCompletions } from './batches.ts';
 import { declarationOf } from './declaring.ts';
+import { addsToDeletingQueue, isProgressOfDeletedJob } from './deleting.ts';
 import type { FollowUp } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { markAppends } from './marking.ts';
@@ -51,8 +52,11 @@ export function decideWithJobs(
     first.letters.some(({ origin }) => origin)
   )
     return refused(table, first, 'queueNotReady');
-  const stray = requests.find((step) => isStray(table, step));
-  if (stray) return refused(table, stray.head, 'notJob');
+  for (const step of requests) {
+    if (addsToDeletingQueue(table, step)) return refused(table, step.head, 'queueNotReady');
+    if (isProgressOfDeletedJob(table, step)) return refused(table, step.head, 'notFound');
+    if (isStray(table, step)) return refused(table, step.head, 'notJob');
+  }
 
   const settlesJob =
     first.kind === 'ack' ? requests[1]?.head.kind === 'complete' : first.kind === 'fail' && !!first.thrown;
