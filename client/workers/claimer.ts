@@ -54,7 +54,7 @@ export class Claimer {
       this.#owner.listener.claimed();
       if (!first) return;
       // The response to the write that has added this work may have arrived with it, and its caller goes first.
-      await new Promise<void>(runtime.soon);
+      await new Promise<void>(runtime.afterTurn);
       this.#lookAhead.noteResponse(first);
       const ageMs = Math.min(runtime.monotonicNow() - sentAt, this.#blocking.unreadMs(runtime.monotonicNow()));
       this.#owner.receive(first, ageMs);
