@@ -10,6 +10,9 @@ const fileOf = (folder: string, release: string): string => join(folder, `progra
 
 const folders = ['docs', 'examples', 'scripts/example', 'test/client', 'test/docs', 'test/examples', 'test/testing'];
 
+/** This file is part of the package, so a release's Python programs run against the current one. */
+export const pythonFile = 'examples/python/distributed_log.py';
+
 const codeBlocksOf = (page: string): string => page.match(/^```\w*\n.*?^```\n/gms)?.join('\n') ?? '';
 
 function pathsIn(checkout: string): string[] {
@@ -18,7 +21,8 @@ function pathsIn(checkout: string): string[] {
       (path) => `${folder}/${path.replaceAll(sep, '/')}`,
     );
   const readmes = readdirSync(checkout).filter((name) => name.startsWith('README.'));
-  return [...readmes, ...folders.flatMap(below)].filter((path) => /\.(?:ts|mjs|md|html)$/.test(path)).sort();
+  const isKept = (path: string): boolean => /\.(?:ts|mjs|md|html|py)$/.test(path) && path !== pythonFile;
+  return [...readmes, ...folders.flatMap(below)].filter(isKept).sort();
 }
 
 export function collectFiles(checkout: string): Files {

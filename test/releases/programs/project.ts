@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { root } from '../../../scripts/test/testRun.ts';
+import { pythonFile } from './collect.ts';
 import { helperPackage } from './imports.ts';
 import type { Files } from './sources.ts';
 import type { Failure } from './verdict.ts';
@@ -26,6 +27,7 @@ export function writeProject(project: string, modules: string, files: Files): vo
     writeFileSync(join(project, path), text);
   }
   symlinkSync(modules, join(project, 'node_modules'));
+  cpSync(join(modules, 'distributed-log', pythonFile), join(project, pythonFile));
 }
 
 const strict = { strict: true, module: 'nodenext', types: ['node'], rootDir: '.', outDir: 'dist' };
