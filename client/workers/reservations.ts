@@ -2,8 +2,8 @@
  * Lets the writes of this process take leases for a worker, which saves a claim (R98). A write first reserves a place in the worker,
  * and ends that reservation with or without a lease.
  *
- * The worker gets that lease only after the current turn of the event loop. So the code that awaits the write runs before the handler,
- * however many promises lie in between.
+ * If a caller has made the write, the worker gets that lease only after the current turn of the event loop. So the code that awaits the write
+ * runs before the handler, however many promises lie in between. Nobody awaits the worker's own writes, so their leases need not wait.
  */
 import { formatOfShortcuts, sliceMs } from '../common/limits.ts';
 import type { Reservation, Taker } from '../streams/shortcuts.ts';
@@ -36,15 +36,24 @@ export class Reservations implements Taker {
   }
 
   reserve(): Reservation | undefined {
-    const unfinished = this.#owner.unfinished + this.#askedBeyond;
-    return this.#lookAhead.mayTake({ unfinished, held: this.#owner.held }) ? this.#reserve(1, undefined) : undefined;
+    const reservation = this.#reserveBeyond();
+    if (!reservation) return undefined;
+    const { end } = reservation;
+    return Object.assign(reservation, {
+      end: () => (reservation.lease ? this.#context.runtime.afterTurn(end) : end()),
+    });
   }
 
   /** The first lease that follows another takes over its slot. Once their chain has had its time slice, its next lease goes to a claim. */
   reserveAfter({ claim, settlement }: Held): Reservation | undefined {
     const chainBeganAt = claim.taking?.chainBeganAt ?? claim.receivedAt;
     if (this.#context.runtime.monotonicNow() >= chainBeganAt + sliceMs) return undefined;
-    return settlement.reservations.length > 0 ? this.reserve() : this.#reserve(0, chainBeganAt);
+    return settlement.reservations.length > 0 ? this.#reserveBeyond() : this.#reserve(0, chainBeganAt);
+  }
+
+  #reserveBeyond(): Reservation | undefined {
+    const unfinished = this.#owner.unfinished + this.#askedBeyond;
+    return this.#lookAhead.mayTake({ unfinished, held: this.#owner.held }) ? this.#reserve(1, undefined) : undefined;
   }
 
   /** With `chainBeganAt`, the lease may be taken out of turn. */
@@ -54,18 +63,17 @@ export class Reservations implements Taker {
     const sentAt = runtime.monotonicNow();
     const { worker = '' } = work.options;
     const noteEnd = host?.expect();
-    const handOver = (): void => {
-      const { lease, onSettled } = reservation;
-      const now = runtime.monotonicNow();
-      this.#asked--;
-      this.#askedBeyond -= beyond;
-      if (lease) this.#owner.receive(lease as Lease, now - sentAt, { chainBeganAt: chainBeganAt ?? now, onSettled });
-      noteEnd?.();
-      this.#owner.advanceSoon();
-    };
     const reservation: Reservation = {
       terms: { group: work.group, worker, ...(chainBeganAt !== undefined && { out_of_turn: true }) },
-      end: () => (reservation.lease ? runtime.afterTurn(handOver) : handOver()),
+      end: () => {
+        const { lease, onSettled } = reservation;
+        const now = runtime.monotonicNow();
+        this.#asked--;
+        this.#askedBeyond -= beyond;
+        if (lease) this.#owner.receive(lease as Lease, now - sentAt, { chainBeganAt: chainBeganAt ?? now, onSettled });
+        noteEnd?.();
+        this.#owner.advanceSoon();
+      },
     };
     this.#asked++;
     this.#askedBeyond += beyond;
