@@ -107,7 +107,7 @@ export function wordsOfSettings(settings: GroupSettingsJson): string {
 }
 
 /** The nodes add `queue` to the summary of a queue's group. */
-type Summary = GroupSummary & { readonly queue?: { readonly ready: boolean } };
+type Summary = GroupSummary & { readonly queue?: { readonly ready: boolean; readonly deleting?: boolean } };
 
 function wordsOfQueueStall({ group: queue, lag, paused }: Summary, stall: NonNullable<Summary['stalled']>): string {
   const jobs = `distributed-log jobs ${queue}`;
@@ -139,13 +139,16 @@ function wordsOfStall(summary: Summary): string[] {
 
 export function wordsOfSuspensions(all: readonly Summary[]): string[] {
   const pausedNames = new Set(all.filter(({ paused }) => paused).map(({ group }) => group));
-  return all
-    .filter(({ group, queue }) => queue?.ready === false && pausedNames.has(legacyDeadGroupName(group)))
-    .map(
-      ({ group }) =>
-        `The queue ${group} is not ready, because its group ${legacyDeadGroupName(group)} is paused. ` +
-        `Unless a restore is unfinished, resume it: distributed-log group ${legacyDeadGroupName(group)} --resume`,
+  return all.flatMap(({ group, queue }) => {
+    if (queue?.deleting)
+      return `The queue ${group} is being deleted. If that was interrupted, finish it: distributed-log jobs ${group} --delete`;
+    const second = legacyDeadGroupName(group);
+    if (queue?.ready !== false || !pausedNames.has(second)) return [];
+    return (
+      `The queue ${group} is not ready, because its group ${second} is paused. ` +
+      `Unless a restore is unfinished, resume it: distributed-log group ${second} --resume`
     );
+  });
 }
 
 /** What `status` says about the groups that the token may see. */

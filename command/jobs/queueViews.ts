@@ -29,8 +29,9 @@ export async function showCounts(name: string | undefined, context: CommandConte
   await out.say(aligned([['queue', ...jobStates], ...queues.map(rowOfQueue)]));
 }
 
-function rowOfQueue({ queue, paused, counts }: QueueJson): string[] {
-  const name = `${queue}${paused ? ' (paused)' : ''}${counts ? '' : ' (not ready)'}`;
+function rowOfQueue({ queue, paused, deleting, counts }: QueueJson): string[] {
+  const state = deleting ? ' (being deleted)' : `${paused ? ' (paused)' : ''}${counts ? '' : ' (not ready)'}`;
+  const name = queue + state;
   return [name, ...jobStates.map((state) => `${counts?.[state] ?? '-'}`)];
 }
 

@@ -74,6 +74,7 @@ const queueFields = {
     'False during a restore or a deletion, and while the leader reads the jobs that were added before the queue was declared.',
   ),
   keep_finished: keepFinished,
+  deleting: shape.optional(shape.flag('It is there, and true, while a deletion is running or has been interrupted.')),
 };
 
 export const groupQueue = shape.named(

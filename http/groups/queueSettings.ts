@@ -1,6 +1,6 @@
 /** Shows the settings of a queue. Pure. */
 import type { GroupRow } from '../../actors/database/schema/groupRows.ts';
-import type { QueueSettings } from '../../actors/database/schema/jobMetadata.ts';
+import { isBeingDeleted, type QueueSettings } from '../../actors/database/schema/jobMetadata.ts';
 import type { queue } from '../api/queues.ts';
 import type { TypeOf } from '../schema/shapes.ts';
 
@@ -11,9 +11,13 @@ export const queueFieldsOf = ({ phase, keep }: QueueSettings): QueueFields => ({
   keep_finished: { seconds: keep.keepSeconds ?? undefined, count: keep.keepStreams ?? undefined },
 });
 
+export const deletionFieldOf = (settings: QueueSettings | undefined): { readonly deleting?: true } =>
+  isBeingDeleted(settings) ? { deleting: true } : {};
+
 /** The row must be that of a queue's group. */
 export const queueSettingsOf = (row: GroupRow): TypeOf<typeof queue> => ({
   queue: row.name,
   paused: row.isPaused,
   ...queueFieldsOf(row.queue as QueueSettings),
+  ...deletionFieldOf(row.queue),
 });

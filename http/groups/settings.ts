@@ -4,7 +4,7 @@ import type { PutGroupRequest } from '../../actors/database/schema/groupRequests
 import { covers, deadLettersOf, type GroupRow } from '../../actors/database/schema/groupRows.ts';
 import { maxTextBytes, nameError } from '../../actors/database/schema/limits.ts';
 import type { GivenSettings, GroupSettings, ShownLimit } from '../api/groupSettings.ts';
-import { queueFieldsOf } from './queueSettings.ts';
+import { deletionFieldOf, queueFieldsOf } from './queueSettings.ts';
 
 export function streamsError(group: string, streams: string): string | null {
   if (streams === '') return '"streams" must be the name of a stream, or a prefix such as "orders/*"';
@@ -53,5 +53,5 @@ export const settingsOf = (row: GroupRow): GroupSettings => ({
   paused: row.isPaused,
   limit: shownLimitOf(row.limits?.limit),
   tenant_limit: shownLimitOf(row.limits?.tenantLimit),
-  queue: row.queue && queueFieldsOf(row.queue),
+  queue: row.queue && { ...queueFieldsOf(row.queue), ...deletionFieldOf(row.queue) },
 });

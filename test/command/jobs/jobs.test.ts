@@ -69,6 +69,9 @@ test('--delete says how to finish after a failure', async (user, log) => {
   );
   assert.is(code, 4, err);
   assert.match(err, /To finish: .* jobs q --delete/);
+  const listing = await user.succeeds('jobs');
+  assert.match(listing.out, /^q \(being deleted\) /m);
+  assert.match(listing.err, /The queue q is being deleted.* jobs q --delete/);
   assert.match(await printed(user, 'jobs q --delete --yes'), /^Deleted the queue q, with 1 job,/);
 });
 
