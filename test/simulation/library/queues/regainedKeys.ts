@@ -19,11 +19,15 @@ export class RegainedKeys {
   /** The log does not show what a worker has said, so the model learns from the job's metadata what the leader has made of it. */
   wrote({ steps }: LoggedWrite): void {
     const { model } = this.#world;
-    for (const { head } of steps) {
+    for (const [place, { head }] of steps.entries()) {
       if (head.kind !== 'mark' || (head.job.unique ?? head.job.formerKey) === undefined) continue;
       const job = [...model.jobs.values()].find(({ record }) => record && record === model.streams.byId.get(head.id));
-      if (job && head.job.formerKey !== undefined) this.#leased.add(job);
-      else if (job && job.keyFreedAt < Infinity) this.#regained(job);
+      if (!job) continue;
+      // The model has seen the whole write. A job that a later step ends has not lost its key yet at this one.
+      const endsLater =
+        job.outcome && steps.slice(place).some(({ head: later }) => later.kind === 'append' && later.id === head.id);
+      if (head.job.formerKey !== undefined) this.#leased.add(job);
+      else if (job.keyFreedAt < Infinity && !endsLater) this.#regained(job);
     }
   }
 
