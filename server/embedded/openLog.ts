@@ -21,7 +21,7 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
   // Jest's fake timers hold back these callbacks too, so no call would ever end.
   if ('clock' in queueMicrotask)
     throw new TypeError('openLog does not work under fake timers. Use testLog from distributed-log/testing instead');
-  const { dir, shared = false, port, keep, ...clientOptions } = options;
+  const { dir, shared = false, port, keep, retention = keep, ...clientOptions } = options;
   const member: Member = { notice: options.notice && bindContext(nodeRuntime, options.notice) };
   const node = await SharedNode.join({ dir: folderAt(dir), port, sharing: shared ? 'processes' : 'threads' }, member);
   try {
@@ -37,7 +37,7 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
     const { url } = node.access;
     const notice = options.notice && withoutRetries(options.notice, url);
     const log = connect(url, { ...clientOptions, auth, ...(notice && { notice }) });
-    if (keep) await node.keep(limitsOf(keep));
+    if (retention) await node.keep(limitsOf(retention));
     const close = log.close.bind(log);
     let leaving: Promise<void> | undefined;
     log.close = (options) => {

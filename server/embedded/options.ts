@@ -3,6 +3,12 @@ import type { Keep } from '../../actors/protocol/membership/changes.ts';
 import type { Options } from '../../client/node.ts';
 import { blockedPortWarning } from '../portAdvice.ts';
 
+/** A limit that is left out is removed. */
+interface Retention {
+  readonly days?: number | undefined;
+  readonly gb?: number | undefined;
+}
+
 export interface OpenLogOptions extends Omit<Options, 'auth' | 'fetch'> {
   /** The folder of the log. It is created if it is missing. */
   readonly dir: string;
@@ -20,10 +26,12 @@ export interface OpenLogOptions extends Omit<Options, 'auth' | 'fetch'> {
    * Sets both retention limits, as `distributed-log retention` does, so `{}` removes them. Retention deletes old messages, but no jobs,
    * timers, workflows or other kept streams. Without this option, the stored limits stay, and a new log has none.
    */
-  readonly keep?: { readonly days?: number | undefined; readonly gb?: number | undefined } | undefined;
+  readonly retention?: Retention | undefined;
+  /** Another name for `retention`. Giving both is an error. */
+  readonly keep?: Retention | undefined;
 }
 
-const names = ['dir', 'shared', 'port', 'keep', 'codec', 'bookmark', 'timeoutMs', 'bufferBytes', 'notice'];
+const names = ['dir', 'shared', 'port', 'retention', 'keep', 'codec', 'bookmark', 'timeoutMs', 'bufferBytes', 'notice'];
 /** The smallest size limit is a little above what the node accepts, and the largest values are those of the command. */
 const ranges = { days: [1, 100_000], gb: [0.27, 1_000_000] } as const;
 
@@ -34,13 +42,16 @@ const isObject = (value: unknown): value is object => typeof value === 'object' 
 export function checkOptions(options: OpenLogOptions): void {
   if (!isObject(options)) throw new TypeError("openLog takes its options as an object, such as { dir: 'data' }");
   checkNames('openLog', options, names);
-  const { dir, shared, port, keep } = options;
+  const { dir, shared, port, retention, keep } = options;
   if (typeof dir !== 'string' || dir.trim() === '')
     throw new TypeError(`dir must be the path of a folder, but it is ${shown(dir)}`);
   if (shared !== undefined && typeof shared !== 'boolean')
     throw new TypeError(`shared must be true or false, but it is ${shown(shared)}`);
   if (port !== undefined) checkPort(port);
-  if (keep !== undefined) checkKeep(keep);
+  if (retention !== undefined && keep !== undefined)
+    throw new TypeError('retention and keep are two names for the same option of openLog. Give only retention');
+  if (retention !== undefined) checkRetention('retention', retention);
+  if (keep !== undefined) checkRetention('keep', keep);
 }
 
 function checkNames(owner: string, options: object, known: readonly string[]): void {
@@ -56,19 +67,20 @@ function checkPort(port: number): void {
   if (warning !== undefined) throw new TypeError(warning);
 }
 
-function checkKeep(keep: NonNullable<OpenLogOptions['keep']>): void {
-  if (!isObject(keep) || Array.isArray(keep))
-    throw new TypeError(`keep must be an object such as { days: 30, gb: 10 }, but it is ${shown(keep)}`);
-  checkNames('keep', keep, Object.keys(ranges));
+/** `option` is the name under which the caller has given the limits. */
+function checkRetention(option: string, limits: Retention): void {
+  if (!isObject(limits) || Array.isArray(limits))
+    throw new TypeError(`${option} must be an object such as { days: 30, gb: 10 }, but it is ${shown(limits)}`);
+  checkNames(option, limits, Object.keys(ranges));
   for (const name of ['days', 'gb'] as const) {
-    const value = keep[name];
+    const value = limits[name];
     const [min, max] = ranges[name];
     if (value !== undefined && !(typeof value === 'number' && value >= min && value <= max))
-      throw new TypeError(`keep.${name} must be a number from ${min} to ${max}, but it is ${shown(value)}`);
+      throw new TypeError(`${option}.${name} must be a number from ${min} to ${max}, but it is ${shown(value)}`);
   }
 }
 
-export const limitsOf = ({ days = 0, gb = 0 }: NonNullable<OpenLogOptions['keep']>): Keep => ({
+export const limitsOf = ({ days = 0, gb = 0 }: Retention): Keep => ({
   bytes: Math.round(gb * 1e9),
   seconds: Math.round(days * 86_400),
 });

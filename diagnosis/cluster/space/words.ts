@@ -80,7 +80,7 @@ export const deletedLines = (deleted: DeletedAdvice, words = english): Line[] =>
   ...limitLines(deleted.limit, words),
 ];
 
-/** The lowest `keep.gb` that `openLog` accepts. */
+/** The lowest `retention.gb` that `openLog` accepts. */
 const minOptionGb = 0.27;
 
 /** The same advice in one line, for a program's own log. A program that uses `openLog` sets the limit with an option. */
@@ -88,7 +88,7 @@ export function warningOfDeleted({ bytes, log_bytes, limit }: DeletedAdvice, isE
   const gb = limit.bytes / 1e9;
   const largerDisk = gb < minOptionGb ? 'move the folder to a larger disk, and ' : '';
   const step = isEmbedded
-    ? `To limit the log, ${largerDisk}add this option to openLog(): keep: { gb: ${Math.max(gb, minOptionGb)} }`
+    ? `To limit the log, ${largerDisk}add this option to openLog(): retention: { gb: ${Math.max(gb, minOptionGb)} }`
     : `${english.limit(limit.bytes)}, run: distributed-log ${forPeople(limit.command)}`;
   return `${english.deleted(bytes, log_bytes)} ${step}. ${english.alsoRemoves(limit.plain_messages, limit.has_unkept_streams)}`;
 }

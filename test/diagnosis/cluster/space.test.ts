@@ -146,7 +146,7 @@ Space('a client with workers is told once that deleted data fills the disk, unti
 
 Space('a program with openLog is told its option, and sooner on a small disk', { isEmbedded: true }, async (world) => {
   await deleteMostOf(world, 6e8, 4e8);
-  assert.match((await noticesOfWorkers(world)).join(), 'add this option to openLog(): keep: { gb: 0.5 }.');
+  assert.match((await noticesOfWorkers(world)).join(), 'add this option to openLog(): retention: { gb: 0.5 }.');
 });
 
 Space('nobody is told of deleted data in a log that is small for its disk', async (world) => {

@@ -227,6 +227,11 @@ export const reasons: readonly Reason[] = [
     reason: 'It is a new example, which no program imports.',
   },
   {
+    lines: ['`openLog` takes its limits'],
+    reason:
+      'It only adds an option, which `openLog` used to refuse. The tests of `openLog` still set limits with `keep`.',
+  },
+  {
     lines: ['is now called `retention`'],
     reason:
       'Only help and hints have the new name. The tests of the command still run `keep` and `archive keep`, and check the field of the advice.',

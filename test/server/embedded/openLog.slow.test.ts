@@ -102,17 +102,19 @@ heavy(test)('another thread shares the node, and takes it over when the first cl
   }
 });
 
-test('`port` opens the API and the dashboard, and `keep` sets retention', async ({ open, parent }) => {
+test('`port` opens the API and the dashboard, and `retention` or `keep` sets the limits', async ({ open, parent }) => {
   const port = await freePort();
   const keepNow = async () => Object(await (await fetch(`http://127.0.0.1:${port}/cluster`)).json()).keep;
-  const log = await open({ port, keep: { days: 7, gb: 0.5 } });
+  const log = await open({ port, retention: { days: 7, gb: 0.5 } });
   const outside = connect(`http://127.0.0.1:${port}`);
   await outside.append('a').finally(() => outside.close());
   assert.is((await log.append('b')).id, 2);
   assert.match(await (await fetch(`http://127.0.0.1:${port}/dashboard`)).text(), '<html');
   await open();
   assert.equal(await keepNow(), { bytes: 5e8, seconds: 604_800 });
-  await open({ keep: {} });
+  await open({ keep: { days: 1 }, retention: undefined });
+  assert.equal(await keepNow(), { bytes: 0, seconds: 86_400 });
+  await open({ retention: {} });
   assert.equal(await keepNow(), { bytes: 0, seconds: 0 });
 
   assert.is((await failureOf(open({ port: await freePort() }))).code, 'FOLDER_IN_USE');
@@ -129,6 +131,8 @@ test('bad options are named, and nothing is created', async ({ dir, parent }) =>
     [{ dir, shared: 'yes' }, /shared must be true or false/],
     [{ dir, port: '8080' }, /port must be an integer .* "8080"/],
     [{ dir, port: 6000 }, /refuse port 6000/],
+    [{ dir, retention: { days: 0 } }, /retention.days must be a number from 1/],
+    [{ dir, retention: { days: 7 }, keep: { gb: 1 } }, /two names for the same option/],
     [{ dir, keep: 7 }, /keep must be an object/],
     [{ dir, keep: { day: 7 } }, /keep has no option "day"/],
     [{ dir, keep: { gb: Number.NaN } }, /keep.gb must be a number from 0.27/],
