@@ -12,6 +12,9 @@
  * - Every change passes the folder's fence, so a process that has lost the folder fails and harms nothing (fence.ts).
  * - The names that `list` returns are durable. A kill -9 may have come between a rename and the fsync of the folder. The next
  *   process would see that name and write to the file, but a write syncs only the file, so a power cut could lose all of it.
+ *
+ * Because one call writes and syncs, a successful write with a failed sync occurs only on the simulated disk, and where O_DSYNC does not
+ * work.
  */
 import {
   access,

@@ -7,6 +7,9 @@
  *   in that turn are corked and sent together, in one system call if the kernel has buffer space. `isFollowed` corks the first one too.
  * - `close` sends the queued frames and then a close frame. After `closeTimeoutMs` the socket is destroyed, whatever the peer
  *   does. Frames that arrive in the meantime are dropped.
+ *
+ * We write frames of up to 4 KiB ourselves, in one buffer. ws would write the header and the payload separately, which takes about 50 %
+ * longer. It still writes the larger frames, and reads all of them.
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';

@@ -5,7 +5,8 @@
  * - Only the connection that the link has attached is used. Frames that arrive on any other are dropped and counted.
  * - Nothing is sent before our HELLO, and until the peer's HELLO is accepted, only handshake frames get in. So every other frame
  *   can be attributed to the handshake of its connection.
- * - Any incoming bytes show that the peer is alive, because on a slow link its pings queue behind data.
+ * - Any incoming bytes show that the peer is alive, because on a slow link its pings queue behind data, even if a batch is split.
+ *   The cost is that a leader that stops in the middle of a batch is suspected only after its kernel has sent the rest.
  * - If the peer does not read and more than `maxBufferedBytes` pile up, the connection is closed.
  * - When another process connects as this peer, the current one counts as alive if it answers a ping sent after that, and as
  *   dead once more than `maxUnanswered` pings are unanswered. Earlier pings count too, so a node that returns after a power

@@ -7,6 +7,8 @@
  * - A partly received message that makes no progress for `stallMs` times out, even if the client answers pings between fragments.
  * - After `10 * stallMs` a message must also average `minBytesPerSecond`, so that it cannot hold memory forever.
  * - If this process itself was stalled, it reads what arrived in the meantime before it judges a client.
+ *
+ * A partly received message shows only in a private field of ws, whose version is therefore pinned.
  */
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';

@@ -4,6 +4,8 @@
  * - No write waits for the reader, whereas Node's own writes to a terminal block. (Files are always ready.)
  * - At most `waitingBytesMax` are queued in memory. Further lines are dropped until the queue has drained, and `onRecovered` is
  *   then called with their number.
+ *
+ * Only a terminal's private `_handle` can make it non-blocking. If Node lacks that field, a paused terminal blocks the process.
  */
 import { writeSync } from 'node:fs';
 import type { Writable } from 'node:stream';

@@ -1,6 +1,9 @@
 /**
  * The election schedule: when a node without a leader may start a pre-vote, and how long a campaign may take (R14, R15, R21).
  * Nodes start in the order of their rank, and back off after a failed round so that they do not keep disrupting each other.
+ *
+ * Each failed campaign doubles the timeout, up to 64 times its first value, because the voters' disks may be slow. Starting with a long
+ * timeout instead would delay every failover.
  */
 import { comparePositions, type NodeId, ownerOf, type Position } from '../epoch.ts';
 import type { HandoverToken, Prepare } from '../formats/frames.ts';
