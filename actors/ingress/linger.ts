@@ -12,6 +12,8 @@
  * - If more than one linger in five is wasted, lingering is suspended, for twice as long each time.
  * - With very many clients we wait for only some, so that the node can read the other requests while that batch is in flight.
  * - Lingering changes when writes are sent, never which writes are sent.
+ *
+ * A linger lasts for at most 9 ms.
  */
 
 /** Writes that were answered together. */

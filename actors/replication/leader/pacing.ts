@@ -8,6 +8,8 @@
  *   therefore replaced after one delay.
  * - A follower with readers gets everything immediately. It shows that it has them by asking for a read index.
  * - Pacing changes when frames are sent, never what is committed. To the protocol it looks like a slightly slower network.
+ *
+ * The delay is at most 5 ms, and is included in the replication latency.
  */
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { Progress } from '../../protocol/progress.ts';
