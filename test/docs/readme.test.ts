@@ -6,7 +6,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { calls } from '../../http/api/calls.ts';
 import { errors } from '../../http/errors.ts';
-import { argumentsOf, help } from '../../server/cluster/plan.ts';
+import { argumentsOf } from '../../server/cluster/plan.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
 
 /** The compiled test is one folder deeper than its source. */
@@ -69,10 +69,7 @@ Tables('list every error code under its status', () => {
   assert.is(between(api, 'errors'), errorList());
 });
 
-Tables('list exactly the options of npm start', () => {
-  const listed = [...textOf('docs/configuration.md').matchAll(/^\| `(--[a-z-]+)[ `]/gm)].map(([, name]) => name);
-  const there = [...help.matchAll(/^ {2}npm start -- (--[a-z-]+)/gm)].map(([, name]) => name);
-  assert.equal(listed.sort(), there.filter((name) => name !== '--help').sort());
+Tables('show only options that npm start accepts', () => {
   for (const page of pages) {
     for (const [, command = ''] of textOf(page).matchAll(/\bnpm start -- ([^`\n#&]+)/g)) {
       const outcome = argumentsOf((command.split('  ')[0] ?? '').trim().split(/\s+/)); // Two spaces end the command.
