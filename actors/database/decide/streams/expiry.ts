@@ -4,6 +4,9 @@
  *
  * A time to live counts on the *stream clock*, in milliseconds. Each use of such a stream logs its reading, and a new leader goes
  * on from the newest one. So it never runs faster than real time, whatever the wall clocks do.
+ *
+ * A timer, a pause or a waiting replay protects a finished stream. The leader notices that they have ended in its next sweep, which takes
+ * from 10 seconds to about 5 minutes, depending on the number of streams.
  */
 
 import { formatOfSharedLeases } from '../../../protocol/formats/logFormats.ts';

@@ -3,6 +3,8 @@
  * queue's schedules are counted apart from its other jobs (R103).
  *
  * A new leader finds the older ones only bit by bit. Until then it counts too few, so it never deletes a stream early.
+ *
+ * The count takes an entry in memory for each such stream.
  */
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { Heap } from '../../collections/heap.ts';
