@@ -1,4 +1,9 @@
-/** A claim: gets a lease on the next messages of each ready stream (grants.ts), reads them (claimReads.ts), and delivers them (R52). */
+/**
+ * A claim: gets a lease on the next messages of each ready stream (grants.ts), reads them (claimReads.ts), and delivers them (R52).
+ *
+ * A claim that is still writing notes of lost messages five seconds after its timeout returns 503 `OVERLOADED`, and the next claim goes
+ * on with the rest.
+ */
 
 import { maxLetterBytes } from '../../actors/database/decide/groups/deadLetters.ts';
 import { claimBytes, type LeasedMessage } from '../../actors/database/decide/groups/delivery.ts';
