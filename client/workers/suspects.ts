@@ -8,6 +8,8 @@
  * - A handler of one worker may wait for a job of another. So neither side waits for the other longer than `maxHoldMs`.
  * - A suspect's handler may outlast its lease. Other work then goes on, but no other suspect, which would be blamed for its crash.
  * - There can be hundreds of suspects in a row. So after a hold, the other workers get as much time as it took.
+ *
+ * So the running handlers get up to 10 seconds to finish, and the other workers go on when the suspect is done, or after 10 seconds.
  */
 import type { Runtime } from '../runtime/runtime.ts';
 import { type Signal, sleep, within } from '../runtime/waiting.ts';
