@@ -1,4 +1,9 @@
-/** Runs a node with a full configuration in the caller's own thread. */
+/**
+ * Runs a node with a full configuration in the caller's own thread.
+ *
+ * For a node without peers, `serve` allows about five minutes for reading the log, and ten seconds for the election. It gives up at once
+ * if the disk is full. For a node with peers, it does not even wait for the log to be read.
+ */
 import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
 import type { Logger } from './logging/logger.ts';

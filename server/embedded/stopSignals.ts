@@ -3,6 +3,9 @@
  *
  * A listener turns a signal's default action off. So ours goes first and removes itself, and if the application has none of its own,
  * it raises the signal again. Libraries that count the listeners to decide the same then see only theirs.
+ *
+ * If the program outlives a signal, as it does when it reloads its settings, a later crash counts as one again: two seconds after SIGHUP
+ * or SIGUSR2, and two minutes after the others.
  */
 
 /** Terminals send the first two. Process managers, `tsx watch` and `node --watch` send SIGTERM, and nodemon sends SIGUSR2. */
