@@ -3,6 +3,8 @@
  *
  * Each worker reads the unfinished instances once, slowly. If its machine cannot continue one, it appends a *probe*: a message that only
  * a worker with fitting code can acknowledge (recorder.ts). The instance is then reported like any other whose work waits.
+ *
+ * The patrol begins ten minutes after the worker's start, reads up to 20 instances a second, and stops at 100 that wait.
  */
 import { sleep } from '../runtime/waiting.ts';
 import { listings } from '../streams/listings.ts';

@@ -1,4 +1,9 @@
-/** Implements `result()`. */
+/**
+ * Implements `result()`.
+ *
+ * It reads each step of its instance, except for those of tasks that its own handle runs. While it waits for such a task, it can receive
+ * other processes' events up to 250 ms late.
+ */
 
 import { LogError } from '../common/errors.ts';
 import { lacksRight } from '../streams/calls.ts';

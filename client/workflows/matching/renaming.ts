@@ -1,6 +1,14 @@
 /**
  * Keeps the pending work of an actor in agreement with its machine. Before a step, it gets the deployed names, or the instance waits. After
  * the step, it records what the next deploy will need for that. Pure.
+ *
+ * Pending work finds its code like this:
+ *
+ * - A named action, actor or child machine goes by its name in `setup()`, or by the `id` of its invocation.
+ * - An inline function goes by its position, unless its text has moved. If items were only added or only removed, the order of their
+ *   texts decides. All functions of one factory have the same text.
+ * - A delay goes by its length or name. If that has changed, it is the changed delay with the same transition, or else the only changed
+ *   one.
  */
 import type { AnyStateNode } from 'xstate';
 import type { Actors } from '../actors.ts';
