@@ -3,6 +3,8 @@
  *
  * So a backup saves that time, and a restore puts it into the job's message as `added_at`, which the nodes prefer. A job's copies and dead
  * letters are matched with its record by their contents, so they all get the same field.
+ *
+ * A job counts as added during the restore if it is larger than 512 KiB, or if the field would make it too large for its timer.
  */
 import { createHash } from 'node:crypto';
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';

@@ -7,6 +7,8 @@
  * stream, the restore starts from the beginning. If it has streams and all groups are paused, the restore continues. If it has streams and
  * a group is running or a queue is ready, it is in use: the restore then pauses nothing and writes to no stream, but only checks that
  * nothing is missing.
+ *
+ * That check exits with 0 only if the streams equal those in the backup, and no group is behind its position in the backup.
  */
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { groupPathOf } from '../../client/raw.ts';
