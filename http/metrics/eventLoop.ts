@@ -4,6 +4,8 @@
  *
  * We keep our own histogram because `monitorEventLoopDelay` must be reset between readings, so two scrapers of the same node
  * would steal each other's samples.
+ *
+ * A pause of an idle node can look up to a second shorter than it was, in the metrics and in the node's incident history.
  */
 import { performance } from 'node:perf_hooks';
 import { msUntilPulse } from '../../actors/protocol/pulse.ts';
