@@ -8,6 +8,9 @@
  * - The history is only for diagnosis. Nothing waits for it, and an error in its file never affects the node.
  * - A wrong wall clock neither moves nor expires a record: see historyClock.ts.
  * - Everything is bounded. Events and slices are limited in number, and the file is compacted when it has grown.
+ *
+ * Each node keeps only the 1,000 worst delays and absences that it has recorded. If all nodes die at once, the outage may seem to start
+ * up to 10 seconds too early.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogFields, LogLines } from '../../actors/ports.ts';

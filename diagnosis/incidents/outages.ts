@@ -4,6 +4,9 @@
  * A fault is something wrong with a node, a disk or a link. A symptom is what clients notice: a period without a leader, or slow
  * calls. An outage consists of a fault and the symptoms that it caused. Coinciding in time is not enough, because on a busy machine
  * brief delays would chain unrelated outages together.
+ *
+ * Each wait of a client is attributed to one outage. If an outage has no waits of its own, it shows the longest wait of the outages that
+ * overlap it.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { unheard, unknown } from './causes.ts';
