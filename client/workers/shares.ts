@@ -3,13 +3,6 @@
  *
  * After two crashes, a message shares a quarter of the slots with the others like it. After three, it runs beside no other like it. So
  * a further crash raises the suspicion against fewer and fewer messages, and usually only the culprit has to run alone (suspects.ts).
- *
- * In all, the crashes of a message so far decide how it runs next:
- *
- *   1           as usual
- *   2           it shares a quarter of a worker's slots with the other such messages
- *   3           beside ordinary work, but beside no other such message in its worker
- *   4 or more   alone
  */
 import type { Lease } from '../wire.ts';
 
