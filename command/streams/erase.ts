@@ -2,6 +2,14 @@
  * `distributed-log streams --erase NAME`: deletes a stream and the copies of its data, and says when the bytes will be gone.
  *
  * A refused write would log the name again, so it deletes only what it has seen. It can be repeated at any time.
+ *
+ * It exits with 1, and names the remedy, if the data can still be read somewhere:
+ *
+ * - There is a fork of the stream or of `dead/GROUP`, which must be deleted.
+ * - Earlier jobs of the job's sequence are unfinished. They must finish, or be cancelled.
+ * - The dead letters belong to a deleted group. Then `dead/GROUP` must be deleted, or the group created again.
+ * - `dead/GROUP` has an older letter of another stream, which is open or waits for its replay. It must be discarded, or replayed and
+ *   handled.
  */
 
 import { placeOf, siblingOf } from '../../actors/database/schema/jobNames.ts';

@@ -6,6 +6,8 @@
  *
  * The records must keep their order when the agreed time is set back. So this clock stands still during a small step, and reports
  * a larger one, by which the records are then moved.
+ *
+ * A node that is down during such a step does not move its records.
  */
 import { clockToleranceMs } from '../../actors/protocol/election/agreedTime.ts';
 

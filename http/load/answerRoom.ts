@@ -10,6 +10,9 @@
  *   its whole response within `stallMs`. It loses nothing, because it can ask again.
  *
  * While a claim waits for its turn, the node renews its leases.
+ *
+ * By default, a response is large from 16 KiB, and such responses share 256 MiB. A client that takes nothing is disconnected after 30 to
+ * 60 seconds. While calls wait, that happens to a reader after two to four seconds, or if it needs more than 30 for the whole response.
  */
 import type { Socket } from 'node:net';
 import { IdleLimits } from './idleLimits.ts';

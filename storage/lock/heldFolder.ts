@@ -8,6 +8,11 @@
  *                                                       `-silence----------> stamp the anchor, and replace the writable files
  *
  * The holder looks at its folder once a second. It answers a knock, renews a lock that was deleted, and reports a move or a loss.
+ *
+ * - A free lock proves nothing on a copy of an open folder. That can also happen after a power cut, unless the folder is on a Linux disk.
+ * - If the folder is moved, the holder warns, and goes on in the new place. Except on Linux, it fails once it needs a new file.
+ * - If its files are overwritten, the holder fails or reports `DAMAGED` within seconds of its next write.
+ * - If root opens another user's folder, it gives its new files to that user, or warns that it cannot.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -4,6 +4,8 @@
  *
  * A round opens a few segments, in rotation. It also reads one frame that was written before the previous round, because a file
  * that was overwritten with an older copy has its full length, and may have newer frames again.
+ *
+ * There is a round every five seconds.
  */
 import type { Disk, DiskFile } from '../../ports.ts';
 import { decodeFrameHeader, frameHeaderBytes, type Place, samePlace } from '../../protocol/formats/record.ts';
