@@ -7,6 +7,9 @@
  *
  * A real node that is stalled causes an election, which many tests forbid. But real files also wait for much of their time. So the
  * only files beside them have a low priority, and use virtual time, so that they do not mind being stalled themselves.
+ *
+ * The longest files start first, by their saved times in times.json. To update those, run `npm test -- --save-times` and `npm test --
+ * --ci --save-times` on a quiet machine. Each run also writes every file's time to `results/tests.json`.
  */
 import { type Tier, tierOf } from './tiers.ts';
 

@@ -1,4 +1,10 @@
-/** Mistakes that the database's own assertions must find. Each appears when one module is replaced by `<file>.ts` of this folder. */
+/**
+ * Mistakes that the database's own assertions must find. Each appears when one module is replaced by `<file>.ts` of this folder.
+ *
+ * Assertions stand only where their failure can be survived: in the leader before a write is logged, if no input can trip them, and in
+ * the decoder of an image, which rejects it. Committed writes are applied again at every start, so new checks of the table go into
+ * `check()` methods, which only tests call. There are mistakes for each kind.
+ */
 export const assertionBugs = [
   {
     file: 'leasedStaysReady',

@@ -1,4 +1,10 @@
-/** What stands for a line of the changelog: a program of the last release that would notice if the change went too far, or a reason. */
+/**
+ * What stands for a line of the changelog: a program of the last release that would notice if the change went too far, or a reason.
+ *
+ * The released programs were all written before the change that they are meant to judge, so they notice it only by luck. A new rule
+ * usually has tests for what it should catch, and none for the nearest case that it should leave alone. A program stays after its line
+ * has been released.
+ */
 import type { World } from './world.ts';
 
 interface Lines {

@@ -1,6 +1,9 @@
 /**
  * Runs the programs for the lines of the changelog with the current library and nodes. The soak also runs them with those of the last
  * release, which proves that they are correct programs of it, and adds the ones that need nodes of their own.
+ *
+ * CI runs the programs at the same time on one current node, and a run without `--ci` does what the soak does. No release's command is
+ * kept, so they use the current one, unless `RELEASE_CHECKOUT` names a built checkout of the release.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

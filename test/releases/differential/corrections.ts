@@ -1,6 +1,8 @@
 /**
  * The wrong results of 0.12.0 that have been corrected. These are the only differences that the differential test accepts, and an
  * entry that no case needs fails it.
+ *
+ * If you correct a wrong result, add it here with the reason, and with `onlyInSoak` if CI sends none of its requests.
  */
 
 export interface Correction {

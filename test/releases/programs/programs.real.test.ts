@@ -5,6 +5,12 @@
  * `npm run keep -- TAG` saves a release's sources in test/releases/, so the check needs no git history. A test that uses the
  * library's internals is left out, and the other tests of its file still run. Only the soak runs the tests that are expected to
  * fail.
+ *
+ * CI checks 0.9.0 and the newest release, and the soak checks all of them.
+ *
+ * - If a released test fails, fix the library. Only if its expectation no longer holds, add it to exceptions.ts with the reason.
+ * - Released tests use the current helpers, such as those in test/support/. If you move one, map its old path in imports.ts.
+ * - regressions.md adds programs that a release once broke, and that no released test covers.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -7,9 +7,19 @@
  *   healing  No more faults strike, and all workers get the newest code. All work must finish.
  *   checks   An observer reads what was written. Then every process closes its client.
  *
- * Some seeds run the embedded world instead (embedded/run.ts), or that of long absences (absences.ts).
- *
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
+ *
+ * Besides workers, replicas and workflows, a seed may choose one of these:
+ *
+ * - A job queue (queues/queues.ts). Every response must have been true in an independent model (queues/model/model.ts).
+ * - Bursts of jobs (queues/bursts.ts). Each job of a batch must end as it would have alone.
+ * - Generated workflows (generatedWorkflows.ts). Each recorded step is compared with XState's own actors.
+ * - Limits and schedules (limits.ts). They must hold while the nodes' clocks step.
+ * - A shop (shortcuts/shop.ts). Its writes take the shortcuts `take` and `handled`.
+ * - An embedded log (embedded/run.ts). Several processes share a folder, and are killed or frozen.
+ * - Long absences (absences.ts). A client is idle for hours, or its machine sleeps.
+ *
+ * In further stories (sickNode.ts), the clients must leave a node whose disk is slow or hangs.
  */
 
 import type { LoggedWrite } from '../../../actors/database/table/committed.ts';

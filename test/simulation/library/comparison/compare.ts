@@ -1,4 +1,9 @@
-/** Runs a program with all shortcuts and with none, and tells the story of each check that fails. */
+/**
+ * Runs a program with all shortcuts and with none, and tells the story of each check that fails.
+ *
+ * The shortcuts are `take`, `handled`, claiming ahead and batches. What the two runs observe, such as async contexts, order, unique keys,
+ * rates and waits beside free workers, must be equal or within the bounds that checks.ts states.
+ */
 import { type Check, comparisons, type Finding, rules } from './checks.ts';
 import type { Observations } from './observations.ts';
 import type { Program } from './program.ts';
