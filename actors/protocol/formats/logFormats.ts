@@ -3,6 +3,12 @@
  * of an earlier release can read whatever its peers write or send. Each constant names the first format that has a feature.
  *
  * This module imports nothing. The library has its own copies in client/common/limits.ts, and a test compares them.
+ *
+ * docs/upgrading.md says what users miss in older formats and beside older nodes. Three differences are only internal:
+ *
+ * - Before format 7, a crash is recognised by the text of its error.
+ * - Nodes up to 0.11.0 send no vitals, but they still respect that an unfit node is unelectable.
+ * - If a node up to 0.10.0 founds a cluster, the founders agree on a log format only while all of them are connected.
  */
 
 /** The newest format that this release knows. */
