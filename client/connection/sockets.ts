@@ -7,6 +7,8 @@
  * - A call that times out ends alone. If nothing at all has arrived since it was sent, the socket may be dead, but it may also be busy
  *   with a large response. So it gets no further calls, and keeps those that it has.
  * - The same goes for a socket that has been silent for a long time. A power cut or a router may have ended it without a reset.
+ *
+ * An address gets HTTP for 30 seconds at first, and for at most 15 minutes. A socket counts as silent after 30 seconds.
  */
 
 import { LogError } from '../common/errors.ts';
