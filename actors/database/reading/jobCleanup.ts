@@ -3,6 +3,8 @@
  *
  * A record holds the limits that its queue had when the job finished. Rewriting millions of records would take a long time, so a queue
  * remembers when its limits were raised instead.
+ *
+ * A queue holds at most eight raises, and joins the oldest in favour of keeping.
  */
 
 import type { Lamport } from '../../protocol/epoch.ts';

@@ -1,4 +1,9 @@
-/** Finds the requests that would add to a queue that is being deleted, or bring back a part of a deleted job (R126). */
+/**
+ * Finds the requests that would add to a queue that is being deleted, or bring back a part of a deleted job (R126).
+ *
+ * The leader refuses an addition with `queueNotReady`, which earlier releases can decode. The node that answers turns that into
+ * `QUEUE_DELETING`.
+ */
 import { deletingQueueOf, isLinked } from '../../reading/jobState.ts';
 import { folderOf, queueNameOf, siblingOf } from '../../schema/jobNames.ts';
 import type { StreamRequest } from '../../schema/requests.ts';

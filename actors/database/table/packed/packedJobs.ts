@@ -3,6 +3,20 @@
  * much cheaper to change than an encoded row. Nodes may differ in which jobs they pack, because nothing that they answer depends on it.
  *
  * Invariant: `#queues` and `#byName` have the same queues, and none of those is empty.
+ *
+ * Each queue keeps its jobs in blocks of up to 1,024. A hash table finds a job by its name, and each block is sorted for listings.
+ *
+ *                 bulk operations                              reads by id, by name and in order
+ *    the log ------------------> the committed table ------------------------------------------> everything else
+ *       |                    packed jobs --promotion--> rows
+ *       +--expansion--> prefix reads, backups, live readers and the responses to writes
+ *
+ * Only the table and the log's readers know of this form, and test/imports.test.ts keeps it so. Packed jobs and rows wait in the same
+ * tenant queues, so there is one order of delivery and one count for `keepFinished`. The simulations compare every node with a second
+ * table, which packs nothing (test/simulation/slots/expansion.ts).
+ *
+ * An image (R79) holds the blocks as they are. A checkpoint (R49) holds rows, so a node that starts from one has the older jobs as rows.
+ * A copy (R51) promotes its job too.
  */
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { prefixOf, queueNameOf } from '../../schema/jobNames.ts';
