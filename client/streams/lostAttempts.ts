@@ -4,8 +4,6 @@
  * A node checks the key before the conditions, so the lost attempt has not been committed. But it may still be on its way, and a
  * refusal does not use up the key (R45). That matters if the condition can become true again: a stream can be deleted, and a timer can
  * be set. In that case we commit a fence, which is an empty write with the same key. Nodes then refuse the lost attempt.
- *
- * The fence restarts the time for which the stream is kept. A caller's own key must stay usable, so it gets no fence.
  */
 import { type LogError, withOutcome } from '../common/errors.ts';
 import type { Append } from '../types.ts';

@@ -3,9 +3,6 @@
  * it now, the write goes ahead, and the group delivers the messages as usual.
  *
  * Each becomes exactly one operation, so its Lamport time follows from the request. That is how a repeat finds its leases.
- *
- * A request to take a lease has its Lamport time whether it is granted or not. If the stream has changed by the time of a repeat, the
- * node releases the lease instead of returning it.
  */
 
 import { isActive, queueOf } from '../../reading/jobState.ts';
