@@ -93,7 +93,9 @@ Scenarios('each variant of the application records its figures', () =>
     'application-steady',
     'versus-release',
     'release-times',
+    'ordered-adds',
     'ordinary',
+    'cold-and-warm',
   ]),
 );
 

@@ -48,11 +48,11 @@ export interface BenchOptions {
   readonly gb?: number;
   /** Overrides the duration of `application-steady` and `memory-cap`. */
   readonly minutes?: number;
-  /** Overrides the smaller number of jobs in the `jobs-…` scenarios, and the number in `ordinary`, `workflows` and `queue`. */
+  /** Overrides the smaller number of jobs in the `jobs-…` scenarios, and the number in `ordinary`, `cold-and-warm`, `workflows` and `queue`. */
   readonly jobs?: number;
   /** The exact numbers of jobs in the `jobs-…` scenarios, in ascending order. It overrides `jobs` there. */
   readonly sizes?: readonly number[];
-  /** Selects the small sizes of the aged log, `bad-days`, `ordinary`, `queue` and the `jobs-…` scenarios. */
+  /** Selects the small sizes of the aged log, `bad-days`, `ordinary`, `cold-and-warm`, `queue` and the `jobs-…` scenarios. */
   readonly isQuick?: boolean;
   readonly dir: string;
   readonly out: string;
@@ -104,6 +104,7 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --minutes N     duration of application-steady (default: 10) and memory-cap (20); with --quick, 0.1
   --jobs N        makes the jobs-… scenarios run with N jobs and with ten times N (default: 2,000 to 100,000, or 200 with --quick);
                   also the jobs that each side of ordinary and workflows runs after a start (default: 250, or 100 with --quick),
+                  the jobs in each row of cold-and-warm (150, or 50 with --quick),
                   and the finished jobs with which queue begins (100,000, or 1,000 with --quick)
   --sizes a,b     makes the jobs-… scenarios run with exactly these numbers of jobs
   --dir FOLDER    where the nodes store their data, and so which disk is measured (default: the same as --out)

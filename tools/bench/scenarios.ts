@@ -14,6 +14,7 @@ import { keyed } from './keyed.ts';
 import { learner } from './learner.ts';
 import { longScenarios } from './longScenarios.ts';
 import { million } from './million.ts';
+import { coldAndWarm } from './ordinary/coldAndWarm.ts';
 import { ordinary } from './ordinary/contests.ts';
 import { embedded } from './ordinary/embedded.ts';
 import { firstViews, page } from './page.ts';
@@ -22,6 +23,7 @@ import { inRegions } from './regions.ts';
 import { releaseTimes } from './release/times.ts';
 import { besideIdleQueues } from './shop/idleQueues.ts';
 import { memoryCap } from './shop/memoryCap.ts';
+import { orderedAdds } from './shop/orderedAdds.ts';
 import { steady } from './shop/steady.ts';
 import type { Scenario } from './stage.ts';
 import { strangers } from './strangers.ts';
@@ -40,7 +42,9 @@ export const scenarios: readonly (Comparison | Scenario)[] = [
   ...[failover, million],
   ...presets.filter(({ isLong }) => isLong),
   steady,
+  orderedAdds,
   ordinary,
+  coldAndWarm,
   embedded,
   memoryCap,
   besideIdleQueues,

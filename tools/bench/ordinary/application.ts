@@ -1,4 +1,4 @@
-/** The process that adds jobs, runs them and awaits their results. Every library but pg-boss has its default settings. */
+/** The process that adds jobs, runs them and awaits their results. Every library but those of pg-boss and RabbitMQ has its default settings. */
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -79,6 +79,35 @@ async function onBoss(): Promise<Add> {
   };
 }
 
+/** The worker acknowledges a job once its result is confirmed, and the caller gets that result from a second queue. */
+async function onRabbit(): Promise<Add> {
+  const { connectTo } = await import('../peers/rabbitmq.ts');
+  const { publish, quorumQueue } = await import('../shop/rabbitShop.ts');
+  const leader = servers.at(-1)!;
+  const publisher = await (await connectTo(leader)).createConfirmChannel();
+  const consumer = await (await connectTo(leader)).createChannel();
+  await consumer.prefetch(100);
+  const consume = async <Value>(queue: string, handle: (value: Value) => unknown): Promise<void> => {
+    await publisher.assertQueue(queue, quorumQueue);
+    await consumer.consume(queue, async (message) => {
+      if (message === null) throw new Error(`RabbitMQ cancelled the consumer of ${queue}`);
+      await handle(JSON.parse(message.content.toString()));
+      consumer.ack(message);
+    });
+  };
+  const results = new EventEmitter();
+  await consume<{ id: string; result: string }>('results', ({ id, result }) => results.emit(id, result));
+  await consume<{ id: string; mail: Mail }>('mails', async ({ id, mail }) =>
+    publish(publisher, 'results', { id, result: await send(mail) }),
+  );
+  return async (mail) => {
+    const id = randomUUID();
+    const arrived = new Promise((resolve) => results.once(id, resolve));
+    await publish(publisher, 'mails', { id, mail });
+    return { result: () => arrived };
+  };
+}
+
 const bundle = (name: string) => import(`${pathToFileURL(servers[0].more!.checkout!)}/dist/library/${name}.mjs`);
 let bundledLog: Log<string> | undefined;
 
@@ -107,6 +136,7 @@ const roles = {
     onOurLog(await (await import('../../../server/index.ts')).openLog({ dir: servers[0].more!.dir! })),
   'bundled openLog': onBundle,
   [`bundled openLog ${comparedRelease}`]: onBundle,
+  rabbitmq: onRabbit,
   bullmq: onBull,
   'pg-boss': onBoss,
 };

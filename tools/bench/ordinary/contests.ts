@@ -69,34 +69,59 @@ export interface Cost extends Timing {
   readonly cpuMs: number;
 }
 
-/** Returns what a job costs each side in a new application. */
-export async function costsOn(executable: string, { wanted }: Bench, clusters: readonly Cluster[]): Promise<Cost[]> {
-  const { jobs = wanted.isQuick ? 100 : 250 } = wanted;
-  const sides: { readonly application: Application<Request, Timing[]>; readonly pids: number[] }[] = [];
+/** One side's application. `pids` are its own and those of its servers. */
+export interface Runner {
+  readonly application: Application<Request, Timing[]>;
+  readonly pids: readonly number[];
+}
+
+/** Starts a new application for each side, calls `use` when all are ready, and ends them afterwards. */
+export async function withRunners<Result>(
+  executable: string,
+  clusters: readonly Cluster[],
+  use: (runners: readonly Runner[]) => Promise<Result>,
+): Promise<Result> {
+  const runners: Runner[] = [];
   try {
     for (const cluster of clusters) {
       const application = await startApplication(cluster, executable);
-      sides.push({ application, pids: [application, ...cluster.running.processes()].map(({ pid }) => pid) });
+      runners.push({ application, pids: [application, ...cluster.running.processes()].map(({ pid }) => pid) });
     }
-    await Promise.all(sides.map(({ application }) => application.ask({ count: 0 })));
-    settleDisk();
-    await pause(settleMs);
-    const turns = await inTurns(sides, Math.ceil(jobs / perSecond), async ({ application, pids }) => {
-      const before = familyCpuMs(pids);
-      const timings = await application.ask({ count: perSecond, perSecond });
-      return { timings, cpuMs: familyCpuMs(pids) - before };
-    });
-    return turns.map((own) => {
-      const timings = own.flatMap((turn) => turn.timings);
-      return {
-        cpuMs: own.reduce((sum, turn) => sum + turn.cpuMs, 0) / timings.length,
-        addMs: median(timings.map(({ addMs }) => addMs)),
-        resultMs: median(timings.map(({ resultMs }) => resultMs)),
-      };
-    });
+    await Promise.all(runners.map(({ application }) => application.ask({ count: 0 })));
+    return await use(runners);
   } finally {
-    for (const { application } of sides) await application.end();
+    for (const { application } of runners) await application.end();
   }
+}
+
+interface Turn {
+  readonly timings: readonly Timing[];
+  readonly cpuMs: number;
+}
+
+/** Runs this many jobs on each side at the ordinary rate, and returns each side's turns. */
+export async function pacedTurns(runners: readonly Runner[], jobs: number): Promise<Turn[][]> {
+  settleDisk();
+  await pause(settleMs);
+  return inTurns(runners, Math.ceil(jobs / perSecond), async ({ application, pids }) => {
+    const before = familyCpuMs(pids);
+    const timings = await application.ask({ count: perSecond, perSecond });
+    return { timings, cpuMs: familyCpuMs(pids) - before };
+  });
+}
+
+/** Returns what a job costs each side in a new application. */
+export async function costsOn(executable: string, { wanted }: Bench, clusters: readonly Cluster[]): Promise<Cost[]> {
+  const { jobs = wanted.isQuick ? 100 : 250 } = wanted;
+  const turns = await withRunners(executable, clusters, (runners) => pacedTurns(runners, jobs));
+  return turns.map((own) => {
+    const timings = own.flatMap((turn) => turn.timings);
+    return {
+      cpuMs: own.reduce((sum, turn) => sum + turn.cpuMs, 0) / timings.length,
+      addMs: median(timings.map(({ addMs }) => addMs)),
+      resultMs: median(timings.map(({ resultMs }) => resultMs)),
+    };
+  });
 }
 
 /**

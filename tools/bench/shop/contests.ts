@@ -65,11 +65,14 @@ async function turnsOf({ wanted }: Bench, clusters: readonly Cluster[], measure:
   }
 }
 
+/** What each unit of a row counts. */
+const nouns = { 'orders/s': 'order', 'jobs/s': 'job', 'calls/s': 'call', ms: 'order' } as const;
+
 /** Also saves the CPU time for each order, in a row whose id ends in `cpu`. */
 export function contest(
   id: string,
   words: string,
-  unit: 'orders/s' | 'jobs/s' | 'ms',
+  unit: keyof typeof nouns,
   measure: Measure,
   warmOrders = 0,
 ): Contest {
@@ -79,7 +82,7 @@ export function contest(
     const results = await turnsOf(bench, clusters, measure, warmOrders);
     const samples = results.map((own) => own.map(({ figure }) => figure));
     recordWithRatios(bench, row, clusters, samples);
-    const noun = unit === 'jobs/s' ? 'job' : 'order';
+    const noun = nouns[unit];
     const cpuRow = {
       id: `${row.id} cpu`,
       scenario,

@@ -86,6 +86,10 @@ const aims: readonly Contest[] = [
   judging(working, [ours.name, 'bullmq'], { least: 1.3 }),
   judging(working, [ours.name, rabbitmq.name], { least: 1 }),
   judging(['queue place 64'], [ours.name, rabbitmq.name], { least: 1.3 }),
+  judging(['queue place all'], [ours.name, comparedRelease], { least: 1.8 }),
+  ...[rabbitmq.name, 'bullmq', 'pg-boss'].map((rival) =>
+    judging(['queue place all'], [ours.name, rival], { least: 1 }),
+  ),
 ];
 
 export const queueComparison: Comparison = {

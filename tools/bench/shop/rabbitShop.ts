@@ -10,11 +10,11 @@ import type { ConfirmChannel } from 'amqplib';
 import { connectTo } from '../peers/rabbitmq.ts';
 import { Counter, type OpenShop, type Order } from './shop.ts';
 
-const quorumQueue = { durable: true, arguments: { 'x-queue-type': 'quorum', 'x-quorum-initial-group-size': 3 } };
+export const quorumQueue = { durable: true, arguments: { 'x-queue-type': 'quorum', 'x-quorum-initial-group-size': 3 } };
 const prefetchOf = (concurrency: number): number => Math.max(100, 2 * concurrency);
 
 /** Resolves when the message is confirmed. */
-const publish = (channel: ConfirmChannel, queue: string, value: object | null): Promise<void> =>
+export const publish = (channel: ConfirmChannel, queue: string, value: object | null): Promise<void> =>
   new Promise((resolve, reject) => {
     const confirmed = (error: unknown): void => (error ? reject(error) : resolve());
     channel.sendToQueue(queue, Buffer.from(JSON.stringify(value)), { persistent: true }, confirmed);
