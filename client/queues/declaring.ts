@@ -18,9 +18,6 @@ const maxRemembered = 1_000;
 /** For each client and queue, the time from which a producer declares it again. */
 const nextTimes = /* @__PURE__ */ new WeakMap<Nodes, Map<string, number>>();
 
-/** The declaration that each client's producers have begun last. Its response tells a new client the log format. It never rejects. */
-export const lastDeclarations = /* @__PURE__ */ new WeakMap<Nodes, Promise<unknown>>();
-
 export const declareQueue = (
   context: QueueContext,
   options: CallOptions,

@@ -1,10 +1,12 @@
 /** What the full client adds to a queue's calls. They work without it too, as they do in browsers. */
 import { defaultKeep } from '../../actors/database/schema/jobNames.ts';
+import { isWorker } from '../runtime/cloudflare.ts';
 import type { CallOptions } from '../types.ts';
-import { add, sendOpen } from './adding/addBatches.ts';
+import { type Adder, directAdder } from './adding/adding.ts';
+import { outboxAdder } from './adding/submit.ts';
 import { checkWithBullNames } from './bullNames.ts';
 import type { QueueContext, WorkerContext } from './context.ts';
-import { declareQueue, lastDeclarations } from './declaring.ts';
+import { declareQueue } from './declaring.ts';
 import { rethrowFor } from './failures.ts';
 import type { QueueOptions } from './types.ts';
 import { waitAmongWorkers } from './waits.ts';
@@ -20,16 +22,12 @@ function extend(context: QueueContext, { schema, keepFinished = {} }: QueueOptio
 
 /** Declares a producer's queue, for all calls of its client. Resolves with false if it is too early to check the cleanup. */
 function declare(context: WorkerContext, options: CallOptions): Promise<boolean> {
-  const { nodes, runtime } = context.source();
-  return runtime.detached(() => {
-    const declaring = declareQueue(context, options).then((queue) => checkCleanup(context, queue, options));
-    lastDeclarations.set(
-      nodes,
-      declaring.catch(() => {}),
-    );
-    return declaring;
-  });
+  const { runtime } = context.source();
+  return runtime.detached(() => declareQueue(context, options).then((queue) => checkCleanup(context, queue, options)));
 }
 
-export const queueExtras = { check: checkWithBullNames, extend, declare, add, sendOpen, checkSchedule };
+/** A request of a Cloudflare Worker must not wait for the call of another. */
+const adder: Adder = isWorker ? directAdder : outboxAdder;
+
+export const queueExtras = { check: checkWithBullNames, extend, declare, adder, checkSchedule };
 export type QueueExtras = typeof queueExtras;

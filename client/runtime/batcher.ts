@@ -11,9 +11,9 @@ import type { Runtime } from './runtime.ts';
 import { soon } from './soon.ts';
 
 /** The most jobs that nodes take in one batch. */
-const maxMembers = 1_000;
+export const maxBatchMembers = 1_000;
 /** A batch of this length fits into a record on a socket, beside its headers. A call that is larger than this is alone in its batch. */
-const maxLength = 38_000;
+export const maxBatchLength = 38_000;
 /** A turn can be long if handlers compute. The calls that have waited this long leave with the next one. */
 const maxOpenMs = 5;
 /** After a whole batch was refused, for example by a proxy that knows only the other routes, the calls go alone for this long. */
@@ -53,7 +53,7 @@ export class Batcher<M extends Member> {
   add(member: M): void {
     const now = this.#runtime.monotonicNow();
     const { length } = member.json;
-    if (this.#open && (this.#open.members.length === maxMembers || this.#open.length + length > maxLength))
+    if (this.#open && (this.#open.members.length === maxBatchMembers || this.#open.length + length > maxBatchLength))
       this.close();
     const batch = this.#open ?? this.#openFor(member, now);
     batch.members.push(member);

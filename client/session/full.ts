@@ -4,6 +4,7 @@ import type { Reach } from '../connection/nodes.ts';
 import { serverTransport, type Transport } from '../connection/request.ts';
 import { newUnreached } from '../connection/unreachedNodes.ts';
 import { type WorkerListener, workerListenerKey } from '../copies.ts';
+import { flushJobs } from '../queues/adding/submit.ts';
 import { queueExtras } from '../queues/extras.ts';
 import { listSchedules } from '../queues/schedules.ts';
 import { workOnQueue } from '../queues/working/worker.ts';
@@ -75,6 +76,7 @@ export function connectIn(
       listSchedules,
       queueExtras,
       noteTaken,
+      flushJobs,
       drain: drainWorkers,
       idle: untilIdle,
       consume,

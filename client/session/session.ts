@@ -9,7 +9,8 @@ import { Stream, type StreamParts } from '../messages/appendFrom.ts';
 import { checkedMessage, Received } from '../messages/message.ts';
 import { Reader, type Source } from '../messages/reader.ts';
 import { type Busy, Writer } from '../messages/writer.ts';
-import { appendInOrder } from '../queues/adding/adding.ts';
+import { directAdder } from '../queues/adding/adding.ts';
+import type { flushJobs } from '../queues/adding/submit.ts';
 import type { QueueExtras } from '../queues/extras.ts';
 import { queueOf } from '../queues/queue.ts';
 import type { listSchedules } from '../queues/schedules.ts';
@@ -77,6 +78,7 @@ export interface Platform extends Reach {
       readonly warnOfSchedules: typeof warnOfSchedules;
       readonly queueExtras: QueueExtras;
       readonly noteTaken: typeof noteTaken;
+      readonly flushJobs: typeof flushJobs;
     };
 }
 
@@ -121,7 +123,8 @@ class ClientSession<T> implements Session<T> {
     return position as Position;
   }
   async appendBatch(values: readonly T[], options: AppendOptions = {}): Promise<Position[]> {
-    const { codec } = this.#source();
+    const { codec, full } = this.#source();
+    full?.flushJobs(this.#parts);
     return this.#writer().append(values.map((value) => codec.encode(value)), options); // biome-ignore format: one line
   }
   async appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally> {
@@ -199,7 +202,7 @@ class ClientSession<T> implements Session<T> {
   }
   async appendAll(appends: readonly Append[], options: AppendOptions = {}): Promise<string[]> {
     const source = this.#source();
-    const offsets = await appendInOrder(source, appends, options);
+    const offsets = await (source.full?.queueExtras.adder ?? directAdder).appendAll(source, appends, options);
     if (appends.some(({ timers }) => timers)) await source.full?.warnOfSchedules(source, appends, options);
     return offsets;
   }

@@ -23,13 +23,18 @@ export function orderKeysOf(appends: readonly Append[]): string[] {
   return keys;
 }
 
-/** Runs `write` after the client's earlier writes that share a sequence or a replaced key with these appends. `close()` waits for it from now on. */
+/**
+ * For a client without an outbox. Calls `send` after the earlier writes that share a sequence or a replaced key with these appends, and
+ * after an asynchronous schema has accepted them.
+ */
 export function inOrder<R>(
   source: StreamSource,
   appends: readonly Append[],
   options: AppendOptions,
-  write: () => Promise<R>,
+  send: () => Promise<R>,
+  checking?: Promise<unknown>,
 ): Promise<R> {
+  const write = (): Promise<R> => checking?.then(send) ?? send();
   const keys = orderKeysOf(appends);
   if (keys.length === 0) return write();
   const turns = ofClient.get(source.nodes) ?? newOrder();

@@ -1,4 +1,5 @@
 /** Switches the library's shortcuts off by replacing a few of its methods, and counts on the wire how often each was used. */
+import { Batch } from '../../../../client/queues/adding/routes.ts';
 import { Batcher } from '../../../../client/runtime/batcher.ts';
 import { LookAhead } from '../../../../client/workers/lookAhead.ts';
 import { Reservations } from '../../../../client/workers/reservations.ts';
@@ -27,6 +28,8 @@ export function switchShortcutsOff(): Undo[] {
     }),
     // A worker that has seen no run claims only for its free slots.
     replace(LookAhead.prototype, { noteRun: () => {} }),
+    // No two calls of `add` share a write.
+    replace(Batch.prototype, { accepts: () => false }),
     // A batch with one member is sent as a single call.
     replace(Batcher.prototype, {
       add(member) {

@@ -1,0 +1,300 @@
+/**
+ * A client's outbox. It decides when the calls that add jobs are sent, and submit.ts says what they are (R125, R127, R130).
+ *
+ *   submitted --> blocked, by earlier calls of its sequence or by its schema --> in line --> in flight
+ *
+ * - If nothing is in flight, the line is sent at the end of the tick, so a lone call waits for nothing. Otherwise it is sent once the
+ *   event loop has read all that has arrived, because each request of a web server has a tick of its own.
+ * - Only a window of the calls is in flight. The others stay in line, where an abort or a timeout leaves them `not_done`.
+ * - A call that leaves takes along those that wait only for it.
+ */
+import { shortestTryMs } from '../../common/limits.ts';
+import type { SessionPosition } from '../../connection/sessionPosition.ts';
+import type { Busy } from '../../messages/writer.ts';
+import { Deadline } from '../../runtime/deadline.ts';
+import type { StreamSource } from '../../streams/calls.ts';
+import { maxStreamsInWrite } from './adding.ts';
+import { AddMany } from './addMany.ts';
+import { PendingCall, type Submission } from './pendingCall.ts';
+import { type Sender, SharedWrite } from './sharedWrite.ts';
+
+/** What a job and a request cost the nodes besides their text, in characters. */
+const jobWeight = 512;
+const requestWeight = 4_096;
+/** The most weight in flight. That is 4 MiB of large jobs, about 7,000 small ones, or about 900 requests. */
+const fullWindow = 4 * 1024 * 1024;
+/** Until a response has said the log format, one joint append fills the window. The other jobs may then take a cheaper route. */
+const firstWindow = maxStreamsInWrite * jobWeight;
+
+/** The share of the window that this many jobs or appends take, if they have `length` characters in all. */
+export const weightOf = (count: number, length: number): number => count * jobWeight + length;
+
+export class Outbox implements Busy, Sender {
+  readonly addMany: AddMany;
+  readonly #client: Pick<StreamSource, 'nodes' | 'runtime' | 'timeoutMs' | 'busy'>;
+  #first: PendingCall | undefined;
+  #last: PendingCall | undefined;
+  /** How many calls have entered the line, and how many have left it. */
+  #entered = 0;
+  #left = 0;
+  /** For each session, the value of `#entered` after its latest call. */
+  readonly #places = new WeakMap<SessionPosition, number>();
+  readonly #blocked = new Set<PendingCall>();
+  readonly #newestOfKey = new Map<string, PendingCall>();
+  #stretch = 0;
+  /** The calls that are blocked, in line or in flight. */
+  #size = 0;
+  #weightInFlight = 0;
+  #hasSucceeded = false;
+  /** The client's timeout, counted from the latest write that has succeeded while calls were waiting. */
+  #sinceProgress: Deadline | undefined;
+  #isScheduled = false;
+  #isSending = false;
+  /** No waiting call times out before this wall time. */
+  #expiresAt = Infinity;
+  #timer: { readonly at: number; readonly cancel: () => void } | undefined;
+  #onIdle: (() => void)[] = [];
+  #abandonment: { readonly reason: unknown } | undefined;
+
+  constructor({ nodes, runtime, timeoutMs, busy }: StreamSource) {
+    this.#client = { nodes, runtime, timeoutMs, busy };
+    this.addMany = new AddMany(nodes);
+  }
+
+  /** Whether a node has responded, so that a format of 0 means an old cluster. */
+  get hasMetCluster(): boolean {
+    return this.#hasSucceeded || this.#client.nodes.format > 0;
+  }
+
+  /** `close()` waits for the call from now on. One that cannot share a request has nothing to wait for, and leaves at once if it can. */
+  submit<R>(submission: Submission<R>): Promise<R> {
+    return new Promise((resolve, reject) => {
+      const call = new PendingCall(submission, resolve, reject);
+      const { orderKeys, checking, shareable } = submission;
+      if (this.#size++ === 0) this.#client.busy.add(this);
+      call.stretch = shareable ? this.#stretch : this.#stretch++;
+      for (const key of orderKeys) this.#follow(call, key);
+      if (checking) this.#awaitCheck(call, checking);
+      if (call.blockers > 0) this.#blocked.add(call);
+      else this.#enter(call);
+      this.#noteTimeout(call.timeoutMs);
+      if (shareable) this.#schedule();
+      else this.#send();
+    });
+  }
+
+  /** Sends the session's calls now, as far as the window allows. Returns whether none of them is left in line. */
+  flush(session: SessionPosition): boolean {
+    if (!this.#first) return true;
+    const place = this.#places.get(session) ?? 0;
+    if (place > this.#left) this.#send();
+    return place <= this.#left;
+  }
+
+  get idle(): Promise<void> {
+    return new Promise((resolve) => (this.#size === 0 ? resolve() : this.#onIdle.push(resolve)));
+  }
+
+  /** `close()` ends the requests in flight by itself. */
+  abandon(reason: unknown): void {
+    this.#abandonment = { reason };
+    for (const call of this.#waitingCalls()) call.abort(reason);
+    this.#send();
+  }
+
+  /** A call without a timeout of its own does not run out of time while the calls before it succeed (R130). */
+  deadlineFor({ deadline, submission }: PendingCall): Deadline {
+    const renewed = submission.options.timeoutMs === undefined ? this.#sinceProgress : undefined;
+    return renewed && renewed.leftMs > deadline.leftMs ? renewed : deadline;
+  }
+
+  async sendAlone(call: PendingCall): Promise<void> {
+    if (this.#abandonment) call.abort(this.#abandonment.reason);
+    // A call without weight may have made no request.
+    if ((await call.sendAlone(this.deadlineFor(call))) && call.submission.weight > 0) this.noteSuccess();
+  }
+
+  noteSuccess(): void {
+    this.#hasSucceeded = true;
+    if (this.#size > 1) this.#sinceProgress = new Deadline(this.#client);
+  }
+
+  // ---------------------------------------------------------------------------------------------------------- order
+
+  #follow(call: PendingCall, key: string): void {
+    const earlier = this.#newestOfKey.get(key);
+    this.#newestOfKey.set(key, call);
+    if (!earlier || earlier === call || earlier.followers?.at(-1) === call) return;
+    earlier.followers ??= [];
+    earlier.followers.push(call);
+    call.blockers++;
+  }
+
+  #awaitCheck(call: PendingCall, checking: Promise<unknown>): void {
+    call.blockers++;
+    call.isChecking = true;
+    void checking
+      .catch((error) => call.reject(error))
+      .then(() => {
+        const { source, options, shareable } = call.submission;
+        call.isChecking = false;
+        // The timeout of `addAll` applies to each of its writes, and not to its checks.
+        if (!shareable) call.deadline = new Deadline(source, options.timeoutMs);
+        this.#noteTimeout(call.deadline.leftMs);
+        this.#unblock(call);
+        this.#schedule();
+      });
+  }
+
+  /** A call that has ended early still passes through the line, so that its followers wait for the calls before it. */
+  #unblock(call: PendingCall): void {
+    if (--call.blockers === 0 && this.#blocked.delete(call)) this.#enter(call);
+  }
+
+  #enter(call: PendingCall): void {
+    if (this.#last) this.#last.next = call;
+    else this.#first = call;
+    this.#last = call;
+    this.#places.set(call.submission.source.memory, ++this.#entered);
+  }
+
+  #leave(call: PendingCall): void {
+    this.#first = call.next;
+    if (!call.next) this.#last = undefined;
+    call.next = undefined;
+    this.#left++;
+  }
+
+  #release(call: PendingCall): void {
+    for (const key of call.submission.orderKeys) if (this.#newestOfKey.get(key) === call) this.#newestOfKey.delete(key);
+    if (call.followers) for (const follower of call.followers) this.#unblock(follower);
+    if (--this.#size > 0) return;
+    this.#sinceProgress = undefined;
+    this.#client.busy.delete(this);
+    for (const resolve of this.#onIdle.splice(0)) resolve();
+  }
+
+  // -------------------------------------------------------------------------------------------------------- sending
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    if (this.#weightInFlight === 0) this.#client.runtime.soon(this.#sendAsScheduled);
+    else this.#client.runtime.afterTurn(this.#sendAsScheduled);
+  }
+
+  readonly #sendAsScheduled = (): void => {
+    this.#isScheduled = false;
+    this.#send();
+  };
+
+  #send(): void {
+    if (this.#isSending) return;
+    this.#isSending = true;
+    const window = this.hasMetCluster ? fullWindow : firstWindow;
+    // Filling each gap at once would make the batches ever smaller.
+    if (this.#weightInFlight <= window / 2) this.#fill(window);
+    this.#isSending = false;
+    this.#setTimer();
+  }
+
+  #fill(window: number): void {
+    const open = new Map<string, SharedWrite>();
+    const sendOpen = (): void => {
+      for (const write of open.values()) this.#launch(write);
+      open.clear();
+    };
+    for (let call = this.#first; call && this.#weightInFlight < window; call = this.#first) {
+      this.#leave(call);
+      const { shareable, source, options, weight } = call.submission;
+      if (!this.#hasTime(call)) this.#release(call);
+      else if (shareable) {
+        // A bookmark may be made up, and must not make the calls of other sessions fail.
+        const key = `${shareable.queue} ${options.timeoutMs} ${source.memory.sharingKey}`;
+        open.set(key, this.#join(call, open.get(key)));
+      } else {
+        sendOpen();
+        const total = weight && weight + requestWeight;
+        this.#weightInFlight += total;
+        void this.sendAlone(call).then(() => this.#land([call], total));
+      }
+    }
+    sendOpen();
+  }
+
+  /** Puts the call and its followers into the open write, or into a new one, and returns that. */
+  #join(first: PendingCall, open: SharedWrite | undefined): SharedWrite {
+    let write = open;
+    if (!write?.accepts(first)) {
+      if (write) this.#launch(write);
+      write = new SharedWrite(this, this.addMany.cluster);
+      this.#weightInFlight += requestWeight;
+    }
+    for (let call: PendingCall | undefined = first; call; call = this.#takeFollower(call, write)) {
+      write.add(call);
+      this.#weightInFlight += call.submission.weight;
+    }
+    return write;
+  }
+
+  #takeFollower({ followers }: PendingCall, write: SharedWrite): PendingCall | undefined {
+    const follower = followers?.find((call) => call.blockers === 1 && this.#hasTime(call) && write.accepts(call));
+    if (follower) this.#blocked.delete(follower);
+    return follower;
+  }
+
+  #launch(write: SharedWrite): void {
+    const { calls } = write;
+    const weight = calls.reduce((sum, { submission }) => sum + submission.weight, requestWeight);
+    void write.send().then(() => this.#land(calls, weight));
+  }
+
+  #land(calls: readonly PendingCall[], weight: number): void {
+    this.#weightInFlight -= weight;
+    for (const call of calls) this.#release(call);
+    if (!this.#first) return this.#setTimer();
+    // The last request does not leave the line to the end of the turn, so nothing hangs if a test has faked `setImmediate`.
+    if (this.#weightInFlight === 0) this.#isScheduled = false;
+    this.#schedule();
+  }
+
+  // ------------------------------------------------------------------------------------------------------- timeouts
+
+  /** Ends a call that has used up nearly all of its time. An attempt would only make its outcome unknown. */
+  #hasTime(call: PendingCall): boolean {
+    const minMs = Math.min(shortestTryMs, call.timeoutMs / 10);
+    if (call.state === 'waiting' && !call.isChecking && this.deadlineFor(call).leftMs < minMs) call.expire();
+    return call.state === 'waiting';
+  }
+
+  #noteTimeout(ms: number): void {
+    this.#expiresAt = Math.min(this.#expiresAt, this.#client.runtime.now() + ms);
+  }
+
+  /** One timer serves all calls that wait. */
+  #setTimer(): void {
+    const { runtime } = this.#client;
+    if (this.#abandonment || (!this.#first && this.#blocked.size === 0)) this.#expiresAt = Infinity;
+    const at = this.#expiresAt;
+    if (at === (this.#timer?.at ?? Infinity)) return;
+    this.#timer?.cancel();
+    const ms = Math.min(Math.max(at - runtime.now(), 0), 2 ** 31 - 1);
+    this.#timer =
+      at === Infinity ? undefined : { at, cancel: runtime.detached(() => runtime.setTimer(ms, () => this.#expire())) };
+  }
+
+  #expire(): void {
+    this.#timer = undefined;
+    this.#expiresAt = Infinity;
+    // Looking at a million calls takes a while, so a longer line is looked at less often.
+    const pauseMs = Math.ceil(this.#size / 1_000);
+    for (const call of this.#waitingCalls())
+      if (this.#hasTime(call) && !call.isChecking) this.#noteTimeout(Math.max(this.deadlineFor(call).leftMs, pauseMs));
+    this.#setTimer();
+  }
+
+  *#waitingCalls(): Iterable<PendingCall> {
+    for (let call = this.#first; call; call = call.next) yield call;
+    yield* this.#blocked;
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * How a job gets in (R125). `add` and `addAll` fix their jobs as they are at the call, and submit them to the client's outbox. That sends
+ * them in order, and holds back what the nodes should not get yet (outbox.ts). One function chooses each request's route (routes.ts):
+ *
+ *   one job                                        an append, which can take the lease for a worker of the same handle (R98)
+ *   plain jobs, if the cluster has the route       `add-many`
+ *   other jobs, or an `addAll` of one append       a joint append
+ *   jobs that `add-many` has left out              appends, which find the reason
+ *   calls whose joint append has been refused      an append each
+ *
+ * A prepared job is a part of its caller's write. Browsers and Cloudflare Workers have no outbox, and append directly (adding.ts).
+ */
+import type { Nodes } from '../../connection/nodes.ts';
+import type { StreamSource } from '../../streams/calls.ts';
+import type { Append, AppendOptions, CallOptions } from '../../types.ts';
+import type { PreparedJob } from '../types.ts';
+import {
+  type AddCall,
+  type Adder,
+  addBatch,
+  addOne,
+  appendPrepared,
+  batchesOf,
+  distinctOf,
+  freeze,
+  inRounds,
+  maxStreamsInWrite,
+  partly,
+} from './adding.ts';
+import { orderKeysOf } from './order.ts';
+import { Outbox, weightOf } from './outbox.ts';
+import { bytesOf, type OutgoingJob, outgoingJob } from './outgoingJob.ts';
+import { chooseRoute, lengthOf, nextPart } from './routes.ts';
+
+const outboxes = /* @__PURE__ */ new WeakMap<Nodes, Outbox>();
+const noKeys: readonly string[] = [];
+
+function outboxOf(source: StreamSource): Outbox {
+  let outbox = outboxes.get(source.nodes);
+  if (!outbox) {
+    outbox = new Outbox(source);
+    outboxes.set(source.nodes, outbox);
+  }
+  return outbox;
+}
+
+function add({ context, source, options, checking, duplicates }: AddCall, job: OutgoingJob): Promise<boolean> {
+  const { append, item, length } = job;
+  const isPlain = item !== undefined;
+  return outboxOf(source).submit({
+    source,
+    options: fixed(options),
+    checking,
+    orderKeys: isPlain ? noKeys : orderKeysOf([append]),
+    weight: weightOf(1, length),
+    shareable: { queue: context.layout.name, job, duplicates },
+    write: (bounds) =>
+      isPlain && context.ownJobs
+        ? context.ownJobs.add(source, append, bounds)
+        : addOne(source, append, bounds, duplicates),
+  });
+}
+
+/** The caller may use the same object for its next call. */
+const fixed = <Options extends CallOptions>(options: Options): Options => ({
+  ...options,
+  signal: options.signal,
+  timeoutMs: options.timeoutMs,
+});
+
+/** The list keeps its place in its sequences throughout. Each of its writes gets in line anew, so a long list holds nobody up. */
+function addAll(call: AddCall, jobs: readonly OutgoingJob[]): Promise<boolean[]> {
+  const { source, checking } = call;
+  const options = fixed(call.options);
+  const orderKeys = orderKeysOf(jobs.flatMap(({ append, item }) => (item ? [] : append)));
+  const write = (): Promise<boolean[]> => new List({ ...call, options }).add(jobs);
+  if (orderKeys.length === 0 && !checking) return write();
+  return outboxOf(source).submit({ source, options, checking, orderKeys, weight: 0, write });
+}
+
+/** The writes of one `addAll`. */
+class List {
+  readonly #call: AddCall;
+  readonly #outbox: Outbox;
+  readonly #added = new Set<PreparedJob>();
+
+  constructor(call: AddCall) {
+    this.#call = call;
+    this.#outbox = outboxOf(call.source);
+  }
+
+  /** Resolves with whether each job is new. */
+  async add(all: readonly OutgoingJob[]): Promise<boolean[]> {
+    const jobs = distinctOf(all);
+    const arePlain = jobs.every(({ item }) => item);
+    const isAtomic = jobs.length <= maxStreamsInWrite && splitIntoAppends(jobs).length <= 1;
+    try {
+      for (let done = 0; done < jobs.length; ) {
+        const route = chooseRoute({ count: jobs.length - done, arePlain, isAtomic }, this.#outbox.addMany.cluster);
+        // The response to a new client's first write may show it a cheaper route for the rest.
+        const end = arePlain && !this.#outbox.hasMetCluster ? done + maxStreamsInWrite : jobs.length;
+        const part = route === 'add-many' ? nextPart(jobs, done) : jobs.slice(done, end);
+        await (route === 'add-many' ? this.#addMany(part) : this.#append(part)).catch(this.#call.context.rethrow);
+        done += part.length;
+      }
+    } catch (error) {
+      throw isAtomic && this.#added.size === 0 ? error : partly(error, this.#added.size, all.length);
+    }
+    return all.map(({ append }) => this.#added.has(append));
+  }
+
+  async #addMany(jobs: readonly OutgoingJob[]): Promise<void> {
+    const { source, options, context } = this.#call;
+    const verdicts = await this.#submit(weightOf(jobs.length, lengthOf(jobs)), () =>
+      this.#outbox.addMany.send(source, context.layout.name, jobs, options),
+    );
+    const rest: OutgoingJob[] = [];
+    for (const [place, job] of jobs.entries()) {
+      const verdict = verdicts?.[place];
+      if (verdict === 'added') this.#added.add(job.append);
+      else if (verdict !== 'known') rest.push(job);
+    }
+    if (rest.length > 0) await this.#append(rest);
+  }
+
+  #append(jobs: readonly OutgoingJob[]): Promise<void> {
+    const { source, options, duplicates } = this.#call;
+    const lengths = new Map(jobs.map(({ append, length }) => [append, length]));
+    return inRounds(splitIntoAppends(jobs), (batch) => {
+      const length = batch.reduce((sum, append) => sum + (lengths.get(append) as number), 0);
+      const write = (): Promise<void> => addBatch(source, batch, this.#added, options, duplicates);
+      return this.#submit(weightOf(batch.length, length), write);
+    });
+  }
+
+  /** The write has the whole timeout, however long it has waited. */
+  #submit<R>(weight: number, write: () => Promise<R>): Promise<R> {
+    const { source, options } = this.#call;
+    return this.#outbox.submit({ source, options, orderKeys: noKeys, weight, write });
+  }
+}
+
+function splitIntoAppends(jobs: readonly OutgoingJob[]): PreparedJob[][] {
+  const appends = jobs.map(({ append }) => append);
+  return batchesOf(appends, bytesOf);
+}
+
+/** Sends the jobs that the session has added, so that its next write does not overtake them. Returns false if some must still wait. */
+export const flushJobs = ({ nodes, memory }: Pick<StreamSource, 'nodes' | 'memory'>): boolean =>
+  outboxes.get(nodes)?.flush(memory) ?? true;
+
+/** A session's `appendAll` waits behind the jobs that the session has in line, and behind the earlier ones of its sequences (R127). */
+function appendAll(source: StreamSource, appends: readonly Append[], options: AppendOptions): Promise<string[]> {
+  const orderKeys = orderKeysOf(appends);
+  const frozen = freeze(appends);
+  if (flushJobs(source) && orderKeys.length === 0) return appendPrepared(source, frozen, options);
+  const length = frozen.flatMap(({ encoded }) => encoded.items).reduce((sum, item) => sum + item.length, 0);
+  const { key } = options;
+  return outboxOf(source).submit({
+    source,
+    options: { ...fixed(options), ...(key !== undefined && { key }) },
+    orderKeys,
+    weight: weightOf(Math.max(appends.length, 1), length),
+    write: (bounds) => appendPrepared(source, frozen, { ...bounds, ...(key !== undefined && { key }) }),
+  });
+}
+
+export const outboxAdder: Adder<OutgoingJob> = { prepare: outgoingJob, add, addAll, appendAll };
