@@ -6,7 +6,7 @@ import { connect, type Log } from '../../../client/node.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { numbers } from '../workers/workers.ts';
-import { countsOf, queueTests, type Request, refusal, valuesOf, withRequests } from './queues.ts';
+import { countsOf, namesIn, queueTests, type Request, refusal, valuesOf, withRequests } from './queues.ts';
 
 const Batches = suite("a queue's batches");
 const test = queueTests(Batches);
@@ -47,10 +47,10 @@ test('the adds of all sessions are one request, which stores what single adds wo
     assert.equal(await valuesOf(kit, 'jobs/q/a%2Fb'), [{ value: { n: 1 }, headers: { trace: 't' } }]);
   }));
 
-test("a new client's first burst waits for the queue's declaration, and is one request", (kit) =>
+test("a new client's first write tells it the log format, and the rest of its burst is one request", (kit) =>
   withRequests(kit, async (log, requests) => {
     await Promise.all(numbers(200).map((n) => log.queue('q').add(n)));
-    assert.equal(routesOf(requests), ['q', 'add-many']);
+    assert.equal(routesOf(requests), ['q', 'append', 'add-many']);
   }));
 
 test('an invalid job fails as it would alone, and its neighbours are added', (kit) =>
@@ -72,6 +72,91 @@ test('a job that goes another way does not overtake the batch before it', async 
   queue.work(({ value }) => void seen.push(value), { concurrency: 1 });
   await kit.advance(0);
   assert.equal(seen, ['first', 1, 2, 3, 4, large]);
+});
+
+test("a session's other writes do not overtake its jobs", (kit) =>
+  withRequests(kit, async (log, requests) => {
+    const queue = await queueOf(log, requests);
+    const writes = [() => log.appendAll([{ stream: 's', values: [1] }]), () => log.append('text'), () => queue.pause()];
+    for (const write of writes) await Promise.all([queue.add(1), queue.add(2), write()]);
+    assert.equal(routesOf(requests), ['add-many', 'append', 'add-many', 'messages', 'add-many', 'pause']);
+  }));
+
+test('300 concurrent adds to one sequence take a few writes, and keep their order', (kit) =>
+  withRequests(kit, async (log, requests) => {
+    const queue = await queueOf(log, requests);
+    await Promise.all(numbers(300).map((n) => queue.add(n, { sequence: 's' })));
+    assert.equal(routesOf(requests), Array(6).fill('append'));
+    const copies = (await valuesOf(kit, 'jobs/q/sequences/s')) as { value: number }[];
+    assert.equal(
+      copies.map(({ value }) => value),
+      numbers(300),
+    );
+  }));
+
+test('a delayed job keeps the time that it had at its call', async (kit) => {
+  const queue = await queueOf(kit);
+  const at = new Date('2100-01-01');
+  const adding = queue.add(1, { id: 'a', at });
+  at.setFullYear(2200);
+  await adding;
+  assert.equal(await valuesOf(kit, 'jobs/q/a'), [{ value: 1, at: '2100-01-01T00:00:00.000Z' }]);
+});
+
+test('addAll is one append if it fits, and otherwise sends 1,000 jobs in each request', (kit) =>
+  withRequests(kit, async (log, requests) => {
+    const queue = await queueOf(log, requests);
+    await queue.addAll(numbers(100));
+    await queue.addAll(numbers(2_000));
+    assert.equal(routesOf(requests), ['append', 'add-many', 'add-many']);
+  }));
+
+test('if the nodes refuse one job of a long list, the error tells of the others', async (kit) => {
+  const queue = await queueOf(kit);
+  const error = await failureOf(queue.addAll(numbers(500), (n) => ({ priority: n === 250 ? 99 : 3 })));
+  assert.equal([error.code, error.outcome], ['PARAMETER_INVALID', 'unknown']);
+  assert.match(error.message, 'at least 499 of the 500 jobs have been added');
+  assert.not.match(error.hint ?? '', 'Nothing was changed');
+  assert.equal(await countsOf(queue), { waiting: 500 });
+});
+
+test("a flood of adds waits in the client, before the session's appends but not before its workers", async (kit) => {
+  let open = (): void => {};
+  const gate = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  let heldJobs = 0;
+  const holding: typeof fetch = async (address, init) => {
+    if (`${address}`.includes('/add-many')) {
+      heldJobs += JSON.parse(`${init?.body}`).jobs.length;
+      await gate;
+    }
+    return fetch(address, init);
+  };
+  const log = connect(kit.url, { fetch: holding });
+  try {
+    const queue = await queueOf(log);
+    const work = await log.queue<number, number>('other').add(21);
+    const flood = Promise.all(numbers(9_000).map((n) => queue.add(n)));
+    const stop = new AbortController();
+    const unsent = [{ signal: stop.signal }, { timeoutMs: 50 }].map((options) => failureOf(queue.add(0, options)));
+    const appending = log.stream('s').append([1]);
+    log.queue<number, number>('other').work(({ value }) => 2 * value);
+    assert.is(await work.result(), 42);
+    stop.abort();
+    assert.equal(
+      (await Promise.all(unsent)).map(({ code, outcome }) => `${code} ${outcome}`),
+      ['ABORTED not_done', 'TIMEOUT not_done'],
+    );
+    assert.ok(heldJobs > 0 && heldJobs < 8_000, `${heldJobs} jobs are in flight`);
+    assert.equal(await namesIn(kit, 's'), []);
+    open();
+    await Promise.all([flood, appending]);
+    assert.equal(await countsOf(queue), { waiting: 9_001 });
+  } finally {
+    open();
+    await log.close();
+  }
 });
 
 test('an abort takes a job out of an open batch, and leaves its outcome unknown in one that was sent', (kit) => {
@@ -125,13 +210,13 @@ test('the results of a claim are one request, and a cancelled job among them kee
     assert.is(await jobs[4]?.result(), numbers(5)[4]);
   }));
 
-test('behind a proxy that refuses the routes of batches, jobs go alone', (kit) =>
+test('behind a proxy that refuses the routes of batches, jobs go as joint appends', (kit) =>
   withRequests(
     kit,
     async (log, requests) => {
       const queue = await queueOf(log, requests);
       for (const _ of numbers(2)) await Promise.all([queue.add(1), queue.add(2)]);
-      assert.equal(routesOf(requests), ['add-many', 'append', 'append', 'append', 'append']);
+      assert.equal(routesOf(requests), ['add-many', 'append', 'append']);
       queue.work(() => {});
       await untilTrue('all are done', async () => (await queue.counts()).done === 5);
     },
