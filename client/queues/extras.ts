@@ -2,7 +2,7 @@
 import { defaultKeep } from '../../actors/database/schema/jobNames.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
 import type { CallOptions } from '../types.ts';
-import { type Adder, directAdder } from './adding/adding.ts';
+import { type Adder, directAdder } from './adding/adder.ts';
 import { outboxAdder } from './adding/submit.ts';
 import { checkWithBullNames } from './bullNames.ts';
 import type { QueueContext, WorkerContext } from './context.ts';

@@ -9,7 +9,7 @@ import { Stream, type StreamParts } from '../messages/appendFrom.ts';
 import { checkedMessage, Received } from '../messages/message.ts';
 import { Reader, type Source } from '../messages/reader.ts';
 import { type Busy, Writer } from '../messages/writer.ts';
-import { directAdder } from '../queues/adding/adding.ts';
+import { directAdder } from '../queues/adding/adder.ts';
 import type { flushJobs } from '../queues/adding/submit.ts';
 import type { QueueExtras } from '../queues/extras.ts';
 import { queueOf } from '../queues/queue.ts';

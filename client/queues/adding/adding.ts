@@ -2,9 +2,7 @@
 
 import { hintForSeveral, LogError } from '../../common/errors.ts';
 import { maxJoinedBytes } from '../../common/limits.ts';
-import { byteLength } from '../../messages/write.ts';
 import { isWorker } from '../../runtime/cloudflare.ts';
-import { withOneDeadline } from '../../runtime/deadline.ts';
 import {
   appendAll,
   type Duplicates,
@@ -15,67 +13,11 @@ import {
 } from '../../streams/calls.ts';
 import { appendIfNew, flatten, isConditional } from '../../streams/conditional.ts';
 import type { Append, AppendOptions, CallOptions } from '../../types.ts';
-import { checkedCopy } from '../checks.ts';
-import type { QueueContext } from '../context.ts';
-import type { Layout } from '../layout.ts';
-import type { JobOptions, PreparedJob } from '../types.ts';
-import { jobAppend } from './appends.ts';
-import { inOrder, newOrder, orderKeysOf } from './order.ts';
+import type { PreparedJob } from '../types.ts';
+import { newOrder, orderKeysOf } from './order.ts';
 
 export const maxStreamsInWrite = 100;
 const maxWritesInFlight = 8;
-
-/** What a call of `add` or `addAll` has besides its jobs. */
-export interface AddCall {
-  readonly context: QueueContext;
-  readonly source: StreamSource;
-  readonly options: CallOptions;
-  /** The result of an asynchronous schema. The call takes its place in the order without waiting for it. */
-  readonly checking: Promise<unknown> | undefined;
-  /** Gets the jobs that are left out because of their unique keys. */
-  readonly duplicates: Duplicates;
-}
-
-export type NamedJob = Pick<PreparedJob, 'id' | 'stream'>;
-
-/** The way in which a client's jobs reach the nodes. `add` and `addAll` resolve with whether each job is new. */
-export interface Adder<Job extends NamedJob = NamedJob> {
-  /** Fixes a job, whose value has been checked, as it is now. */
-  prepare(layout: Layout, value: unknown, options: JobOptions, newId: () => string): Job;
-  add(call: AddCall, job: Job): Promise<boolean>;
-  addAll(call: AddCall, jobs: readonly Job[]): Promise<boolean[]>;
-  /** Implements a session's `appendAll`, whose appends can be prepared jobs. */
-  appendAll(source: StreamSource, appends: readonly Append[], options: AppendOptions): Promise<string[]>;
-}
-
-/** Each call makes its own requests. A browser's bundle has no space for an outbox, and the requests of a Cloudflare Worker cannot share one. */
-export const directAdder: Adder<PreparedJob> = {
-  prepare: (layout, value, options, newId) => jobAppend(layout, checkedCopy(value), options, newId),
-
-  add({ source, options, checking, duplicates }, job) {
-    const bounds = withOneDeadline(source, options);
-    return inOrder(source, [job], bounds, () => addOne(source, job, bounds, duplicates), checking);
-  },
-
-  async addAll({ context, source, options, checking, duplicates }, jobs) {
-    const batches = batchesOf(distinctOf(jobs), (job) => byteLength(JSON.stringify(job)));
-    const added = new Set<PreparedJob>();
-    const write = (): Promise<void> =>
-      inRounds(batches, (batch) => addBatch(source, batch, added, options, duplicates).catch(context.rethrow)).catch(
-        (error) => {
-          throw batches.length > 1 || added.size > 0 ? partly(error, added.size, jobs.length) : error;
-        },
-      );
-    await inOrder(source, jobs, options, write, checking);
-    return jobs.map((job) => added.has(job));
-  },
-
-  appendAll(source, appends, options) {
-    const frozen = freeze(appends);
-    const bounds = withOneDeadline(source, options);
-    return inOrder(source, appends, options, () => appendPrepared(source, frozen, { ...options, ...bounds }));
-  },
-};
 
 /** Resolves with whether the job is new. */
 export async function addOne(
@@ -104,7 +46,7 @@ export const freeze = (appends: readonly Append[]): (Append & { readonly encoded
   appends.map((append) => ({ ...append, encoded: encodeAppend(append) }));
 
 /** Of two jobs with the same id, the first counts. */
-export function distinctOf<Job extends NamedJob>(jobs: readonly Job[]): Job[] {
+export function distinctOf<Job extends Pick<Append, 'stream'>>(jobs: readonly Job[]): Job[] {
   const taken = new Set<string>();
   return jobs.filter(({ stream }) => taken.size < taken.add(stream).size);
 }

@@ -8,15 +8,14 @@
  *   jobs that `add-many` has left out              appends, which find the reason
  *   calls whose joint append has been refused      an append each
  *
- * A prepared job is a part of its caller's write. Browsers and Cloudflare Workers have no outbox, and append directly (adding.ts).
+ * A prepared job is a part of its caller's write. Browsers and Cloudflare Workers have no outbox, and append directly (adder.ts).
  */
 import type { Nodes } from '../../connection/nodes.ts';
 import type { StreamSource } from '../../streams/calls.ts';
 import type { Append, AppendOptions, CallOptions } from '../../types.ts';
 import type { PreparedJob } from '../types.ts';
+import type { AddCall, Adder } from './adder.ts';
 import {
-  type AddCall,
-  type Adder,
   addBatch,
   addOne,
   appendPrepared,

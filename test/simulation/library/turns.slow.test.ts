@@ -66,7 +66,7 @@ Turns('adds that run out of time behind others of their sequence say so', () =>
         const queue = log.queue('q');
         const add = (n: number) =>
           queue.add(n, { sequence: 's', timeoutMs: 1_000 }).catch((error) => errors.push(error.message));
-        await Promise.all(numbers(50).map(add));
+        await Promise.all(numbers(2_000).map(add));
         isOver = true;
       },
       { latencyMs: 30 },
