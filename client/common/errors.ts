@@ -65,7 +65,7 @@ export const withOutcome = (error: LogError, outcome: Outcome | undefined): LogE
   new LogError(error.code, error.message, { ...error, cause: error.cause, outcome });
 
 /** The hint of one write's error, for a call whose other writes or attempts may have changed something. */
-export const hintForSeveral = ({ hint = '' }: LogError): string => hint.replace('Nothing was changed. ', '');
+export const hintForSeveral = (hint = ''): string => hint.replace('Nothing was changed. ', '');
 
 /** A response that claims success but is not what a node would send. It counts as a failure of that address. */
 export class InvalidAnswer extends Error {

@@ -1,6 +1,6 @@
 /** Words the errors of a queue's calls in terms of jobs. Their codes and fields stay. Pure. */
 import { inWordsOfJobs, wordingOf } from '../../actors/database/schema/jobWording.ts';
-import { LogError } from '../common/errors.ts';
+import { hintForSeveral, LogError } from '../common/errors.ts';
 
 const deadHint = 'Its status has the errors of its tries. Once the cause is mended, retry the job.';
 
@@ -21,10 +21,13 @@ export function asJobError<Thrown>(queue: string, error: Thrown): Thrown | LogEr
   const message =
     problem && !error.message.startsWith(problem) ? problem : inWordsOfJobs(withoutAppends(error.message));
   if (message === error.message && (error.hint ?? '').startsWith(hint ?? '')) return error;
+  const advice = error.code === 'PARAMETER_INVALID' ? 'Nothing was changed. Correct that, and repeat the call.' : hint;
+  // An earlier step or attempt of the call may have changed something.
+  const mayHaveChanged = advice !== undefined && error.outcome === 'unknown';
   return new LogError(error.code, message, {
     ...error,
     cause: error.cause,
-    hint: error.code === 'PARAMETER_INVALID' ? 'Nothing was changed. Correct that, and repeat the call.' : hint,
+    hint: mayHaveChanged ? hintForSeveral(advice) : advice,
   });
 }
 

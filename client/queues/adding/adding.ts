@@ -2,7 +2,6 @@
 
 import { hintForSeveral, LogError } from '../../common/errors.ts';
 import { maxJoinedBytes } from '../../common/limits.ts';
-import { isWorker } from '../../runtime/cloudflare.ts';
 import {
   appendAll,
   type Duplicates,
@@ -14,7 +13,6 @@ import {
 import { appendIfNew, flatten, isConditional } from '../../streams/conditional.ts';
 import type { Append, AppendOptions, CallOptions } from '../../types.ts';
 import type { PreparedJob } from '../types.ts';
-import { newOrder, orderKeysOf } from './order.ts';
 
 export const maxStreamsInWrite = 100;
 const maxWritesInFlight = 8;
@@ -51,15 +49,15 @@ export function distinctOf<Job extends Pick<Append, 'stream'>>(jobs: readonly Jo
   return jobs.filter(({ stream }) => taken.size < taken.add(stream).size);
 }
 
-/** Writes a few batches at a time, unless their order matters. */
-export async function inRounds(
-  batches: readonly PreparedJob[][],
-  write: (batch: PreparedJob[]) => Promise<void>,
+/** Writes a few jobs or batches at a time, unless their order matters. */
+export async function inRounds<Part extends PreparedJob | PreparedJob[]>(
+  parts: readonly Part[],
+  write: (part: Part) => Promise<void>,
 ): Promise<void> {
-  const width = batches.flat().some(({ also, unique }) => also ?? unique) ? 1 : maxWritesInFlight;
-  for (let i = 0; i < batches.length; i += width)
+  const width = (parts.flat() as PreparedJob[]).some(({ also, unique }) => also ?? unique) ? 1 : maxWritesInFlight;
+  for (let i = 0; i < parts.length; i += width)
     // Nothing is still being written when the caller learns of a failure.
-    for (const result of await Promise.allSettled(batches.slice(i, i + width).map(write)))
+    for (const result of await Promise.allSettled(parts.slice(i, i + width).map(write)))
       if (result.status === 'rejected') throw result.reason;
 }
 
@@ -82,6 +80,9 @@ export function batchesOf(jobs: readonly PreparedJob[], bytesOf: (job: PreparedJ
   return batches;
 }
 
+/** Calls `write` for each job, in an order that keeps that of their sequences and keys. It stops at a failure. */
+export type WriteEach = (jobs: readonly PreparedJob[], write: (job: PreparedJob) => Promise<void>) => Promise<void>;
+
 /** A refusal names only one job that is known, and there may be many. So then each job goes by itself. */
 export async function addBatch(
   source: StreamSource,
@@ -89,27 +90,16 @@ export async function addBatch(
   added: Set<PreparedJob>,
   options: CallOptions,
   duplicates: Duplicates,
+  writeEach: WriteEach = inRounds,
 ): Promise<void> {
   try {
     await appendAll(source, flatten(batch, new Set()), options, duplicates);
     for (const job of batch) if (!duplicates[job.stream]) added.add(job);
   } catch (error) {
     if (!isOvertaken(error as LogError)) throw error;
-    const order = newOrder();
-    let failure: unknown;
-    const add = async (job: PreparedJob): Promise<void> => {
-      try {
-        if (!failure && (await addOne(source, job, options, duplicates))) added.add(job);
-      } catch (error) {
-        failure ??= error;
-      }
-    };
-    if (isWorker || batch.some(({ unique }) => unique)) for (const job of batch) await add(job);
-    else
-      await Promise.all(
-        batch.map((job) => order.run(source, orderKeysOf([job]), { timeoutMs: Infinity }, () => add(job))),
-      );
-    if (failure) throw failure;
+    await writeEach(batch, async (job) => {
+      if (await addOne(source, job, options, duplicates)) added.add(job);
+    });
   }
 }
 
@@ -120,6 +110,6 @@ export function partly(error: unknown, added: number, all: number): unknown {
     ...error,
     cause: error.cause,
     outcome: 'unknown',
-    hint: `${hintForSeveral(error)} Repeating the call is safe if the jobs have ids.`.trim(),
+    hint: `${hintForSeveral(error.hint)} Repeating the call is safe if the jobs have ids.`.trim(),
   });
 }

@@ -25,8 +25,9 @@ import {
   inRounds,
   maxStreamsInWrite,
   partly,
+  type WriteEach,
 } from './adding.ts';
-import { orderKeysOf } from './order.ts';
+import { newOrder, orderKeysOf } from './order.ts';
 import { Outbox, weightOf } from './outbox.ts';
 import { bytesOf, type OutgoingJob, outgoingJob } from './outgoingJob.ts';
 import { chooseRoute, lengthOf, nextPart } from './routes.ts';
@@ -124,10 +125,11 @@ class List {
 
   #append(jobs: readonly OutgoingJob[]): Promise<void> {
     const { source, options, duplicates } = this.#call;
+    const writeEach = concurrently(source);
     const lengths = new Map(jobs.map(({ append, length }) => [append, length]));
     return inRounds(splitIntoAppends(jobs), (batch) => {
       const length = batch.reduce((sum, append) => sum + (lengths.get(append) as number), 0);
-      const write = (): Promise<void> => addBatch(source, batch, this.#added, options, duplicates);
+      const write = (): Promise<void> => addBatch(source, batch, this.#added, options, duplicates, writeEach);
       return this.#submit(weightOf(batch.length, length), write);
     });
   }
@@ -138,6 +140,26 @@ class List {
     return this.#outbox.submit({ source, options, orderKeys: noKeys, weight, write });
   }
 }
+
+/** Only the jobs of one sequence wait for each other, unless there are unique keys. */
+const concurrently =
+  (source: StreamSource): WriteEach =>
+  async (jobs, write) => {
+    if (jobs.some(({ unique }) => unique)) return inRounds(jobs, write);
+    const order = newOrder();
+    let failure: unknown;
+    const writeUnlessFailed = async (job: PreparedJob): Promise<void> => {
+      try {
+        if (!failure) await write(job);
+      } catch (error) {
+        failure ??= error;
+      }
+    };
+    await Promise.all(
+      jobs.map((job) => order.run(source, orderKeysOf([job]), { timeoutMs: Infinity }, () => writeUnlessFailed(job))),
+    );
+    if (failure) throw failure;
+  };
 
 function splitIntoAppends(jobs: readonly OutgoingJob[]): PreparedJob[][] {
   const appends = jobs.map(({ append }) => append);

@@ -9,6 +9,26 @@ import { gate, ownerToken, upTo } from './world.ts';
 
 export const jobs: readonly Program[] = [
   {
+    lines: ['A flood of `add` calls', 'Concurrent adds to one sequence', 'A failed `addAll` could say'],
+    name: 'concurrent adds and a long list each add their new jobs, and a sequence keeps its order',
+    async run({ log }) {
+      const queue = log.queue<number, void>('many');
+      const withId = (n: number) => ({ id: `${n}` });
+      await Promise.all(upTo(120).map((n) => queue.add(n, withId(n))));
+      const listed = await queue.addAll(upTo(300), withId);
+      assert.equal(
+        listed.map(({ isNew }) => isNew),
+        upTo(300).map((n) => n >= 120),
+      );
+      const ordered = log.queue<number, void>('ordered');
+      await Promise.all(upTo(10).map((n) => ordered.add(n, { sequence: 's' })));
+      const seen: number[] = [];
+      ordered.work(({ value }) => void seen.push(value));
+      await untilTrue('the last job', () => seen.length === 10);
+      assert.equal(seen, upTo(10));
+    },
+  },
+  {
     lines: ['could start before the code after', 'stayed in one process', 'could wait inside a busy worker'],
     name: 'jobs that add jobs each run once, with one worker or with two',
     async run({ log }) {
