@@ -87,6 +87,25 @@ export const modificationChecks = 100;
 /** A send whose key has been used looks for its event among this many of the newest. */
 export const repeatWindow = 10_000;
 
+// ----------------------------------------------------------------------------------------------------------- queues
+
+/** Nodes take this many streams in one append. A job with a sequence has two. */
+export const maxStreamsInWrite = 100;
+/** The appends that one `addAll` makes at a time. */
+export const maxWritesInFlight = 8;
+/** The largest value of a timer, and the longest unique key, that nodes accept. */
+export const maxTimerBytes = 4_096;
+export const maxUniqueBytes = 255;
+/**
+ * A `result()` that follows its `add` within this time continues that call: it waits for the job's first outcome, at any node that has
+ * seen the add. Any other must ask the leader, because a node that is behind may show an outcome which a replay has undone.
+ */
+export const continuesAddMs = 100;
+/** After a failure, a producer declares its queue again this much later. The cluster may have been upgraded by then. */
+export const redeclareAfterMs = 10_000;
+/** A client remembers this many declarations. Applications can make up any number of names, but a cluster has fewer queues. */
+export const maxDeclaredQueues = 1_000;
+
 // ---------------------------------------------------------------------------------------------------------- workers
 
 /**

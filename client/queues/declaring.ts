@@ -1,6 +1,6 @@
 /** Declares a queue, which tells the nodes that its streams hold jobs. */
 
-import { firstTryMs } from '../common/limits.ts';
+import { firstTryMs, maxDeclaredQueues, redeclareAfterMs } from '../common/limits.ts';
 import type { Nodes } from '../connection/nodes.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';
 import { askLines } from '../streams/lines.ts';
@@ -9,11 +9,6 @@ import type { CallOptions } from '../types.ts';
 import type { QueueBody } from '../wire.ts';
 import type { QueueContext, QueueSettings, WorkerContext } from './context.ts';
 import { askQueue } from './requests.ts';
-
-/** After a failure, a producer tries again this much later. The cluster may have been upgraded by then. */
-const repeatAfterMs = 10_000;
-/** Applications can make up any number of names, but a cluster has far fewer queues than this. */
-const maxRemembered = 1_000;
 
 /** For each client and queue, the time from which a producer declares it again. */
 const nextTimes = /* @__PURE__ */ new WeakMap<Nodes, Map<string, number>>();
@@ -53,8 +48,8 @@ export function whileDeclaring<R>(
   const times = nextTimes.get(nodes) ?? new Map<string, number>();
   const now = runtime.monotonicNow();
   if (now < (times.get(name) ?? now)) return write();
-  if (times.size === maxRemembered) times.clear();
-  nextTimes.set(nodes, times.set(name, now + repeatAfterMs));
+  if (times.size === maxDeclaredQueues) times.clear();
+  nextTimes.set(nodes, times.set(name, now + redeclareAfterMs));
   const bounds = withOneDeadline(source, {
     signal: options.signal,
     timeoutMs: Math.min(options.timeoutMs ?? timeoutMs, firstTryMs),

@@ -20,15 +20,13 @@ export function asJobError<Thrown>(queue: string, error: Thrown): Thrown | LogEr
   const { problem, hint = error.hint } = wordingOf(queue, error.code, error.stream) ?? {};
   const message =
     problem && !error.message.startsWith(problem) ? problem : inWordsOfJobs(withoutAppends(error.message));
-  if (message === error.message && (error.hint ?? '').startsWith(hint ?? '')) return error;
-  const advice = error.code === 'PARAMETER_INVALID' ? 'Nothing was changed. Correct that, and repeat the call.' : hint;
+  const isWorded = message === error.message && (error.hint ?? '').startsWith(hint ?? '');
+  const newHint = error.code === 'PARAMETER_INVALID' ? 'Nothing was changed. Correct that, and repeat the call.' : hint;
+  const advice = isWorded ? error.hint : newHint;
   // An earlier step or attempt of the call may have changed something.
-  const mayHaveChanged = advice !== undefined && error.outcome === 'unknown';
-  return new LogError(error.code, message, {
-    ...error,
-    cause: error.cause,
-    hint: mayHaveChanged ? hintForSeveral(advice) : advice,
-  });
+  const trueAdvice = advice && error.outcome === 'unknown' ? hintForSeveral(advice) : advice;
+  if (isWorded && trueAdvice === error.hint) return error;
+  return new LogError(error.code, message, { ...error, cause: error.cause, hint: trueAdvice });
 }
 
 /** For the `catch` of a call's promise. */

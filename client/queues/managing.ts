@@ -1,7 +1,7 @@
 /** Implements the calls to a queue as a whole: counting, listing, pausing, and acting on many jobs. They need log format 8. */
 
 import { jobStates } from '../../actors/database/schema/jobNames.ts';
-import { LogError } from '../common/errors.ts';
+import { hintForSeveral, LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';
 import { sleep } from '../runtime/waiting.ts';
@@ -106,11 +106,12 @@ const partsOf = (ids: readonly string[]): string[][] =>
 
 function withCount(error: LogError, count: number, action: string): LogError {
   const done = ` (at least ${count} jobs have been ${action === 'retry' ? 'retried' : 'cancelled'})`;
+  const hint = count > 0 ? hintForSeveral(error.hint) : error.hint;
   return new LogError(error.code, error.message + (count > 0 ? done : ''), {
     ...error,
     cause: error.cause,
     // The node's hint is about a single request, and its key.
-    ...(error.outcome === 'unknown' && { hint: 'Repeat the call for the remaining jobs.' }),
+    hint: error.outcome === 'unknown' ? 'Repeat the call for the remaining jobs.' : hint,
     outcome: count > 0 ? 'unknown' : error.outcome,
     count,
   });

@@ -4,6 +4,7 @@ import type { Reach } from '../connection/nodes.ts';
 import { serverTransport, type Transport } from '../connection/request.ts';
 import { newUnreached } from '../connection/unreachedNodes.ts';
 import { type WorkerListener, workerListenerKey } from '../copies.ts';
+import type { Adder } from '../queues/adding/adder.ts';
 import { flushJobs } from '../queues/adding/submit.ts';
 import { queueExtras } from '../queues/extras.ts';
 import { listSchedules } from '../queues/schedules.ts';
@@ -33,6 +34,12 @@ const announcing =
     }
     return consumer;
   };
+
+const appendAll: Adder['appendAll'] = async (source, appends, options) => {
+  const offsets = await queueExtras.adder.appendAll(source, appends, options);
+  if (appends.some(({ timers }) => timers)) await warnOfSchedules(source, appends, options);
+  return offsets;
+};
 
 interface HostReach extends Pick<Reach, 'locate' | 'isEmbedded'> {
   /** Replaces the runtime's `fetch`. Unlike the application's own, it leaves the WebSocket on. */
@@ -72,7 +79,7 @@ export function connectIn(
       ...lifetime,
       group: groupOf,
       workOnQueue,
-      warnOfSchedules,
+      appendAll,
       listSchedules,
       queueExtras,
       noteTaken,

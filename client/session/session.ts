@@ -9,7 +9,7 @@ import { Stream, type StreamParts } from '../messages/appendFrom.ts';
 import { checkedMessage, Received } from '../messages/message.ts';
 import { Reader, type Source } from '../messages/reader.ts';
 import { type Busy, Writer } from '../messages/writer.ts';
-import { directAdder } from '../queues/adding/adder.ts';
+import { type Adder, directAdder } from '../queues/adding/adder.ts';
 import type { flushJobs } from '../queues/adding/submit.ts';
 import type { QueueExtras } from '../queues/extras.ts';
 import { queueOf } from '../queues/queue.ts';
@@ -22,7 +22,6 @@ import { cancelTimer, deleteStream, tracked, truncateStream } from '../streams/c
 import type { lifetime } from '../streams/lifetime.ts';
 import type { listings } from '../streams/listings.ts';
 import { readStream } from '../streams/reader.ts';
-import type { warnOfSchedules } from '../streams/scheduleWarnings.ts';
 import type { noteTaken } from '../streams/shortcuts.ts';
 import type {
   Append,
@@ -75,7 +74,7 @@ export interface Platform extends Reach {
       readonly group: typeof groupOf;
       readonly workOnQueue: typeof workOnQueue;
       readonly listSchedules: typeof listSchedules;
-      readonly warnOfSchedules: typeof warnOfSchedules;
+      readonly appendAll: Adder['appendAll'];
       readonly queueExtras: QueueExtras;
       readonly noteTaken: typeof noteTaken;
       readonly flushJobs: typeof flushJobs;
@@ -201,10 +200,7 @@ class ClientSession<T> implements Session<T> {
     };
   }
   async appendAll(appends: readonly Append[], options: AppendOptions = {}): Promise<string[]> {
-    const source = this.#source();
-    const offsets = await (source.full?.queueExtras.adder ?? directAdder).appendAll(source, appends, options);
-    if (appends.some(({ timers }) => timers)) await source.full?.warnOfSchedules(source, appends, options);
-    return offsets;
+    return (this.#shared.full ?? directAdder).appendAll(this.#source(), appends, options);
   }
 
   async state<S, E>(stream: string, logic: Logic<S, E>, options?: StreamSettings): Promise<Replica<S, E>> {

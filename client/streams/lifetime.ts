@@ -1,6 +1,6 @@
 /** Sets and changes a stream's settings, and deletes streams by prefix. Only the full client has these calls, and sockets do not carry them. */
 
-import { InvalidAnswer, LogError } from '../common/errors.ts';
+import { hintForSeveral, InvalidAnswer, LogError } from '../common/errors.ts';
 import type { ConfigureOptions, DeleteOptions } from '../types.ts';
 import type { DeletionBody, DeletionStep, StreamChangeBody } from '../wire.ts';
 import { confirmed, forJson, jsonType, pathOf, type StreamSource, write } from './calls.ts';
@@ -63,6 +63,7 @@ async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptio
         ...error,
         cause: error.cause,
         outcome: dryRun ? 'not_done' : 'unknown',
+        hint: error.hint && !dryRun ? hintForSeveral(error.hint) : error.hint,
       });
     });
     count += streams;

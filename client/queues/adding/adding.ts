@@ -1,7 +1,7 @@
 /** Writes jobs as appends. The outbox uses this for all routes but `add-many`, and a client without one for everything. */
 
 import { hintForSeveral, LogError } from '../../common/errors.ts';
-import { maxJoinedBytes } from '../../common/limits.ts';
+import { maxJoinedBytes, maxStreamsInWrite, maxWritesInFlight } from '../../common/limits.ts';
 import {
   appendAll,
   type Duplicates,
@@ -14,9 +14,6 @@ import { appendIfNew, flatten, isConditional } from '../../streams/conditional.t
 import type { Append, AppendOptions, CallOptions } from '../../types.ts';
 import type { PreparedJob } from '../types.ts';
 
-export const maxStreamsInWrite = 100;
-const maxWritesInFlight = 8;
-
 /** Resolves with whether the job is new. */
 export async function addOne(
   source: StreamSource,
@@ -25,7 +22,7 @@ export async function addOne(
   duplicates: Duplicates,
 ): Promise<boolean> {
   if (job.ifNew) return (await appendIfNew(source, [job], options)).known.size === 0;
-  await appendAll(source, [job, ...(job.also ?? [])], options, duplicates);
+  await appendAll(source, flatten([job], new Set()), options, duplicates);
   return !duplicates[job.stream];
 }
 

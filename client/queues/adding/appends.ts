@@ -1,13 +1,13 @@
 /** Builds the appends that add a job or set a schedule. Pure. */
+
 import { ownTimer } from '../../../actors/database/schema/jobNames.ts';
+import { maxTimerBytes, maxUniqueBytes } from '../../common/limits.ts';
 import { byteLength } from '../../messages/write.ts';
 import type { Append, Due, Schedule } from '../../types.ts';
 import { checkedHeaders, checkKey } from '../checks.ts';
 import { type JobMessage, type Layout, scheduleTtlSeconds, type WakeMessage } from '../layout.ts';
 import type { JobOptions, JobSettings, PreparedJob } from '../types.ts';
 
-const maxTimerBytes = 4_096;
-const maxUniqueBytes = 255;
 export const defaultPriority = 3;
 
 /** A job without an id of the caller's cannot be known, so its append needs no condition. */

@@ -8,12 +8,11 @@
  * - Only a window of the calls is in flight. The others stay in line, where an abort or a timeout leaves them `not_done`.
  * - A call that leaves takes along those that wait only for it.
  */
-import { shortestTryMs } from '../../common/limits.ts';
+import { maxStreamsInWrite, shortestTryMs } from '../../common/limits.ts';
 import type { SessionPosition } from '../../connection/sessionPosition.ts';
 import type { Busy } from '../../messages/writer.ts';
 import { Deadline } from '../../runtime/deadline.ts';
 import type { StreamSource } from '../../streams/calls.ts';
-import { maxStreamsInWrite } from './adding.ts';
 import { AddMany } from './addMany.ts';
 import { PendingCall, type Submission } from './pendingCall.ts';
 import { type Sender, SharedWrite } from './sharedWrite.ts';

@@ -1,8 +1,7 @@
 /** Chooses the request that carries a list of jobs, and decides which calls of `add` may share one (R125). Pure. */
-import { formatOfBatches, maxJoinedBytes } from '../../common/limits.ts';
+import { formatOfBatches, maxJoinedBytes, maxStreamsInWrite } from '../../common/limits.ts';
 import { byteLength } from '../../messages/write.ts';
 import { maxBatchLength, maxBatchMembers } from '../../runtime/batcher.ts';
-import { maxStreamsInWrite } from './adding.ts';
 import type { OutgoingJob } from './outgoingJob.ts';
 
 /**

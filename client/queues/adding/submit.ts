@@ -10,6 +10,7 @@
  *
  * A prepared job is a part of its caller's write. Browsers and Cloudflare Workers have no outbox, and append directly (adder.ts).
  */
+import { maxStreamsInWrite } from '../../common/limits.ts';
 import type { Nodes } from '../../connection/nodes.ts';
 import type { StreamSource } from '../../streams/calls.ts';
 import type { Append, AppendOptions, CallOptions } from '../../types.ts';
@@ -23,7 +24,6 @@ import {
   distinctOf,
   freeze,
   inRounds,
-  maxStreamsInWrite,
   partly,
   type WriteEach,
 } from './adding.ts';
