@@ -12,6 +12,8 @@ export const sleptAfterMs = 1_000;
 export const afterSleepMs = 5_000;
 /** Nodes remember an idempotency key for ten minutes. The client relies on half of that, which leaves the rest for the request's way. */
 export const keyYoungMs = 300_000;
+/** A new client waits this long for the leader. That is more than a first request's timing varies, and less than lies between two regions. */
+export const leaderWaitMs = 20;
 /** Readers share a response from /health for this long. */
 export const healthFreshMs = 1_000;
 /** For this long, a node that has failed is tried after the others. */
@@ -32,6 +34,8 @@ export const maxJsonLength = 1024 * 1024;
 export const maxMessagesInRequest = 10_000;
 /** Appends are joined up to this body size, which nginx's default limit of 1 MiB lets through. */
 export const maxJoinedBytes = 1_000_000;
+/** A client remembers this many streams that it has reported as not kept, so that it does not name them again. */
+export const maxNoticed = 1_000;
 /** Deadlines are checked at least this often, so that a browser tab that was suspended soon notices that they have passed. */
 export const deadlineCheckMs = 5_000;
 

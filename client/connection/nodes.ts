@@ -13,6 +13,7 @@ import {
   embeddedPauseMsMax,
   firstTryMs,
   healthFreshMs,
+  leaderWaitMs,
   networkAllowanceMs,
   pauseMsMax,
   pauseMsMin,
@@ -109,8 +110,6 @@ export interface Reach {
   readonly newUnreached?: (runtime: Runtime) => UnreachedNodes;
 }
 
-/** This is more than a first request's timing varies, and less than lies between two regions. */
-const leaderWaitMs = 20;
 export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 
 export class Nodes {

@@ -1,8 +1,7 @@
 /** Reports to `notice` the streams that a write wanted to keep, but that exist without that setting. */
+import { maxNoticed } from '../common/limits.ts';
 import type { Nodes } from '../connection/nodes.ts';
 
-/** How many streams a client remembers, so that it does not name them again. */
-const maxNoticed = 1_000;
 const ofClient = /* @__PURE__ */ new WeakMap<Nodes, Set<string>>();
 
 export function noticeNotKept(nodes: Nodes, streams: readonly string[] = []): void {

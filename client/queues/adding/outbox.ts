@@ -261,8 +261,11 @@ export class Outbox implements Busy, Sender {
 
   /** Ends a call that has used up nearly all of its time. An attempt would only make its outcome unknown. */
   #hasTime(call: PendingCall): boolean {
-    const minMs = Math.min(shortestTryMs, call.timeoutMs / 10);
-    if (call.state === 'waiting' && !call.isChecking && this.deadlineFor(call).leftMs < minMs) call.expire();
+    if (call.state === 'waiting' && !call.isChecking) {
+      const { leftMs } = this.deadlineFor(call);
+      call.isLate = leftMs < call.timeoutMs / 2;
+      if (leftMs < Math.min(shortestTryMs, call.timeoutMs / 10)) call.expire();
+    }
     return call.state === 'waiting';
   }
 

@@ -29,6 +29,8 @@ export interface Shareable {
   readonly duplicates: Duplicates;
 }
 
+const lateText = 'the call timed out behind earlier jobs of this client; use addAll for many jobs, or allow more time';
+
 export class PendingCall {
   /** A call that is `shared` is in a request together with others. It waits again if that request does not add its job. */
   state: 'waiting' | 'shared' | 'alone' | 'ended' = 'waiting';
@@ -36,6 +38,8 @@ export class PendingCall {
   /** How many earlier calls it waits for. Its schema counts as one. */
   blockers = 0;
   isChecking = false;
+  /** It has spent most of its time in the outbox, so a timeout must not blame the nodes. */
+  isLate = false;
   /** The calls that wait for this one. */
   followers: PendingCall[] | undefined;
   /** How many calls that cannot share a request were submitted before it. It must not overtake any of those. */
@@ -94,9 +98,7 @@ export class PendingCall {
   expire(): void {
     // With an idempotency key, an earlier call may have made this write.
     const outcome = this.submission.options.key === undefined ? 'not_done' : 'unknown';
-    const hint = 'Check that the nodes work. Add fewer jobs at once, use addAll, or allow more time.';
-    const message = 'the call timed out before it was sent, behind earlier jobs of this client or of its sequence';
-    this.reject(new LogError('TIMEOUT', message, { outcome, hint }));
+    this.reject(new LogError('TIMEOUT', lateText, { outcome }));
   }
 
   resolve(result: unknown): void {
@@ -105,7 +107,8 @@ export class PendingCall {
   }
   reject(error: unknown): void {
     this.#end();
-    this.#reject(error);
+    const blamesNodes = this.isLate && error instanceof LogError && error.code === 'TIMEOUT';
+    this.#reject(blamesNodes ? new LogError('TIMEOUT', lateText, error) : error);
   }
   #end(): void {
     this.state = 'ended';

@@ -60,10 +60,10 @@ test(
     const queue = log.queue('q');
     await queue.add(1, { afterMs: 1e6 });
     assertSays(await failureOf(queue.add(1, { afterMs: 1e6 })), 'TIMER_LIMIT', /delayed jobs.*\n.*MAX_TIMERS/);
-    const partly = await failureOf(queue.addAll(Array(250).fill(1)));
-    assertSays(partly, 'STREAM_LIMIT', /no room for more jobs.*at least 19 of the 250.*\n.*jobs q --clean.*Repeating/);
     const refusal = await refusalOf(cluster.leader.url, 'q/jobs', { value: 1, after_ms: 1e6 });
     assertSays(refusal, 'TIMER_LIMIT', /delayed jobs.*\n.*MAX_TIMERS/);
+    const partly = await failureOf(queue.addAll(Array(250).fill(1)));
+    assertSays(partly, 'STREAM_LIMIT', /no room for more jobs.*at least 19 of the 250.*\n.*jobs q --clean.*Repeating/);
   },
   { nodes: 1, node: { streamLimits: { ...streamLimits, streams: 20, timers: 1 } } },
 );
