@@ -100,6 +100,8 @@ export const maxWritesInFlight = 8;
 /** The largest value of a timer, and the longest unique key, that nodes accept. */
 export const maxTimerBytes = 4_096;
 export const maxUniqueBytes = 255;
+/** The longest name of a stream. */
+export const maxNameBytes = 255;
 /**
  * A `result()` that follows its `add` within this time continues that call: it waits for the job's first outcome, at any node that has
  * seen the add. Any other must ask the leader, because a node that is behind may show an outcome which a replay has undone.
@@ -109,6 +111,17 @@ export const continuesAddMs = 100;
 export const redeclareAfterMs = 10_000;
 /** A client remembers this many declarations. Applications can make up any number of names, but a cluster has fewer queues. */
 export const maxDeclaredQueues = 1_000;
+
+// ------------------------------------------------------------------------------------------- polls for jobs' outcomes
+
+export const maxUnmergedPolls = 8;
+/** With more waits than this, it is better to wait for the queue than to let each of them follow its job's stream. */
+export const maxFollowers = 100;
+export const maxRefusals = 30;
+/** If their responses bring few outcomes, all polls together repeat at most this many ids in a millisecond. */
+export const repeatedIdsPerMs = 100;
+/** A node may respond only when the timeout is over, so that is shorter than the attempt. */
+export const pollMs = 20_000;
 
 // ---------------------------------------------------------------------------------------------------------- workers
 

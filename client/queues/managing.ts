@@ -106,12 +106,12 @@ const partsOf = (ids: readonly string[]): string[][] =>
 
 function withCount(error: LogError, count: number, action: string): LogError {
   const done = ` (at least ${count} jobs have been ${action === 'retry' ? 'retried' : 'cancelled'})`;
-  const hint = count > 0 ? hintForSeveral(error.hint) : error.hint;
   return new LogError(error.code, error.message + (count > 0 ? done : ''), {
     ...error,
     cause: error.cause,
     // The node's hint is about a single request, and its key.
-    hint: error.outcome === 'unknown' ? 'Repeat the call for the remaining jobs.' : hint,
+    ...(count > 0 && { hint: hintForSeveral(error.hint) }),
+    ...(error.outcome === 'unknown' && { hint: 'Repeat the call for the remaining jobs.' }),
     outcome: count > 0 ? 'unknown' : error.outcome,
     count,
   });

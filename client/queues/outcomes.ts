@@ -1,4 +1,5 @@
 /** Waits for a job's outcome, in the polls that all sessions of a client share. */
+import { maxNameBytes } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { byteLength } from '../messages/write.ts';
 import { onAbort } from '../runtime/waiting.ts';
@@ -9,8 +10,6 @@ import { format7Job } from './format7/index.ts';
 import { type Consistency, Polls, type Wait } from './polls.ts';
 import { needsLegacyPath } from './requests.ts';
 import { closedBefore } from './responses.ts';
-
-const maxNameBytes = 255;
 
 /** The polls of each client, by queue, consistency and log. */
 const pollsOf = /* @__PURE__ */ new WeakMap<object, Map<string, Polls>>();

@@ -6,7 +6,7 @@
  */
 
 import { InvalidAnswer } from '../common/errors.ts';
-import { longPollMs } from '../common/limits.ts';
+import { longPollMs, maxFollowers, maxRefusals, maxUnmergedPolls, pollMs, repeatedIdsPerMs } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { ReplyHeaders } from '../connection/request.ts';
 import { SessionPosition } from '../connection/sessionPosition.ts';
@@ -20,15 +20,6 @@ import type { QueueContext } from './context.ts';
 import { declareIfUsed } from './declaring.ts';
 import type { Ending } from './ending.ts';
 import { maxIds } from './requests.ts';
-
-const maxUnmergedPolls = 8;
-/** With more waits than this, it is better to wait for the queue than to let each of them follow its job's stream. */
-const maxFollowers = 100;
-const maxRefusals = 30;
-/** If their responses bring few outcomes, all polls together repeat at most this many ids in a millisecond. */
-const repeatedIdsPerMs = 100;
-/** A node may respond only when the timeout is over, so that is shorter than the attempt. */
-const pollMs = 20_000;
 
 export type Consistency = 'linearizable' | 'session';
 

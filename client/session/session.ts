@@ -122,9 +122,9 @@ class ClientSession<T> implements Session<T> {
     return position as Position;
   }
   async appendBatch(values: readonly T[], options: AppendOptions = {}): Promise<Position[]> {
-    const { codec, full } = this.#source();
-    full?.flushJobs(this.#parts);
-    return this.#writer().append(values.map((value) => codec.encode(value)), options); // biome-ignore format: one line
+    const source = this.#source();
+    source.full?.flushJobs(source);
+    return this.#writer().append(values.map((value) => source.codec.encode(value)), options); // biome-ignore format: one line
   }
   async appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally> {
     const { busy } = this.#shared;

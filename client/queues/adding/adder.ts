@@ -58,7 +58,7 @@ export const directAdder: Adder<PreparedJob> = {
 
   appendAll(source, appends, options) {
     const frozen = freeze(appends);
-    const bounds = withOneDeadline(source, options);
-    return inOrder(source, appends, options, () => appendPrepared(source, frozen, { ...options, ...bounds }));
+    const bounds = { ...options, ...withOneDeadline(source, options) };
+    return inOrder(source, appends, bounds, () => appendPrepared(source, frozen, bounds));
   },
 };
