@@ -15,7 +15,7 @@ import type { NodeReport } from './cluster/leader.ts';
 import { faultLines, logFormatOf, readConfig } from './config.ts';
 import { createLogger } from './logging/logger.ts';
 import { messageOf } from './messageOf.ts';
-import { letHeapGrow } from './node/engine.ts';
+import { tuneEngine } from './node/engine.ts';
 import { type Serving, startNode } from './node/startNode.ts';
 import { blockedPortWarning, portAdvice } from './portAdvice.ts';
 import { neverWaitFor } from './program/standardOutput.ts';
@@ -49,7 +49,7 @@ const printError = (line: string): void => {
 };
 
 async function main(): Promise<void> {
-  letHeapGrow();
+  tuneEngine();
   neverWaitFor(process.stderr);
   process.stderr.on('error', () => {});
   let facade: NodeFacade | undefined;
