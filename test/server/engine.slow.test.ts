@@ -50,7 +50,7 @@ Engine('are not set by openLog, serve or testLog', async (folder) => {
   assert.match(stdout, 'flags unchanged');
 });
 
-Engine("are out of reach of the command, and of all else but a node's program", async () => {
+Engine("are reachable only from a node's program, which `distributed-log node` also runs", async () => {
   const sources = ['server', 'command', 'scripts', 'testing', 'client'].flatMap(sourcesIn);
   const importersOf = (module: string): string[] =>
     sources
@@ -58,7 +58,7 @@ Engine("are out of reach of the command, and of all else but a node's program", 
       .map(({ file }) => file);
   assert.equal(importersOf('server/node/engine.ts'), ['server/main.ts']);
   assert.equal(importersOf('server/main.ts'), ['scripts/serve.ts']);
-  assert.equal(importersOf('scripts/serve.ts'), []);
+  assert.equal(importersOf('scripts/serve.ts'), ['command/local/node.ts']);
 });
 
 Engine.run();
