@@ -25,6 +25,15 @@ export interface Sender {
   noteSuccess(): void;
 }
 
+/** The refusals of a joint append that one of its jobs can cause. The callers of the others must not get them. */
+const codesOfOneJob = /^(PARAMETER_INVALID|RIGHT_MISSING|OFFSET_CONFLICT|(STREAM|TIMER|JOB)_.*|.*_TOO_LARGE)$/;
+
+const refusedInDoubt = (cause: unknown): LogError =>
+  new LogError('OUTCOME_UNKNOWN', 'a write that this job shared got no response, and the nodes refused its repeat', {
+    outcome: 'unknown',
+    cause,
+  });
+
 const shareOf = ({ submission }: PendingCall): Shareable => submission.shareable as Shareable;
 
 export class SharedWrite {
@@ -100,8 +109,10 @@ export class SharedWrite {
       await appendAll(source, appends, bounds, dropped);
     } catch (error) {
       const { code, outcome } = Object(error);
-      if (outcome === 'not_done' && code !== 'ABORTED' && deadline.leftMs > shortestTryMs) return undefined;
-      throw error;
+      const mayBeOfOneJob = codesOfOneJob.test(code);
+      const hasTime = code !== 'ABORTED' && deadline.leftMs > shortestTryMs;
+      if (outcome === 'not_done' && (mayBeOfOneJob || hasTime)) return undefined;
+      throw mayBeOfOneJob ? refusedInDoubt(error) : error;
     }
     const sent = new Set(appends);
     return shares.map(({ job, duplicates }) => {

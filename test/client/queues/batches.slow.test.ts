@@ -64,6 +64,17 @@ test('an invalid job fails as it would alone, and its neighbours are added', (ki
     assert.equal(await countsOf(queue), { waiting: 7 });
   }));
 
+test("a job never gets its neighbour's refusal, however little time is left", async (kit) => {
+  const queue = await queueOf(kit);
+  const codeOf = (priority: number): Promise<string> =>
+    queue.add(0, { priority, afterMs: 1_000, timeoutMs: 100 }).then(
+      () => 'added',
+      ({ code }) => code,
+    );
+  const [valid] = await Promise.all([codeOf(1), codeOf(99)]);
+  assert.is.not(valid, 'PARAMETER_INVALID');
+});
+
 test('a job that goes another way does not overtake the batch before it', async (kit) => {
   const queue = await queueOf(kit);
   const large = 'x'.repeat(20_000);
