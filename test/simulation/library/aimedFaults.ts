@@ -13,6 +13,14 @@ export interface AimedTarget {
   strikeIn(ms: number, name: StrikeName): void;
 }
 
+/** The texts by which the requests and the answers of batches are recognised on a link. */
+export interface BatchTexts {
+  readonly requests: readonly string[];
+  readonly answers: readonly string[];
+}
+const bulkRoutes: BatchTexts = { requests: ['-many?'], answers: ['"left_out"'] };
+const hasAny = (bytes: Buffer, texts: readonly string[]): boolean => texts.some((text) => bytes.includes(text));
+
 /** The cluster gets this long to recover between two failovers. */
 const failoverGapMs = 4_000;
 
@@ -25,11 +33,13 @@ const takenReceipt = /"taken":\[\{.*?"receipt":"([^"]+)"/;
 export class AimedFaults {
   readonly #target: AimedTarget;
   readonly #random: SeededRandom;
+  readonly #batches: BatchTexts;
   /** The receipts in the responses that were lost. */
   readonly #lostReceipts = new Set<string>();
   #nextFailoverAt = 0;
 
-  constructor(target: AimedTarget, random: SeededRandom) {
+  constructor(target: AimedTarget, random: SeededRandom, batches = bulkRoutes) {
+    this.#batches = batches;
     this.#target = target;
     this.#random = random;
   }
@@ -50,7 +60,7 @@ export class AimedFaults {
     const { faults, peerLatencyMs } = this.#target.plan;
     const random = this.#random;
     const isTarget =
-      (faults.includes('batchFailover') && bytes.includes('-many?')) ||
+      (faults.includes('batchFailover') && hasAny(bytes, this.#batches.requests)) ||
       (faults.includes('takeFailover') && bytes.includes('"take":{'));
     if (!isTarget || journal.now < this.#nextFailoverAt || !random.chance(0.3)) return;
     // That is about how long a follower takes to get the write committed.
@@ -60,7 +70,7 @@ export class AimedFaults {
   }
 
   #losesBatch({ name, world: { journal } }: Machine, bytes: Buffer): boolean {
-    const isTarget = this.#target.plan.faults.includes('batchAnswerLost') && bytes.includes('"left_out"');
+    const isTarget = this.#target.plan.faults.includes('batchAnswerLost') && hasAny(bytes, this.#batches.answers);
     if (!isTarget || !this.#random.chance(0.25)) return false;
     journal.counts.batchAnswersLost++;
     journal.tell(`the answer to a batch of ${name} is lost`);

@@ -166,6 +166,8 @@ export class Link {
   cutsAt: (bytes: Buffer) => boolean = () => false;
   /** They see each write that is not refused, in either direction. */
   readonly listeners = new Set<(bytes: Buffer) => void>();
+  /** Sees each request that the gateway refuses. */
+  onRefusal: (bytes: Buffer) => void = () => {};
   readonly connections = new Set<Connection>();
   readonly #clock: VirtualClock;
   readonly #watch: LinkWatch;
@@ -218,6 +220,7 @@ export class Link {
       if (isForbidden) return false;
       if (!isWebSocket && forbiddenRoutes?.test(segment.toString('latin1', 0, segment.indexOf('\r\n')))) {
         isForbidden = true;
+        this.onRefusal(segment);
         this.#down.send(toClient, forbidden);
         return false;
       }

@@ -49,6 +49,27 @@ export type EmbeddedFaultName = (typeof embeddedFaultNames)[number];
 export const absenceFaultNames = ['idleHours', 'machineSleep'] as const;
 export type AbsenceFaultName = (typeof absenceFaultNames)[number];
 
+/** A run that has any of these takes place in the outbox's world (outbox/run.ts). Each is a way in which an application adds jobs. */
+export const outboxFaultNames = [
+  'addBursts',
+  'largeLists',
+  'busySequence',
+  'unawaitedAdds',
+  'importLoop',
+  'addFlood',
+] as const;
+export type OutboxFaultName = (typeof outboxFaultNames)[number];
+/** These strike in that world too, and so do the faults that are aimed at batches. */
+export const outboxStrikeNames = [
+  'silence',
+  'forget',
+  'nodeKill',
+  'nodePower',
+  'nodeStop',
+  'nodePause',
+  'nodeCut',
+] as const;
+
 export const libraryFaultNames = [
   ...strikeNames,
   ...conditionNames,
@@ -57,6 +78,7 @@ export const libraryFaultNames = [
   ...takeFaultNames,
   ...embeddedFaultNames,
   ...absenceFaultNames,
+  ...outboxFaultNames,
 ] as const;
 export type LibraryFaultName = (typeof libraryFaultNames)[number];
 
@@ -96,7 +118,7 @@ export interface Plan {
   readonly hasShop: boolean;
   /** Overrides parts of what the seed chooses for that shop. */
   readonly shop?: Partial<ShopPlan>;
-  /** The run starts in the first log format, and is upgraded to the others while the faults strike. Only a queue or a shop meets one before 9. */
+  /** The run starts in the first log format, and is upgraded to the others while the faults strike. Only a queue, a shop or the outbox meets one before 9. */
   readonly formats: readonly [Format, ...Format[]];
   /** Whether a web server adds jobs to that queue in bursts. The nodes then need tokens. */
   readonly hasBursts: boolean;
@@ -112,6 +134,14 @@ function drawFormats(random: SeededRandom): Plan['formats'] {
   const formats = random.pick([[7], [7, 10], [7, 8, 10], [8], [8, 10], [10], [10], [10]] as const);
   const ofLastRelease = random.fork('format 9');
   return ofLastRelease.chance(0.25) ? ofLastRelease.pick([[9], [9, 10]] as const) : formats;
+}
+
+/** Some promises of the outbox hold only while nothing fails, so many of its runs are calm. */
+function drawOutboxFaults(random: SeededRandom): LibraryFaultName[] {
+  const workloads = random.shuffle(outboxFaultNames).slice(0, random.pick([1, 2, 3]));
+  if (random.chance(0.4)) return random.chance(0.3) ? [...workloads, 'noBatches'] : workloads;
+  const aimed = batchFaultNames.filter((name) => random.chance(name === 'noBatches' ? 0.2 : 0.5));
+  return [...workloads, ...aimed, ...random.shuffle(outboxStrikeNames).slice(0, random.pick([0, 1, 3]))];
 }
 
 export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultName[]): Plan {
@@ -156,6 +186,8 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
   if (embedded.chance(0.15))
     return { ...plan, faults: embedded.shuffle(embeddedFaultNames).slice(0, embedded.pick([2, 3, 5, 10])) };
   if (random.fork('absences').chance(0.06)) return { ...plan, faults: absenceFaultNames };
+  const outbox = random.fork('outbox');
+  if (outbox.chance(0.1)) return { ...plan, faults: drawOutboxFaults(outbox) };
   if (!plan.hasQueue)
     return { ...plan, faults: [...drawn, ...takeFaultNames.filter(() => plan.hasShop && random.chance(0.6))] };
   // Most of a queue's promises are about workers that end, so it meets those more often.
@@ -169,6 +201,9 @@ export const embeddedFaultsOf = ({ faults }: Plan): EmbeddedFaultName[] =>
 
 export const absenceFaultsOf = ({ faults }: Plan): AbsenceFaultName[] =>
   absenceFaultNames.filter((name) => faults.includes(name));
+
+export const outboxFaultsOf = ({ faults }: Plan): OutboxFaultName[] =>
+  outboxFaultNames.filter((name) => faults.includes(name));
 
 const onlyQueue = { hasReplicas: false, hasWorkflows: false, hasGeneratedWorkflows: false, hasLimits: false };
 

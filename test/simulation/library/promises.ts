@@ -58,6 +58,11 @@ export const promises = {
   L52: "a write with the library's own key succeeds however long its session was idle, also if it must be retried",
   L53: 'a call without a timeout of its own succeeds although its machine has slept, unless the nodes have forgotten its key meanwhile',
   L54: 'no absence doubles a write, or makes its outcome untrue',
+  L55: 'the outcome of an add or addAll is true of all its jobs, for good, and no job is added twice',
+  L56: "an add or addAll fails only by its own refusal, abort or timeout, or by a fault, and never by another call's",
+  L57: "a session's appends are not sent before the jobs that it has added earlier, unless those wait for a sequence or a key",
+  L58: 'concurrent adds share their writes, also those of a new client and those to one sequence',
+  L59: "a flood of adds has bounded bytes in flight, never holds up its client's workers, and a call that it never sent is not done",
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -157,6 +162,17 @@ export const noCounts = {
   /** The calls that followed hours of idleness or met a sleep, and those of them that were allowed to fail. */
   callsAfterAbsence: 0,
   failuresAfterAbsence: 0,
+  /** The jobs that the outbox's world has added, and those that were answered as duplicates. */
+  outboxJobs: 0,
+  outboxDuplicates: 0,
+  /** Its calls that have failed, those of them that a flood kept from being sent, and the lists that were added in part. */
+  outboxCallsNotDone: 0,
+  outboxCallsInDoubt: 0,
+  outboxCallsNeverSent: 0,
+  outboxPartialLists: 0,
+  /** The appends whose order of sending was checked, and the jobs that a flooding process has run. */
+  outboxAppendsInOrder: 0,
+  outboxChores: 0,
 };
 export type Counts = typeof noCounts;
 

@@ -18,6 +18,7 @@
  * - A shop (shortcuts/shop.ts). Its writes take the shortcuts `take` and `handled`.
  * - An embedded log (embedded/run.ts). Several processes share a folder, and are killed or frozen.
  * - Long absences (absences.ts). A client is idle for hours, or its machine sleeps.
+ * - The outbox (outbox/run.ts). Bursts, long lists and floods of jobs must have true outcomes.
  *
  * In further stories (sickNode.ts), the clients must leave a node whose disk is slow or hangs.
  */
@@ -44,11 +45,13 @@ import { type AppProcess, Machine } from './machine.ts';
 import { Nodes } from './nodes.ts';
 import { type Library, loadOldLibrary } from './oldLibrary.ts';
 import { Operator } from './operator.ts';
+import { OutboxRun } from './outbox/run.ts';
 import {
   absenceFaultsOf,
   drawPlan,
   embeddedFaultsOf,
   type LibraryFaultName,
+  outboxFaultsOf,
   type Plan,
   type StrikeName,
   strikeNames,
@@ -84,6 +87,7 @@ export function runLibrary(options: LibraryOptions): Promise<LibraryResult> {
   const drawn = drawPlan(root.fork('plan'), options.faults);
   const plan = options.adjust?.(drawn) ?? drawn;
   if (absenceFaultsOf(plan).length > 0) return new AbsenceRun(options, plan, root).run();
+  if (outboxFaultsOf(plan).length > 0) return new OutboxRun(options, plan, root).run();
   return new (embeddedFaultsOf(plan).length > 0 ? EmbeddedRun : Run)(options, plan, root).run();
 }
 

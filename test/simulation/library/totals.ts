@@ -55,6 +55,8 @@ export class LibraryTotals {
       `not renewed  ${n('leasesKept')} leases kept (${n('leasesKeptInVain')} to the end); run out as usual: ${n('leasesOfOutsider')} of outside workers, ` +
         `${n('leasesUnreported')} unreported, ${n('leasesAbandoned')} abandoned`,
       `absences     ${n('callsAfterAbsence')} calls after idle hours or during a sleep, of which ${n('failuresAfterAbsence')} had a reason to fail`,
+      `outbox       ${n('outboxJobs')} jobs, ${n('outboxDuplicates')} duplicates; ${n('outboxCallsNotDone')} calls not done (${n('outboxCallsNeverSent')} held back in a flood), ` +
+        `${n('outboxCallsInDoubt')} in doubt (${n('outboxPartialLists')} added in part); ${n('outboxAppendsInOrder')} appends behind adds, ${n('outboxChores')} jobs run in a flood`,
       `rare runs    ${n('queueLateReplays')} after a cleanup (${n('queueRenamedReplays')} with a reused id), ${n('queueOldRuns')} with the library of 0.10.0`,
       `faults       ${faults.join(', ') || 'none'}`,
     ];

@@ -3,4 +3,4 @@ import type * as real from '../../../../client/queues/adding/order.ts';
 
 export * from '../../../../client/queues/adding/order.ts';
 
-export const inOrder: typeof real.inOrder = (_source, _appends, _options, write) => write();
+export const orderKeysOf: typeof real.orderKeysOf = () => [];
