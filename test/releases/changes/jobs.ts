@@ -12,7 +12,7 @@ export const jobs: readonly Program[] = [
     lines: ['A flood of `add` calls', 'Concurrent adds to one sequence', 'A failed `addAll` could say'],
     name: 'concurrent adds and a long list each add their new jobs, and a sequence keeps its order',
     async run({ log }) {
-      const queue = log.queue<number, void>('many');
+      const queue = log.queue<number, void>('flooded');
       const withId = (n: number) => ({ id: `${n}` });
       await Promise.all(upTo(120).map((n) => queue.add(n, withId(n))));
       const listed = await queue.addAll(upTo(300), withId);
@@ -20,7 +20,7 @@ export const jobs: readonly Program[] = [
         listed.map(({ isNew }) => isNew),
         upTo(300).map((n) => n >= 120),
       );
-      const ordered = log.queue<number, void>('ordered');
+      const ordered = log.queue<number, void>('flooded-sequence');
       await Promise.all(upTo(10).map((n) => ordered.add(n, { sequence: 's' })));
       const seen: number[] = [];
       ordered.work(({ value }) => void seen.push(value));
