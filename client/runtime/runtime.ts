@@ -88,4 +88,4 @@ export const standardRuntime: Runtime = /* @__PURE__ */ withContextsOfNode(
 
 /** Returns 32 random bits for each of `words`, as letters and digits. */
 export const randomName = (runtime: Runtime, words = 4): string =>
-  Array.from({ length: words }, () => Math.floor(runtime.random() * 2 ** 32).toString(36)).join('');
+  words > 0 ? Math.floor(runtime.random() * 2 ** 32).toString(36) + randomName(runtime, words - 1) : '';
