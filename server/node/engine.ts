@@ -15,27 +15,22 @@ type Versions = Readonly<Record<string, string | undefined>>;
  */
 const growingHeap: Flags = { 'heap-growing-percent': 200 };
 
-/** By default, V8 takes minutes to optimise a node's code at an ordinary rate of jobs. Later versions have no such flag. */
-const earlyOptimisation: Flags = { 'interrupt-budget': 10_000 };
+/**
+ * At an ordinary rate of jobs, V8 takes minutes to optimise a node's code. These flags bring in Maglev, its quick compiler, sooner.
+ * Node 20 and 22 run without Maglev. Calling their slow compiler early took so much CPU time that the first jobs became slower.
+ */
+const earlyMaglev: Flags = { 'invocation-count-for-maglev': 50, 'minimum-invocations-after-ic-update': 50 };
 
-/** V8 prints an error for a flag that it does not know, so a version that is not listed gets none. */
-const flagsByV8Version: Readonly<Record<string, Flags>> = {
-  '11.3': { ...growingHeap, ...earlyOptimisation }, // Node 20
-  '12.4': growingHeap, // Node 22
-  '12.9': growingHeap, // Node 23
-  '13.6': growingHeap, // Node 24
-  '14.1': growingHeap, // Node 25
-  '14.6': growingHeap, // Node 26
-};
+/** V8 renames such thresholds often, and prints an error for a flag that it does not know. Bun and Deno have other engines or builds. */
+const isNode24 = ({ v8, bun, deno }: Versions): boolean => !bun && !deno && v8?.startsWith('13.6.') === true;
 
 /** V8 accepts one or two dashes before a name, and underscores within it. */
 const nameOf = (option: string): string => option.replace(/^--?|=.*/g, '').replaceAll('_', '-');
 
-/** The flags to set, without those that the command line already has. Bun and Deno report a version of V8, but take no flags this way. */
-export function flagsFor({ v8 = '', bun, deno }: Versions, execArgv: readonly string[]): string[] {
-  if (bun !== undefined || deno !== undefined) return [];
+/** The flags to set, without those that the command line already has. */
+export function flagsFor(versions: Versions, execArgv: readonly string[]): string[] {
   const given = new Set(execArgv.map(nameOf));
-  return Object.entries(flagsByV8Version[v8.split('.', 2).join('.')] ?? {})
+  return Object.entries({ ...growingHeap, ...(isNode24(versions) && earlyMaglev) })
     .filter(([name]) => !given.has(name))
     .map(([name, value]) => `--${name}=${value}`);
 }

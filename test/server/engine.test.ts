@@ -4,20 +4,21 @@ import * as assert from 'uvu/assert';
 import { flagsFor } from '../../server/node/engine.ts';
 
 const Flags = suite('V8 flags');
-const node20 = { v8: '11.3.244.8-node.38' };
-const [heap, budget] = ['--heap-growing-percent=200', '--interrupt-budget=10000'];
+const node24 = { v8: '13.6.233.17-node.37' };
+const heap = '--heap-growing-percent=200';
+const maglev = '--invocation-count-for-maglev=50';
+const afterUpdate = '--minimum-invocations-after-ic-update=50';
 
 Flags('yield to the command line, however it spells them', () => {
-  assert.equal(flagsFor(node20, []), [heap, budget]);
-  for (const given of [['--interrupt-budget=5'], ['--interrupt_budget=5'], ['-interrupt-budget=5']])
-    assert.equal(flagsFor(node20, given), [heap]);
-  assert.equal(flagsFor(node20, ['--heap-growing-percent=50']), [budget]);
-  assert.equal(flagsFor(node20, ['--interrupt-budget-for-feedback-allocation=5']), [heap, budget]);
+  assert.equal(flagsFor(node24, []), [heap, maglev, afterUpdate]);
+  for (const given of ['--heap-growing-percent=5', '--heap_growing_percent=5', '-heap-growing-percent=5'])
+    assert.equal(flagsFor(node24, [given]), [maglev, afterUpdate]);
+  assert.equal(flagsFor(node24, ['--invocation-count-for-maglev-osr=5']), [heap, maglev, afterUpdate]);
 });
 
-Flags('are not set where they may be unknown', () => {
-  for (const versions of [{ v8: '99.1.2' }, { v8: '11.30.1' }, {}, { ...node20, bun: '1' }, { ...node20, deno: '2' }])
-    assert.equal(flagsFor(versions, []), []);
+Flags('move the thresholds of the compiler only on Node 24', () => {
+  for (const versions of [{ v8: '11.3.244' }, { v8: '13.60.1' }, {}, { ...node24, bun: '1' }, { ...node24, deno: '2' }])
+    assert.equal(flagsFor(versions, []), [heap]);
 });
 
 Flags.run();
