@@ -8,7 +8,8 @@ import type { StandardSchema, Validation } from './types.ts';
 export const callOptions: readonly string[] = ['signal', 'timeoutMs'];
 
 export function checkOptions(call: string, options: object, known: readonly string[]): void {
-  if (typeof options !== 'object' || options === null) throw new TypeError(`the options of ${call} must be an object`);
+  if (isThenable(options) || typeof options !== 'object' || !options)
+    throw new TypeError(`the options of ${call} must be a plain object`);
   for (const name in options)
     if (!known.includes(name)) throw new TypeError(`${call} has no option "${name}"; it has ${known.join(', ')}`);
 }
@@ -51,7 +52,7 @@ export function validated(schema: Schema, value: unknown): unknown {
 }
 
 /** A program may have replaced the global `Promise`, and a schema may use the promises of another library. */
-const isThenable = (value: unknown): value is PromiseLike<unknown> => typeof Object(value).then === 'function';
+export const isThenable = (value: unknown): value is PromiseLike<unknown> => typeof Object(value).then === 'function';
 
 function outputOf(validation: Validation<unknown>): unknown {
   if (!validation.issues) return validation.value;

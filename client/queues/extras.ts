@@ -3,12 +3,14 @@ import { defaultKeep } from '../../actors/database/schema/jobNames.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
 import type { CallOptions } from '../types.ts';
 import { type Adder, directAdder } from './adding/adder.ts';
+import { distinctOf } from './adding/adding.ts';
+import { checkList } from './adding/listChecks.ts';
 import { outboxAdder } from './adding/submit.ts';
-import { checkWithBullNames } from './bullNames.ts';
 import type { QueueContext, WorkerContext } from './context.ts';
 import { declareQueue } from './declaring.ts';
-import { rethrowFor } from './failures.ts';
-import type { QueueOptions } from './types.ts';
+import { rethrowFor, withIndex } from './failures.ts';
+import { checkWithHints } from './optionHints.ts';
+import type { PreparedJob, QueueOptions } from './types.ts';
 import { waitAmongWorkers } from './waits.ts';
 import { checkCleanup, checkSchedule } from './warnings.ts';
 
@@ -26,8 +28,17 @@ function declare(context: WorkerContext, options: CallOptions): Promise<boolean>
   return runtime.detached(() => declareQueue(context, options).then((queue) => checkCleanup(context, queue, options)));
 }
 
-/** A request of a Cloudflare Worker must not wait for the call of another. */
-const adder: Adder = isWorker ? directAdder : outboxAdder;
+const checkingAdder: Adder<PreparedJob> = {
+  ...directAdder,
+  addAll(call, jobs) {
+    const listed = jobs.map((append) => ({ append, stream: append.stream, length: JSON.stringify(append).length }));
+    checkList(call.context.layout.name, distinctOf(listed), listed);
+    return directAdder.addAll(call, jobs);
+  },
+};
 
-export const queueExtras = { check: checkWithBullNames, extend, declare, adder, checkSchedule };
+/** A request of a Cloudflare Worker must not wait for the call of another. */
+const adder: Adder = isWorker ? checkingAdder : outboxAdder;
+
+export const queueExtras = { check: checkWithHints, withIndex, extend, declare, adder, checkSchedule };
 export type QueueExtras = typeof queueExtras;

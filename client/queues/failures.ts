@@ -29,6 +29,13 @@ export function asJobError<Thrown>(queue: string, error: Thrown): Thrown | LogEr
   return new LogError(error.code, message, { ...error, cause: error.cause, hint: trueAdvice });
 }
 
+/** Says which job of an `addAll` an error is about. An error of the application's own class stays as it is. */
+export function withIndex(error: unknown, index: number): unknown {
+  const message = `${Object(error).message} (the job at index ${index})`;
+  if (error instanceof LogError) return new LogError(error.code, message, { ...error, cause: error.cause });
+  return Object(error).constructor === TypeError ? new TypeError(message, { cause: error }) : error;
+}
+
 /** For the `catch` of a call's promise. */
 export const rethrowFor =
   (queue: string) =>

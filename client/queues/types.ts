@@ -63,9 +63,9 @@ export interface Queue<Value, Result, Delivered = Stored<Value>> {
   /** Adds a job, and resolves once a majority of the nodes has it on disk. Automatic retries never add it twice. */
   add(value: Value, options?: JobOptions & CallOptions): Promise<AddedJob<Result>>;
   /**
-   * Adds any number of jobs, after it has checked all values. They go in several writes, to each of which the timeout applies.
+   * Adds any number of jobs, after it has checked them all. They go in several writes, to each of which the timeout applies.
    *
-   * @param options The options of all jobs, or a function that returns those of each.
+   * @param options The options of all jobs, or a function that returns those of each. It cannot be async.
    */
   addAll(
     values: Iterable<Value>,

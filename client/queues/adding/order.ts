@@ -9,8 +9,7 @@ import type { Append, AppendOptions } from '../../types.ts';
 
 const ofClient = /* @__PURE__ */ new WeakMap<Nodes, Turns>();
 
-export const newOrder = (): Turns =>
-  new Turns('an earlier job of the sequence or key is still being added; use addAll for many jobs');
+export const newOrder = (): Turns => new Turns('an earlier job of the sequence or key is pending');
 
 /** Names the sequences and the replaced keys of the prepared jobs among these appends, each after its `jobs/QUEUE`. */
 export function orderKeysOf(appends: readonly Append[]): string[] {

@@ -44,7 +44,8 @@ export class Outbox implements Busy, Sender {
   /** The calls that are blocked, in line or in flight. */
   #size = 0;
   #weightInFlight = 0;
-  #hasSucceeded = false;
+  /** The wall time of the latest write that has succeeded. */
+  #succeededAt = -Infinity;
   /** The client's timeout, counted from the latest write that has succeeded while calls were waiting. */
   #sinceProgress: Deadline | undefined;
   #isScheduled = false;
@@ -62,7 +63,7 @@ export class Outbox implements Busy, Sender {
 
   /** Whether a node has responded, so that a format of 0 means an old cluster. */
   get hasMetCluster(): boolean {
-    return this.#hasSucceeded || this.#client.nodes.format > 0;
+    return this.#succeededAt > -Infinity || this.#client.nodes.format > 0;
   }
 
   /** `close()` waits for the call from now on. One that cannot share a request has nothing to wait for, and leaves at once if it can. */
@@ -114,7 +115,7 @@ export class Outbox implements Busy, Sender {
   }
 
   noteSuccess(): void {
-    this.#hasSucceeded = true;
+    this.#succeededAt = this.#client.runtime.now();
     if (this.#size > 1) this.#sinceProgress = new Deadline(this.#client);
   }
 
@@ -264,6 +265,7 @@ export class Outbox implements Busy, Sender {
     if (call.state === 'waiting' && !call.isChecking) {
       const { leftMs } = this.deadlineFor(call);
       call.isLate = leftMs < call.timeoutMs / 2;
+      call.isStalled = call.isLate && this.#client.runtime.now() - this.#succeededAt > call.timeoutMs / 2;
       if (leftMs < Math.min(shortestTryMs, call.timeoutMs / 10)) call.expire();
     }
     return call.state === 'waiting';

@@ -29,7 +29,8 @@ export interface Shareable {
   readonly duplicates: Duplicates;
 }
 
-const lateText = 'the call timed out behind earlier jobs of this client; use addAll for many jobs, or allow more time';
+const lateText = 'the call timed out behind earlier jobs of this client';
+const outageText = `${lateText}, and the nodes have confirmed none of them lately; check that they are up, reachable and have a leader`;
 
 export class PendingCall {
   /** A call that is `shared` is in a request together with others. It waits again if that request does not add its job. */
@@ -38,8 +39,10 @@ export class PendingCall {
   /** How many earlier calls it waits for. Its schema counts as one. */
   blockers = 0;
   isChecking = false;
-  /** It has spent most of its time in the outbox, so a timeout must not blame the nodes. */
+  /** It has spent most of its time in the outbox, so a timeout is not the fault of its own request. */
   isLate = false;
+  /** No write of the outbox has succeeded in the last half of its timeout. */
+  isStalled = false;
   /** The calls that wait for this one. */
   followers: PendingCall[] | undefined;
   /** How many calls that cannot share a request were submitted before it. It must not overtake any of those. */
@@ -98,7 +101,12 @@ export class PendingCall {
   expire(): void {
     // With an idempotency key, an earlier call may have made this write.
     const outcome = this.submission.options.key === undefined ? 'not_done' : 'unknown';
-    this.reject(new LogError('TIMEOUT', lateText, { outcome }));
+    this.reject(new LogError('TIMEOUT', this.#lateText, { outcome }));
+  }
+
+  get #lateText(): string {
+    if (this.isStalled) return outageText;
+    return `${lateText}; ${this.submission.shareable ? 'use addAll for many jobs, or ' : ''}allow more time`;
   }
 
   resolve(result: unknown): void {
@@ -107,8 +115,10 @@ export class PendingCall {
   }
   reject(error: unknown): void {
     this.#end();
-    const blamesNodes = this.isLate && error instanceof LogError && error.code === 'TIMEOUT';
-    this.#reject(blamesNodes ? new LogError('TIMEOUT', lateText, error) : error);
+    // The error of a call without weight comes from one of its writes, and says how many jobs it has added.
+    const hasWaited =
+      this.isLate && this.submission.weight > 0 && error instanceof LogError && error.code === 'TIMEOUT';
+    this.#reject(hasWaited ? new LogError('TIMEOUT', this.#lateText, error) : error);
   }
   #end(): void {
     this.state = 'ended';

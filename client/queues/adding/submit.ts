@@ -10,8 +10,10 @@
  *
  * A prepared job is a part of its caller's write. Browsers and Cloudflare Workers have no outbox, and append directly (adder.ts).
  */
+import { LogError } from '../../common/errors.ts';
 import { maxStreamsInWrite } from '../../common/limits.ts';
 import type { Nodes } from '../../connection/nodes.ts';
+import { type Bounded, type Deadline, deadlineKey } from '../../runtime/deadline.ts';
 import type { StreamSource } from '../../streams/calls.ts';
 import type { Append, AppendOptions, CallOptions } from '../../types.ts';
 import type { PreparedJob } from '../types.ts';
@@ -27,6 +29,7 @@ import {
   partly,
   type WriteEach,
 } from './adding.ts';
+import { checkList } from './listChecks.ts';
 import { newOrder, orderKeysOf } from './order.ts';
 import { Outbox, weightOf } from './outbox.ts';
 import { bytesOf, type OutgoingJob, outgoingJob } from './outgoingJob.ts';
@@ -70,11 +73,17 @@ const fixed = <Options extends CallOptions>(options: Options): Options => ({
 
 /** The list keeps its place in its sequences throughout. Each of its writes gets in line anew, so a long list holds nobody up. */
 function addAll(call: AddCall, jobs: readonly OutgoingJob[]): Promise<boolean[]> {
-  const { source, checking } = call;
+  const { context, source, checking } = call;
+  const distinct = distinctOf(jobs);
+  checkList(context.layout.name, distinct, jobs);
   const options = fixed(call.options);
   const orderKeys = orderKeysOf(jobs.flatMap(({ append, item }) => (item ? [] : append)));
-  const write = (): Promise<boolean[]> => new List({ ...call, options }).add(jobs);
-  if (orderKeys.length === 0 && !checking) return write();
+  const addList = (deadline?: Deadline): Promise<boolean[]> =>
+    new List({ ...call, options }, deadline).add(distinct, jobs);
+  if (orderKeys.length === 0 && !checking) return addList();
+  // A long wait for earlier calls counts against the first write. Otherwise an outage would cost the timeout twice.
+  const write = (bounds: Bounded): Promise<boolean[]> =>
+    addList(bounds.timeoutMs < 0.9 * (options.timeoutMs ?? source.timeoutMs) ? bounds[deadlineKey] : undefined);
   return outboxOf(source).submit({ source, options, checking, orderKeys, weight: 0, write });
 }
 
@@ -83,15 +92,16 @@ class List {
   readonly #call: AddCall;
   readonly #outbox: Outbox;
   readonly #added = new Set<PreparedJob>();
+  #firstDeadline: Deadline | undefined;
 
-  constructor(call: AddCall) {
+  constructor(call: AddCall, firstDeadline: Deadline | undefined) {
     this.#call = call;
+    this.#firstDeadline = firstDeadline;
     this.#outbox = outboxOf(call.source);
   }
 
-  /** Resolves with whether each job is new. */
-  async add(all: readonly OutgoingJob[]): Promise<boolean[]> {
-    const jobs = distinctOf(all);
+  /** Writes `jobs`, which are the distinct ones of `all`. Resolves with whether each of `all` is new. */
+  async add(jobs: readonly OutgoingJob[], all: readonly OutgoingJob[]): Promise<boolean[]> {
     const arePlain = jobs.every(({ item }) => item);
     const isAtomic = jobs.length <= maxStreamsInWrite && splitIntoAppends(jobs).length <= 1;
     try {
@@ -104,15 +114,15 @@ class List {
         done += part.length;
       }
     } catch (error) {
-      throw isAtomic && this.#added.size === 0 ? error : partly(error, this.#added.size, all.length);
+      throw isAtomic && this.#added.size === 0 ? error : failureOfList(error, this.#added.size, all.length);
     }
     return all.map(({ append }) => this.#added.has(append));
   }
 
   async #addMany(jobs: readonly OutgoingJob[]): Promise<void> {
-    const { source, options, context } = this.#call;
-    const verdicts = await this.#submit(weightOf(jobs.length, lengthOf(jobs)), () =>
-      this.#outbox.addMany.send(source, context.layout.name, jobs, options),
+    const { source, context } = this.#call;
+    const verdicts = await this.#submit(weightOf(jobs.length, lengthOf(jobs)), (bounds) =>
+      this.#outbox.addMany.send(source, context.layout.name, jobs, bounds),
     );
     const rest: OutgoingJob[] = [];
     for (const [place, job] of jobs.entries()) {
@@ -126,19 +136,33 @@ class List {
   #append(jobs: readonly OutgoingJob[]): Promise<void> {
     const { source, options, duplicates } = this.#call;
     const writeEach = concurrently(source);
+    // A job that must go by itself has a timeout of its own, and not what its batch has left.
+    const addAlone = async (job: PreparedJob): Promise<void> => {
+      if (await addOne(source, job, options, duplicates)) this.#added.add(job);
+    };
     const lengths = new Map(jobs.map(({ append, length }) => [append, length]));
     return inRounds(splitIntoAppends(jobs), (batch) => {
       const length = batch.reduce((sum, append) => sum + (lengths.get(append) as number), 0);
-      const write = (): Promise<void> => addBatch(source, batch, this.#added, options, duplicates, writeEach);
+      const write = (bounds: Bounded): Promise<void> =>
+        addBatch(source, batch, this.#added, bounds, duplicates, (each) => writeEach(each, addAlone));
       return this.#submit(weightOf(batch.length, length), write);
     });
   }
 
-  /** The write has the whole timeout, however long it has waited. */
-  #submit<R>(weight: number, write: () => Promise<R>): Promise<R> {
-    const { source, options } = this.#call;
+  /** Each write has a timeout of its own, which covers its wait in line as that of an `add` does. */
+  #submit<R>(weight: number, write: (bounds: Bounded) => Promise<R>): Promise<R> {
+    const { source } = this.#call;
+    const options = { ...this.#call.options, [deadlineKey]: this.#firstDeadline };
+    this.#firstDeadline = undefined;
     return this.#outbox.submit({ source, options, orderKeys: noKeys, weight, write });
   }
+}
+
+/** Like `partly`, but a TypeError gets the count and the outcome too. */
+export function failureOfList(error: unknown, added: number, all: number): unknown {
+  if (!(error instanceof TypeError)) return partly(error, added, all);
+  const { message, outcome, hint } = partly(new LogError('', error.message), added, all) as LogError;
+  return Object.assign(new TypeError(message, { cause: error }), { outcome, hint });
 }
 
 /** Only the jobs of one sequence wait for each other, unless there are unique keys. */

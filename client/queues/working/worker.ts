@@ -5,10 +5,10 @@ import type { Consumer } from '../../types.ts';
 import { workerOptions } from '../../workers/options.ts';
 import type { Completion, LeasedJob } from '../../workers/plan.ts';
 import { OwnJobs } from '../adding/ownJobs.ts';
-import { checkWithBullNames } from '../bullNames.ts';
 import type { QueueContext } from '../context.ts';
 import { asJobError } from '../failures.ts';
 import { format7Worker } from '../format7/worker.ts';
+import { checkWithHints } from '../optionHints.ts';
 import { outcomeOf } from '../outcomes.ts';
 import type { Work } from '../queue.ts';
 import { jobNotFound } from '../responses.ts';
@@ -23,7 +23,7 @@ const workOptions = [...workerOptions.filter((name) => !['streams', 'from', 'max
 
 export function workOnQueue(...[context, handle, options]: Parameters<Work>): Consumer {
   if (typeof handle !== 'function') throw new TypeError('work takes a handler first, and then its options');
-  checkWithBullNames('work', options, workOptions);
+  checkWithHints('work', options, workOptions);
   for (const name of callbacks)
     if (options[name] !== undefined && typeof options[name] !== 'function')
       throw new TypeError(`${name} must be a function`);

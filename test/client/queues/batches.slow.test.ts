@@ -124,7 +124,9 @@ test('addAll is one append if it fits, and otherwise sends 1,000 jobs in each re
 
 test('if the nodes refuse one job of a long list, the error tells of the others', async (kit) => {
   const queue = await queueOf(kit);
-  const error = await failureOf(queue.addAll(numbers(500), (n) => ({ priority: n === 250 ? 99 : 3 })));
+  // The library leaves an option that is an object to the nodes.
+  const priority = { toJSON: () => 99 } as never;
+  const error = await failureOf(queue.addAll(numbers(500), (n) => (n === 250 ? { priority } : {})));
   assert.equal([error.code, error.outcome], ['PARAMETER_INVALID', 'unknown']);
   assert.match(error.message, 'at least 499 of the 500 jobs have been added');
   assert.not.match(error.hint ?? '', 'Nothing was changed');

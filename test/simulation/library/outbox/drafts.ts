@@ -15,7 +15,8 @@ export type Kind = (typeof kinds)[number];
 
 /** No run lasts as long, so a delayed job is never copied. */
 const delayMs = 3_600_000;
-const flaws: readonly JobOptions[] = [{ id: 'x'.repeat(300) }, { tenant: '' }, { priority: 99 }];
+/** `addAll` finds the first two before it writes. It leaves an option that is an object to the nodes, so that list is added in part. */
+const flaws = [{ id: 'x'.repeat(300) }, { priority: 99 }, { tenant: {} }, { priority: {} }] as readonly JobOptions[];
 
 export class Drafts {
   readonly #process: AppProcess;

@@ -69,14 +69,12 @@ export class Outcomes {
       this.#journal.report('L55', `job ${job.mark} was answered with ${id} and isNew: ${isNew}, but the log disagrees`);
   }
 
-  #mayFail({ method, process, jobs, beganAt, timeoutMs, abortsAfterMs }: Call, { code, outcome }: LogError): boolean {
+  #mayFail({ process, jobs, beganAt, timeoutMs, abortsAfterMs }: Call, { code }: LogError): boolean {
     const journal = this.#journal;
     // A deadline is measured in whole milliseconds.
     const isAbandoned = journal.now >= (journal.lifeOf(process.name).abortsAt ?? Infinity) - 1;
     const isDisturbed = journal.aftermaths(process.machine.name, beganAt).some(({ kind }) => kind !== 'delay');
-    // After a lost attempt, a refusal does not prove that nothing was written. So all calls of that write share an unknown outcome.
-    const sharesDoubt = isDisturbed && outcome === 'unknown' && method === 'add';
-    if (anyRefusal.test(code)) return sharesDoubt || jobs.some(({ refusal }) => refusal === code);
+    if (anyRefusal.test(code)) return jobs.some(({ refusal }) => refusal === code);
     if (code === 'ABORTED') return isAbandoned || journal.now >= beganAt + (abortsAfterMs ?? Infinity);
     if (code === 'CLOSED') return isAbandoned;
     if (isDisturbed) return true;

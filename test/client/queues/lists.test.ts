@@ -1,0 +1,117 @@
+/** `addAll` refuses what it can before it writes, and a call of several writes tells the truth when a later one fails. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect, type Log } from '../../../client/node.ts';
+import { failureOfList } from '../../../client/queues/adding/submit.ts';
+import { checkOptions } from '../../../client/queues/checks.ts';
+import { fakeNodes, says } from '../falseNodes.ts';
+import { failureOf } from '../outcomes.ts';
+import { numbers } from '../workers/workers.ts';
+import { countsOf, namesIn, queueTests } from './queues.ts';
+
+const Lists = suite('lists of jobs');
+const test = queueTests(Lists);
+
+const megabytes = (count: number): string => 'x'.repeat(count * 1024 * 1024);
+
+test('addAll refuses a job as the nodes would, but first, and names its index', async (log) => {
+  const queue = log.queue('q');
+  const flawed: readonly (readonly [unknown, object])[] = [
+    [megabytes(4), {}],
+    [megabytes(2), { sequence: 's' }],
+    [undefined, {}],
+    ...[
+      { id: 'x'.repeat(249) },
+      { id: '\ud800' },
+      { id: 7 },
+      { sequence: 'é'.repeat(120) },
+      ...[0, 6, 1.5, '1'].map((priority) => ({ priority })),
+      ...['', 'a\n', 'x'.repeat(129), 7].map((tenant) => ({ tenant })),
+      ...[-1, Number.NaN, 1e12, '5'].map((afterMs) => ({ afterMs })),
+      ...['tomorrow', '2030-01-01', '2030-13-01T00:00Z', 5, new Date(-1), new Date('never')].map((at) => ({ at })),
+    ].map((options) => [1, options] as const),
+  ];
+  for (const [value, options] of flawed) {
+    const alone = await failureOf(queue.add(value, options));
+    const listed = await failureOf(queue.addAll([...numbers(120), value], (_, i) => (i === 120 ? options : {})));
+    assert.equal([listed.name, listed.code, listed.outcome], [alone.name, alone.code, alone.outcome], listed.message);
+    assert.match(listed.message, /\(the job at index 120\)$/);
+  }
+  assert.equal(await namesIn(log, 'jobs/'), []);
+});
+
+test('addAll takes what is just within the limits, and ignores the flaws of a job that it leaves out', async (log) => {
+  const options = [
+    { id: 'x'.repeat(248) },
+    { id: 'x'.repeat(248), priority: 9 },
+    { tenant: 'é'.repeat(64), priority: 5 },
+    { afterMs: 0.5 },
+    { at: new Date(0) },
+    ...['2030-01-01 09:00+0100', '2030-01-01t09:00:00.123456789z'].map((at) => ({ at })),
+  ];
+  const values = [megabytes(4).slice(500), ...numbers(options.length - 1)];
+  const jobs = await log.queue('q').addAll(values.reverse(), (_, i) => ({ ...options[i] }));
+  assert.is(jobs.filter(({ isNew }) => isNew).length, options.length - 1);
+});
+
+test('addAll refuses two tenants for one sequence first, unless a job may be left out', async (log) => {
+  const queue = log.queue<number>('q');
+  const addAll = (from: number, hasIds = false) =>
+    queue.addAll(numbers(120), (n) => ({ sequence: 's', tenant: n < from ? 'a' : 'b', ...(hasIds && { id: `${n}` }) }));
+  const inOneWrite = await failureOf(addAll(110));
+  assert.instance(inOneWrite, TypeError);
+  assert.match(inOneWrite.message, /two tenants \(the job at index 110\)/);
+  const inTwo = await failureOf(addAll(100));
+  assert.equal([inTwo.code, inTwo.outcome], ['STREAM_CONFLICT', 'not_done']);
+  assert.equal(await namesIn(log, 'jobs/'), []);
+  await queue.addAll(numbers(20), (n) => ({ id: `${100 + n}` }));
+  await addAll(100, true);
+  assert.equal(await countsOf(queue), { waiting: 120 });
+});
+
+Lists('a TypeError after a write says what was added', () => {
+  const error = Object(failureOfList(new TypeError('wrong'), 3, 5));
+  assert.instance(error, TypeError);
+  assert.equal([error.message, error.outcome], ['wrong (at least 3 of the 5 jobs have been added)', 'unknown']);
+});
+
+test('options that are a promise, or in the wrong place, are an error that says so', async (log) => {
+  const queue = log.queue('q');
+  const promise = Promise.resolve({}) as never;
+  const mistakes: [() => Promise<unknown>, RegExp][] = [
+    [() => queue.addAll([1], () => promise), /a promise; .* cannot be async/],
+    [() => queue.addAll([1], {}, promise), /a promise/],
+    [() => queue.add(1, promise), /a promise/],
+    [async () => queue.prepare(1, promise), /a promise/],
+    [() => log.appendAll([queue.prepare(1)], promise), /a promise/],
+    [() => log.stream('s').append([1], promise), /a promise/],
+    [async () => checkOptions('a job', promise, []), /plain object/],
+    [() => queue.addAll([1], { timeoutMs: 1 } as never), /"timeoutMs"; pass it in the third argument/],
+    [async () => queue.prepare(1, { signal: undefined } as never), /"signal"; pass it to the call that writes/],
+  ];
+  for (const [call, message] of mistakes) {
+    const error = await failureOf(call());
+    assert.instance(error, TypeError);
+    assert.match(error.message, message);
+  }
+  assert.equal(await namesIn(log, ''), []);
+});
+
+Lists('retry, cancel and deleteStreams do not say that nothing was changed after an earlier step', async () => {
+  const calls: ((log: Log<string>) => Promise<unknown>)[] = [
+    (log) => log.queue('q').retry({ state: 'dead' }),
+    (log) => log.queue('q').cancel({ state: 'waiting' }),
+    (log) => log.deleteStreams({ prefix: 'a/' }),
+  ];
+  for (const call of calls) {
+    const { fetch } = fakeNodes(
+      () => says(200, { count: 1, cursor: 'b', streams: 1, next: 'b' }),
+      () => says(400, { code: 'PARAMETER_INVALID', error: 'No', hint: 'Nothing was changed. Correct that.' }),
+    );
+    const { code, outcome, hint } = await failureOf(call(connect('http://127.0.0.1:1', { fetch })));
+    assert.equal([code, outcome], ['PARAMETER_INVALID', 'unknown']);
+    assert.match(`${hint}`, /^Correct that/, hint);
+  }
+});
+
+Lists.run();
