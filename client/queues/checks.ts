@@ -2,7 +2,7 @@
 
 import { queueNamePattern } from '../../actors/database/schema/jobNames.ts';
 import { LogError } from '../common/errors.ts';
-import { isDate, tagOf } from '../runtime/realms.ts';
+import { tagOf } from '../runtime/realms.ts';
 import type { StandardSchema, Validation } from './types.ts';
 
 export const callOptions: readonly string[] = ['signal', 'timeoutMs'];
@@ -29,17 +29,15 @@ export function checkedHeaders<Headers extends object>(headers: Headers | undefi
 /** Throws if JSON would lose a part of the value without a word, as it does with a `Map`, bytes or NaN. */
 export function checkJson(value: unknown, path: string, parents: unknown[] = []): void {
   if (value == null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return;
-  if (isDate(value) && Number.isNaN(+value)) throw new TypeError(`${path} is an invalid date, which JSON cannot store`);
-  if (typeof Object(value).toJSON === 'function' && !ArrayBuffer.isView(value)) return;
   const tag = tagOf(value);
+  if (tag === 'Date' && Number.isNaN(+value))
+    throw new TypeError(`${path} is an invalid date, which JSON cannot store`);
+  if (typeof Object(value).toJSON === 'function' && !ArrayBuffer.isView(value)) return;
   if (tag !== 'Object' && tag !== 'Array')
     throw new TypeError(`${path} is ${tag === 'Number' ? value : `of the type ${tag}`}, which JSON cannot store`);
   if (parents.includes(value)) throw new TypeError(`${path} refers to itself, which JSON cannot store`);
   parents.push(value);
-  for (const key in value) {
-    const part = (value as Record<string, unknown>)[key];
-    if (typeof part !== 'string') checkJson(part, `${path}.${key}`, parents);
-  }
+  for (const key in value) checkJson((value as Record<string, unknown>)[key], `${path}.${key}`, parents);
   parents.pop();
 }
 

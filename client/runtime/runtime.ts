@@ -86,6 +86,10 @@ export const standardRuntime: Runtime = /* @__PURE__ */ withContextsOfNode(
   /* @__PURE__ */ withTurnsOfNode(pageRuntime),
 );
 
+/** The same as `toString(36)` for a whole number, but V8 converts small numbers much faster than large ones. */
+export const base36 = (whole: number): string =>
+  whole < 1e9 ? whole.toString(36) : base36(Math.floor(whole / 36)) + base36(whole % 36);
+
 /** Returns 32 random bits for each of `words`, as letters and digits. */
 export const randomName = (runtime: Runtime, words = 4): string =>
-  words > 0 ? Math.floor(runtime.random() * 2 ** 32).toString(36) + randomName(runtime, words - 1) : '';
+  words > 0 ? base36(Math.floor(runtime.random() * 2 ** 32)) + randomName(runtime, words - 1) : '';

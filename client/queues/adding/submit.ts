@@ -74,10 +74,11 @@ const fixed = <Options extends CallOptions>(options: Options): Options => ({
 /** The list keeps its place in its sequences throughout. Each of its writes gets in line anew, so a long list holds nobody up. */
 function addAll(call: AddCall, jobs: readonly OutgoingJob[]): Promise<boolean[]> {
   const { context, source, checking } = call;
-  const distinct = distinctOf(jobs);
+  // Only the ids that the caller has chosen can repeat.
+  const distinct = jobs.some(({ append }) => append.ifNew) ? distinctOf(jobs) : jobs;
   checkList(context.layout.name, distinct, jobs);
   const options = fixed(call.options);
-  const orderKeys = orderKeysOf(jobs.flatMap(({ append, item }) => (item ? [] : append)));
+  const orderKeys = orderKeysOf(jobs.filter(({ item }) => !item).map(({ append }) => append));
   const addList = (deadline?: Deadline): Promise<boolean[]> =>
     new List({ ...call, options }, deadline).add(distinct, jobs);
   if (orderKeys.length === 0 && !checking) return addList();
