@@ -205,16 +205,18 @@ export function object<M extends Fields>(
     ...(rules.length > 0 && { allOf: rules.map((rule) => rule.schemaFor(members)) }),
   };
   const known = entries.length === 0 ? 'it has none' : `it accepts ${Object.keys(members).join(', ')}`;
+  const names = new Set(Object.keys(members));
+  // Copying these is faster than adding the members one by one.
+  const defaults = Object.fromEntries(entries.map(([name, field]) => [name, field.byDefault]));
   return inBody(schema, 'an object', (given) => {
     const found = membersIn(given);
     for (const name of found.keys())
-      if (!Object.hasOwn(members, name)) throw new UnknownField(`has the unknown field ${nameIn(name)}; ${known}`);
-    const values: Record<string, unknown> = {};
+      if (!names.has(name)) throw new UnknownField(`has the unknown field ${nameIn(name)}; ${known}`);
+    const values: Record<string, unknown> = { ...defaults };
     for (const [name, field] of entries) {
       const member = found.get(name);
       if (member !== undefined && !(member === 'null' && field.isNullish)) values[name] = partOf(field, member, name);
-      else if (field.isOptional) values[name] = field.byDefault;
-      else throw new Fault(`is missing, and must be ${field.accepted}`).within(name);
+      else if (!field.isOptional) throw new Fault(`is missing, and must be ${field.accepted}`).within(name);
     }
     for (const rule of rules) rule.check(values, members);
     return values as ValuesOf<M>;
