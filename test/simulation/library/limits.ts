@@ -30,6 +30,7 @@ export class Limits {
   /** The streams of new tenants that wait for their first lease, and how many the large tenant has had since. */
   readonly #waiting = new Map<number, { readonly name: string; readonly since: number; allowed: number }>();
   #newestLease = 0;
+  #epoch = 0;
 
   constructor(journal: Journal, leaseMs: number, random: SeededRandom) {
     const rate = (max: number): Limit['rate'] =>
@@ -87,8 +88,11 @@ export class Limits {
   }
 
   /** L18. Call it for each committed operation. */
-  logged(head: Operation): void {
+  logged(head: Operation, epoch: number): void {
     const journal = this.#journal;
+    // A new leader may begin the round with another tenant (R83). A jump of the leader's clock is enough for a handover.
+    if (epoch !== this.#epoch) this.#waiting.clear();
+    this.#epoch = epoch;
     if (head.kind === 'append' && head.settings?.tenant === 'large') this.#large.add(head.id);
     else if (head.kind === 'append' && head.name.startsWith('limited/') && head.settings?.tenant)
       this.#waiting.set(head.id, {
@@ -100,7 +104,6 @@ export class Limits {
     const { stream, lease } = head.position;
     if (this.#waiting.delete(stream) || !this.#large.has(stream) || lease.number <= this.#newestLease) return;
     this.#newestLease = lease.number;
-    // A new leader may begin the round with another tenant.
     for (const waiting of this.#waiting.values())
       if (waiting.allowed-- === 0 && journal.disturbances('nodes', waiting.since).length === 0)
         journal.report('L18', `the large tenant has overtaken ${waiting.name}`);

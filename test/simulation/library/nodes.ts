@@ -16,7 +16,7 @@ import type { Link, Server } from './link.ts';
 import { Host } from './scheduler.ts';
 
 export interface NodesWatch extends LeaseWatch {
-  logged?(head: Operation): void;
+  logged?(head: Operation, epoch: number): void;
   wrote?(write: LoggedWrite): void;
   /** Called for each batch of the log's own messages. */
   appended?(batch: Batch): void;
@@ -168,7 +168,7 @@ export class Nodes {
     for (const write of batch.type === 'streams' ? streamWritesOf(batch.copy()) : []) {
       const { tag, steps } = write;
       this.#watch.wrote?.(write);
-      for (const { head } of steps) this.#watch.logged?.(head);
+      for (const { head } of steps) this.#watch.logged?.(head, batch.epoch);
       this.leases.wrote(steps, isByDeadline(tag));
     }
     this.#watch.committed?.();

@@ -140,7 +140,7 @@ class Run implements Application, Target, AimedTarget {
           this.journal.counts.leases++;
           this.queues.granted(lease);
         },
-        logged: (head) => this.limits.logged(head),
+        logged: (head, epoch) => this.limits.logged(head, epoch),
         wrote: (write) => this.#wrote(write),
         committed: () => this.plan.hasQueue && this.queues.committed(),
         leaseEnded: (lease) => this.#leaseEnded(lease),
