@@ -18,6 +18,7 @@ import { type FirstTry, isTriedBefore } from '../formats/frames.ts';
 import { KeyDigests } from './keyDigests.ts';
 import { type CheckpointedBatch, type KeysMemory, keysOf, type LogPlace } from './keyedWrites.ts';
 import { type HashSeed, KeyHash } from './keyHash.ts';
+import { KeyPolicy, noFloor } from './keyPolicy.ts';
 import { type Keys, type Span, spanOf, spansOf } from './keys.ts';
 import { type BatchMarks, checkpointAt, wholeAt, wordsOfBatch, wordsOfMark } from './packedMarks.ts';
 
@@ -70,6 +71,11 @@ export class KeyTable {
     this.#expectedInPart = Math.min(expected, memory.volumes * memory.marks) / parts;
     this.memory = memory;
     this.#hash = new KeyHash(seed);
+  }
+
+  /** What compaction must keep at present. It does not change with the table. */
+  get policy(): KeyPolicy {
+    return new KeyPolicy({ all: this.floor, shortLived: noFloor });
   }
 
   /** The number of marks. */
