@@ -245,6 +245,7 @@ export const nodeMachine = setup({
         streamSizes: context.streamSizes,
         keyMemory: context.keyMemory,
         memory: context.memory,
+        compacts: context.compacts,
       }),
     },
     {
@@ -383,6 +384,7 @@ export function createNode(options: NodeOptions): Node {
     streamLimits,
     archiveSizes,
     memory: false,
+    compacts: true,
     autoVote: false,
     past: null,
     about: { release: '', address: '' },

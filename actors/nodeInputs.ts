@@ -39,6 +39,8 @@ export interface NodeOptions {
   readonly archiveSizes?: ArchiveSizes;
   /** The segments are kept in memory (`--memory`). */
   readonly memory?: boolean;
+  /** If false, the node rewrites no file, and does not move the horizon while it leads. Default: true. */
+  readonly compacts?: boolean;
   /** The node asks for a vote if it has none (R59). */
   readonly autoVote?: boolean;
   /** This node's incident history, which peers can query. */
@@ -113,6 +115,7 @@ export const pipelineInput = (context: NodeContext) => ({
   tailBytes: context.tailBytes,
   streamSizes: context.streamSizes,
   streamLimits: context.streamLimits,
+  compacts: context.compacts,
   archiveRandom: context.ports.archive && context.ports.random,
 });
 export function electionInput(context: NodeContext) {

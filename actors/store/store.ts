@@ -30,6 +30,7 @@ export interface StoreInput extends RecoveryInput {
   readonly wallClock: WallClock;
   readonly clock: Clock;
   readonly restsDisk?: boolean;
+  readonly compacts: boolean;
 }
 
 type Events =

@@ -27,6 +27,7 @@ import { formatOfTrims } from '../protocol/formats/logFormats.ts';
 import type { ReadReply, TableReport, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import type { CompactionStatus } from './compaction/status.ts';
 import { ExtentSaver } from './extentSaver.ts';
 import type { ImageKeeper } from './image/imageKeeper.ts';
 import { RoomGauge } from './roomGauge.ts';
@@ -102,6 +103,10 @@ export class Writer {
   }
   get damageFound(): boolean {
     return this.#input.queue.segments.surveys.damageFound;
+  }
+  get compaction(): CompactionStatus {
+    const nothing = { reclaimableBytes: 0, freedBytes: 0, writtenBytes: 0, heldBackBy: null, failure: null };
+    return { liveBytes: this.bytes, ...nothing };
   }
   get metrics() {
     const { queue } = this.#input;

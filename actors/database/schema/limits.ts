@@ -47,6 +47,12 @@ export interface StreamSizes {
   readonly checkpointGapBytes: number;
   /** A busy node applies at least this many bytes of stream writes between two images of its table (R79). */
   readonly imageGapBytes: number;
+  /** A quiet log gets checkpoints once it holds this much garbage, so that compaction can reach it. */
+  readonly quietGarbageBytes: number;
+  /** The target size of one compacted batch. */
+  readonly compactedBatchBytes: number;
+  /** What a segment costs besides its contents, with its summary and its index. No rewrite is made to gain less. */
+  readonly fileOverheadBytes: number;
   /** How much of the newest stream writes a node keeps in memory for its readers. */
   readonly recentBytes: number;
   /** The number of streams in one step of any work that goes through the table (R76). */
@@ -65,6 +71,9 @@ export const streamSizes: StreamSizes = {
   keyEntryBytes: 512 * 1024,
   checkpointGapBytes: 64 * 1024 * 1024,
   imageGapBytes: 32 * 1024 * 1024,
+  quietGarbageBytes: 4 * 1024 * 1024,
+  compactedBatchBytes: 256 * 1024,
+  fileOverheadBytes: 16 * 1024,
   recentBytes: 32 * 1024 * 1024,
   sweepRows: 1_000,
   readyStreams: 20_000,
