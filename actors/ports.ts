@@ -47,7 +47,11 @@ export type FailpointName =
   | 'barrier.appended'
   | 'handover.sent'
   | 'roster.persisted'
-  | 'damage.recorded';
+  | 'damage.recorded'
+  | 'rewrite.created' // The steps in which a compacted file replaces its segments (R139).
+  | 'rewrite.written'
+  | 'rewrite.renamed'
+  | 'rewrite.exchanged';
 
 // ---------------------------------------------------------------------------------------------------------- disk
 

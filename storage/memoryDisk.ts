@@ -5,6 +5,7 @@
  * because its identity and promise remain on the real disk.
  */
 import type { Disk, DiskCallback, DiskFile, DiskOutcome } from '../actors/ports.ts';
+import { unfinishedRewriteName } from '../actors/protocol/formats/fileNames.ts';
 
 /** Calls a callback later, because a port never answers before its call has returned. */
 type Defer = (callback: () => void) => unknown;
@@ -87,7 +88,8 @@ export function memoryDisk(
 
 /** Keeps the log's segments, including quarantined ones, in memory, and everything else on the real disk. */
 export function logInMemory(real: Disk, memory: Disk = memoryDisk()): Disk {
-  const at = (name: string): Disk => (/^(quarantined-\d+-)?segment-/.test(name) ? memory : real);
+  const at = (name: string): Disk =>
+    name === unfinishedRewriteName || /^(quarantined-\d+-)?segment-/.test(name) ? memory : real;
   return {
     /** Segments left on the real disk by an earlier run without `--memory` are hidden and left untouched. */
     list(done) {

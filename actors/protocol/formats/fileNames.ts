@@ -3,3 +3,5 @@
 export const identityName = 'identity';
 /** The identity's name until a restore from the archive has completed the folder (R69). */
 export const stagedIdentityName = 'unfinished-restore';
+/** The name of a compacted file until it takes the place of its segments (R139). */
+export const unfinishedRewriteName = 'unfinished-rewrite';

@@ -7,6 +7,8 @@
  *             then zeros up to a multiple of 8
  *   segment   magic u32 | crc u32 | version u8 | 0 u24 | previousCrc u32 | number f64 | firstWrite f64
  *             | index f64 | epoch f64 | lamport f64 | nextId f64
+ *   compacted a segment header of version 3, then 0 u32 | crc u32 | nextCrc u32 | lastCrc u32 | next f64 | bytes f64 | asOf f64,
+ *             then zeros up to 128 bytes
  *
  * - A frame starts at a multiple of 8 and never spans segments.
  * - `crc` covers the rest of the header and the frame's location: it is seeded with the segment and offset, so a copy of a frame
@@ -25,6 +27,8 @@
  * - A log can start after its first entry (R34, R35). Two records express this, both in version 2 so that older releases cannot
  *   skip them. One is a marker whose `previous` is the last entry before the new start, written before files are deleted. The
  *   other is a `beginning`, a frame whose batch replaces the whole log.
+ * - A compacted file stands for one or more consecutive segments, and has the first one's number (R139). Its header names the next
+ *   segment and the checksum from which that one continues, so no later file changes.
  */
 import { crc32 } from 'node:zlib';
 import type { Index, Position } from '../epoch.ts';
@@ -33,8 +37,11 @@ import { type Batch, batchHeaderBytes, batchLengthAt, decodeBatch } from './batc
 
 const recordVersion = 1;
 const beginningVersion = 2;
+const compactedVersion = 3;
 export const frameHeaderBytes = 64;
 export const segmentHeaderBytes = 64;
+/** Read this much to decode the header of any file. */
+export const compactedHeaderBytes = 128;
 const recordAlignment = 8;
 const frameMagic = 0xd15c_f4a3;
 const segmentMagic = 0xd15c_5e97;
@@ -77,8 +84,26 @@ export interface SegmentHeader {
   readonly previousCrc: number;
   /** The end of the log when the segment was started. This is enough to open a log whose earlier segments were trimmed. */
   readonly begin: LogBoundary;
+  readonly compacted?: CompactedFile;
+}
+/** What the header of a compacted file adds. Such a file is written once, and is never appended to. */
+export interface CompactedFile {
+  /** The segment that continues the log. Any file with a number in between is *covered*: it is no longer part of the log. */
+  readonly next: number;
+  /** The `previousCrc` of that segment. */
+  readonly nextCrc: number;
+  /** The crc of this file's last frame. */
+  readonly lastCrc: number;
+  /** The length of the file. */
+  readonly bytes: number;
+  /** The highest `asOf` of its batches. */
+  readonly asOf: Index;
 }
 export type Unreadable = 'malformed' | 'unsupported';
+
+/** Where the first frame of a file lies. */
+export const framesOffsetOf = ({ compacted }: Pick<SegmentHeader, 'compacted'>): number =>
+  compacted ? compactedHeaderBytes : segmentHeaderBytes;
 
 const aligned = (bytes: number): number => Math.ceil(bytes / recordAlignment) * recordAlignment;
 /** The size of a frame on disk. Pass 0 for a marker. */
@@ -178,9 +203,10 @@ export function* findFrames(bytes: Buffer, place: Place): Generator<FrameHeader 
 }
 
 export function encodeSegmentHeader(header: SegmentHeader): Buffer {
-  const bytes = Buffer.alloc(segmentHeaderBytes);
+  const { compacted } = header;
+  const bytes = Buffer.alloc(framesOffsetOf(header));
   bytes.writeUInt32BE(segmentMagic, 0);
-  bytes[8] = recordVersion;
+  bytes[8] = compacted ? compactedVersion : recordVersion;
   bytes.writeUInt32BE(header.previousCrc, 12);
   bytes.writeDoubleBE(header.number, 16);
   bytes.writeDoubleBE(header.firstWrite, 24);
@@ -189,14 +215,31 @@ export function encodeSegmentHeader(header: SegmentHeader): Buffer {
   bytes.writeDoubleBE(header.begin.lamport, 48);
   bytes.writeDoubleBE(header.begin.nextId, 56);
   bytes.writeUInt32BE(headerCrc(bytes, 0, { segment: header.number, offset: 0 }), 4);
+  if (!compacted) return bytes;
+  bytes.writeUInt32BE(compacted.nextCrc, 72);
+  bytes.writeUInt32BE(compacted.lastCrc, 76);
+  bytes.writeDoubleBE(compacted.next, 80);
+  bytes.writeDoubleBE(compacted.bytes, 88);
+  bytes.writeDoubleBE(compacted.asOf, 96);
+  bytes.writeUInt32BE(compactedCrc(bytes), 68);
   return bytes;
 }
+
+/** It is seeded with the crc of the header's first half, so halves of different files do not fit together. */
+const compactedCrc = (bytes: Buffer): number => crc32(bytes.subarray(72, compactedHeaderBytes), bytes.readUInt32BE(4));
+
+/** A checksum that tells the versions of a segment apart (R140). */
+export const versionCrcOf = (header: SegmentHeader): number =>
+  encodeSegmentHeader(header).readUInt32BE(header.compacted ? 68 : 4);
+
+/** A checksum of how the segment continues the one before it. Compaction does not change it. */
+export const linkCrcOf = ({ compacted: _, ...plain }: SegmentHeader): number => versionCrcOf(plain);
 
 export function decodeSegmentHeader(bytes: Buffer, segment: number): SegmentHeader | Unreadable {
   if (bytes.length < segmentHeaderBytes || bytes.readUInt32BE(0) !== segmentMagic) return 'malformed';
   if (headerCrc(bytes, 0, { segment, offset: 0 }) !== bytes.readUInt32BE(4)) return 'malformed';
-  if (bytes[8] !== recordVersion) return 'unsupported';
-  return {
+  if (bytes[8] !== recordVersion && bytes[8] !== compactedVersion) return 'unsupported';
+  const header: SegmentHeader = {
     previousCrc: bytes.readUInt32BE(12),
     number: bytes.readDoubleBE(16),
     firstWrite: bytes.readDoubleBE(24),
@@ -206,4 +249,20 @@ export function decodeSegmentHeader(bytes: Buffer, segment: number): SegmentHead
       nextId: bytes.readDoubleBE(56),
     },
   };
+  if (bytes[8] === recordVersion) return header;
+  const compacted = decodeCompactedFile(bytes, segment);
+  return compacted === 'malformed' ? compacted : { ...header, compacted };
+}
+
+function decodeCompactedFile(bytes: Buffer, segment: number): CompactedFile | 'malformed' {
+  if (bytes.length < compactedHeaderBytes || compactedCrc(bytes) !== bytes.readUInt32BE(68)) return 'malformed';
+  const file: CompactedFile = {
+    nextCrc: bytes.readUInt32BE(72),
+    lastCrc: bytes.readUInt32BE(76),
+    next: bytes.readDoubleBE(80),
+    bytes: bytes.readDoubleBE(88),
+    asOf: bytes.readDoubleBE(96),
+  };
+  const isSound = [file.next, file.bytes, file.asOf].every(isCount);
+  return isSound && file.next > segment && file.bytes >= compactedHeaderBytes ? file : 'malformed';
 }
