@@ -12,6 +12,7 @@ import { CommittedStreams, hasClockReading } from '../database/table/committed.t
 import { LeaseAges } from '../database/table/groups/leaseAges.ts';
 import type { StreamTable } from '../database/table/table.ts';
 import type { Clock, LeaseHolders } from '../ports.ts';
+import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import type { DiskSpace } from '../protocol/formats/frames.ts';
 import type { LogicalLog } from '../protocol/logicalLog.ts';
@@ -32,8 +33,8 @@ interface Node {
   readonly clock: Clock;
   readonly scope: Scope;
   readonly log: LogicalLog;
+  readonly keys: KeyTable;
   readonly configuration: Configuration;
-  readonly start: Configuration['start'];
   readonly space: DiskSpace | null;
   readonly room: { readonly reserve: number };
 }
@@ -122,11 +123,17 @@ export class Applier {
     const now = node.clock.now();
     if (!streams.lastBatch || now < this.#tableReportedAt + reportTableEveryMs) return;
     this.#tableReportedAt = now;
+    const { commit, configurations } = node.log;
+    const { start, horizon, keep } = configurations.committedAt(commit);
     tell(node.scope, 'writer', {
       type: 'table.reported',
       streams,
       isComplete: this.hasAllStreams,
-      start: node.start.index,
+      start: start.index,
+      commit: () => node.log.commit,
+      keys: node.keys,
+      horizon,
+      keepSeconds: keep.seconds,
     });
   }
 }

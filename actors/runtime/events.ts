@@ -344,13 +344,20 @@ export type StoreEvent =
   | { readonly type: 'store.close'; readonly closed: () => void };
 
 export type ReadReply = (batches: readonly Batch[]) => void;
-/** The pipeline reports on its committed stream table twice a second, so that the store can keep an image of it (R79). */
+/** The pipeline reports on its committed stream table twice a second, so that the store can keep an image of it (R79), and compact the log. */
 export interface TableReport {
   readonly type: 'table.reported';
   readonly streams: CommittedStreams;
   readonly isComplete: boolean;
   /** The committed start of the log. */
   readonly start: Index;
+  /** Returns the commit index at which the table and the keys stand now. They go on changing after the report. */
+  readonly commit: () => Index;
+  readonly keys: KeyTable;
+  /** The committed horizon. The entries before it may be compacted (R131). */
+  readonly horizon: Index;
+  /** Retention's age limit, or 0 if there is none. */
+  readonly keepSeconds: number;
 }
 
 /** The first batch of a segment, and the size of the files that a trim to it would free. */

@@ -171,6 +171,10 @@ export class ByteReader {
     return at;
   }
 
+  /** The next byte, which stays unread, or undefined at the end. */
+  peek(): number | undefined {
+    return this.#bytes[this.#at];
+  }
   u8(): number {
     const at = this.#take(1);
     return at < 0 ? 0 : (this.#bytes[at] as number);

@@ -70,6 +70,8 @@ export const formatOfThreeGroupsPerQueue = 10;
 export const formatOfClaimSlots = 10;
 /** Checkpoints and restores say when streams became ready (R128). */
 export const formatOfReadyTimes = 10;
+/** The log holds compacted batches and a horizon (R131). */
+export const formatOfCompaction = 10;
 
 // These depend on the newest format that a peer's release knows, whichever format the cluster has agreed on.
 

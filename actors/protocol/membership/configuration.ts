@@ -12,13 +12,22 @@
  *   | in format 3, unless all of these have their default: time f64 | start: index f64, first id f64 | keys from f64
  *   | keep: bytes f64, seconds f64 | gap: first id f64, next id f64, wall time f64
  *   | in format 5, once the log has streams or an archive: table from f64 | Lamport time of the start f64
- *   | the archive, if there is one (archive/state.ts)
+ *   | in format 10, the state of compaction (compactionState.ts) | the archive, if there is one (archive/state.ts)
  */
 
 import { type ArchiveState, type IdGap, readArchiveState, type Start, writeArchiveState } from '../archive/state.ts';
+import type { LogPlace } from '../dedup/keyedWrites.ts';
 import { type Index, isNodeId, type Lamport, type NodeId, reachedByMajority } from '../epoch.ts';
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { formatOfRemovedDisks } from '../formats/logFormats.ts';
+import { formatOfCompaction, formatOfRemovedDisks } from '../formats/logFormats.ts';
+import {
+  beforeCompaction,
+  type CheckpointSizes,
+  type CompactionState,
+  type HorizonHold,
+  readCompactionState,
+  writeCompactionState,
+} from './compactionState.ts';
 
 /** Identifies a node on one particular disk. 16 hexadecimal digits, chosen at random when the disk was empty. */
 export type Incarnation = string;
@@ -67,7 +76,7 @@ interface Extent {
   /** The newest id gap. Both ids are 0 if there is none. */
   readonly gap: IdGap;
 }
-export interface ConfigurationFields extends Partial<Extent> {
+export interface ConfigurationFields extends Partial<Extent>, Partial<CompactionState> {
   readonly format: number;
   /** The index of the last entry that an admin request produced, or 0 if there was none. */
   readonly revision: Index;
@@ -102,7 +111,7 @@ const numbersOf = ({ time, start, keysFrom, keep, gap }: Extent): readonly numbe
 ];
 const numbersOfWhole = numbersOf(whole);
 
-export class Configuration implements ConfigurationFields, Extent {
+export class Configuration implements ConfigurationFields, Extent, CompactionState {
   readonly format: number;
   readonly revision: Index;
   readonly voters: readonly Voter[];
@@ -115,6 +124,10 @@ export class Configuration implements ConfigurationFields, Extent {
   readonly tableFrom: Index;
   readonly startLamport: Lamport;
   readonly archive: ArchiveState | null;
+  readonly horizon: Index;
+  readonly shortKeyFloor: LogPlace;
+  readonly horizonHold: HorizonHold | null;
+  readonly checkpointSizes: CheckpointSizes | null;
   readonly #now: readonly Voter[];
   readonly #before: readonly Voter[];
   /** True unless a membership change (joint consensus) is in progress. */
@@ -134,6 +147,10 @@ export class Configuration implements ConfigurationFields, Extent {
     this.tableFrom = fields.tableFrom ?? 0;
     this.startLamport = fields.startLamport ?? 0;
     this.archive = fields.archive ?? null;
+    this.horizon = fields.horizon ?? beforeCompaction.horizon;
+    this.shortKeyFloor = fields.shortKeyFloor ?? beforeCompaction.shortKeyFloor;
+    this.horizonHold = fields.horizonHold ?? null;
+    this.checkpointSizes = fields.checkpointSizes ?? null;
     this.isSettled = voters.every(({ isNow, isBefore }) => isNow === isBefore);
     this.#now = voters.filter(({ isNow }) => isNow);
     this.#before = this.isSettled ? this.#now : voters.filter(({ isBefore }) => isBefore);
@@ -207,6 +224,7 @@ export function encodeConfiguration(configuration: Configuration): Buffer {
   for (const { id, disk } of removed) out.u16(id).text(disk).u8(0).text('');
   if (configuration.hasExtent) for (const value of numbersOf(configuration)) out.f64(value);
   if (configuration.needsFormat5) out.f64(configuration.tableFrom).f64(configuration.startLamport);
+  if (configuration.tableFrom > 0) writeCompactionState(out, configuration);
   if (configuration.archive) writeArchiveState(out, configuration.archive);
   return out.finish();
 }
@@ -228,9 +246,19 @@ export function readConfiguration(reader: ByteReader): Configuration {
   }
   const extent = reader.left > 0 ? readExtent(reader) : whole;
   const streams = reader.left > 0 ? { tableFrom: reader.integer(), startLamport: reader.integer() } : null;
+  const compaction = streams?.tableFrom && format >= formatOfCompaction ? readCompactionState(reader) : null;
   const archive = reader.left > 0 ? readArchiveState(reader) : null;
   if (streams?.tableFrom === 0 && !archive) reader.fail();
-  const configuration = new Configuration({ format, revision, voters, removed, ...extent, ...streams, archive });
+  const configuration = new Configuration({
+    format,
+    revision,
+    voters,
+    removed,
+    ...extent,
+    ...streams,
+    ...compaction,
+    archive,
+  });
   const sets = [voters.filter(({ isNow }) => isNow), voters.filter(({ isBefore }) => isBefore)];
   if (!sets.every(isElectorate) || configuration.hasExtent !== (extent !== whole)) reader.fail();
   return configuration;

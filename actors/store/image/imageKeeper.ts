@@ -74,7 +74,10 @@ export class ImageKeeper {
   }
 
   /** `owner` is null while this node must not write an image. */
-  report({ streams, isComplete, start }: TableReport, owner: Owner | null): void {
+  report(
+    { streams, isComplete, start }: Pick<TableReport, 'streams' | 'isComplete' | 'start'>,
+    owner: Owner | null,
+  ): void {
     for (const name of this.#undeleted.splice(0)) this.#remove(name);
     this.dropBefore(start);
     const { lastBatch: batch, bytesSinceImage, bytesSinceCheckpoint } = streams;
