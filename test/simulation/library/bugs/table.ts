@@ -463,8 +463,8 @@ export const libraryBugs: readonly LibraryBug[] = [
     file: 'jobOvertakes',
     replaces: 'actors/database/decide/jobs/shortcuts',
     breaks: 'L42',
-    measured: 6,
-    plan: { ...shopWith({ concurrency: 1 }), workers: 3 },
+    measured: 1,
+    plan: { ...shopWith({ concurrency: 1 }), workers: 3, faults: ['kill', 'nodeKill'], faultEveryMs: 1000 },
     settings: {},
   },
   {
