@@ -59,6 +59,9 @@ export class Batch implements Load {
   #length = 0;
   #jointLength = 0;
   #streams = 0;
+  /** The ids that callers have chosen. A joint append cannot have one twice, but `add-many` can. */
+  #ids: Set<string> | undefined;
+  #repeatsId = false;
   #uniqueKeys: Set<string> | undefined;
   /** The tenant of each sequence, by its stream. */
   #tenants: Map<string, string | undefined> | undefined;
@@ -81,17 +84,20 @@ export class Batch implements Load {
   }
 
   add(job: OutgoingJob): void {
-    const { unique, also, tenant } = job.append;
+    const { id, ifNew, unique, also, tenant } = job.append;
     this.count++;
     this.arePlain &&= job.item !== undefined;
     this.#length += job.length;
     this.#jointLength += jointLengthOf(job);
     this.#streams += streamsOf(job);
+    this.#repeatsId ||= this.#ids?.has(id) === true;
+    if (ifNew) this.#ids = (this.#ids ?? new Set<string>()).add(id);
     if (unique) this.#uniqueKeys = (this.#uniqueKeys ?? new Set<string>()).add(unique.key);
     if (also?.[0]) this.#tenants = (this.#tenants ?? new Map()).set(also[0].stream, tenant);
   }
 
   #clashesWith({ append: { id, unique, also, tenant } }: OutgoingJob): boolean {
+    if (this.#repeatsId || this.#ids?.has(id)) return true;
     if (unique && this.#uniqueKeys?.has(unique.key)) return true;
     const copy = also?.[0];
     if (!copy || !this.#tenants?.has(copy.stream)) return false;

@@ -114,11 +114,10 @@ export class SharedWrite {
       if (outcome === 'not_done' && (mayBeOfOneJob || hasTime)) return undefined;
       throw mayBeOfOneJob ? refusedInDoubt(error) : error;
     }
-    const sent = new Set(appends);
     return shares.map(({ job, duplicates }) => {
       const existing = dropped[job.stream];
       if (existing) duplicates[job.stream] = existing;
-      return sent.has(job.append) && !existing ? 'added' : 'known';
+      return existing ? 'known' : 'added';
     });
   }
 
