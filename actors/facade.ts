@@ -162,6 +162,8 @@ export interface StreamsView {
   /** The start of what is on the disks. What lies between `start` and this is only in the archive. */
   readonly localStart: Lamport;
   readonly localStartIndex: Index;
+  /** Call this with a snapshot of the table, to keep its messages readable until you call the result (R141). */
+  keepMessages(): () => void;
 }
 
 /** Called when a commit changes a stream, with the messages that it added if they are known. It must return quickly. */

@@ -6,6 +6,7 @@
  * code. The leader has a second link to the database, which decides writes (leader/streams/decider.ts).
  */
 
+import { OpenSnapshots } from '../database/compaction/openSnapshots.ts';
 import { closingSeconds } from '../database/schema/erasures.ts';
 import type { StreamLimits, StreamSizes } from '../database/schema/limits.ts';
 import { CommittedStreams, hasClockReading } from '../database/table/committed.ts';
@@ -43,6 +44,7 @@ type Applied = Pick<CommitAdvanced, 'streamWrites' | 'changedGroups'>;
 
 export class Applier {
   streams: CommittedStreams;
+  readonly snapshots = new OpenSnapshots();
   readonly leaseAges = new LeaseAges();
   readonly leaseHolders: LeaseHolders | undefined;
   /** When this node last saw a reading of the stream clock committed (R47). */

@@ -52,7 +52,11 @@ export const listStreams = route(api.listStreams, async ({ edge, ctx, turn, quer
       ? undefined
       : messageLinesOf(turn.counting(edge.node.streams), view, snapshot, prefix, messagesAfter);
   const lines = linesOf(snapshot, groups, entries, query.timers, sourceOf, (row) => listedLimitsOf(view.table, row));
-  await sendLines(edge, ctx, turn, lines, messages).finally(snapshot.release);
+  const releaseMessages = messages && view.keepMessages();
+  await sendLines(edge, ctx, turn, lines, messages).finally(() => {
+    snapshot.release();
+    releaseMessages?.();
+  });
   return answered;
 });
 

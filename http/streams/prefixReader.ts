@@ -4,10 +4,10 @@
  * would have returned. Truncated messages are left out, like those of deleted streams.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { readableWritesOf } from '../../actors/database/reading/readableWrites.ts';
 import { hasGapBefore, messagesIn, type StreamMessage } from '../../actors/database/reading/reading.ts';
 import { streamSizes } from '../../actors/database/schema/limits.ts';
 import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import { streamWritesOf } from '../../actors/database/table/committed.ts';
 import { type NameRange, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
@@ -158,7 +158,7 @@ export function messagesBelow(
   upTo: Lamport,
 ): StreamMessage[] {
   const found: StreamMessage[] = [];
-  for (const { steps, firstAt } of batches.flatMap(streamWritesOf)) {
+  for (const { steps, firstAt } of batches.flatMap(readableWritesOf)) {
     let next = firstAt;
     for (const { head, messages } of steps) {
       const at = next;

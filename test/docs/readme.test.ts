@@ -21,6 +21,7 @@ const protocolPages = [
   'docs/how-groups-work.md',
   'docs/how-queues-work.md',
   'docs/how-the-archive-works.md',
+  'docs/how-compaction-works.md',
 ];
 const pagesIn = (folder: string): string[] =>
   readdirSync(join(root, folder))

@@ -14,6 +14,7 @@ const order = [
   'table/groups/',
   'table/jobs/',
   'table/',
+  'compaction/',
   'reading/',
   'decide/groups/',
   'decide/streams/',
@@ -71,7 +72,13 @@ const packedJobs = [
   ...inDatabase('schema/bulkOperations', 'schema/folding', 'schema/packedJob', 'table/packedJobChanges'),
 ];
 const streamTable = inDatabase('table/streams/streamMap', 'table/streams/draftStreams', 'table/table');
-const logReaders = inDatabase('schema/operations', 'schema/loggedWrites', 'reading/segmentIndex', 'reading/entries');
+const logReaders = inDatabase(
+  'schema/operations',
+  'schema/loggedWrites',
+  'compaction/judge',
+  'reading/segmentIndex',
+  'reading/entries',
+);
 const followUps = `${leaderStreams}followUps.ts`;
 /**
  * How the table stores streams, and how the log holds their operations, are secrets of a few modules (R96, R97). All others read

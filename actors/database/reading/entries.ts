@@ -1,9 +1,9 @@
 /** Decodes the writes that a stream index has located, and groups those that lie close enough together to share a read. */
 import { crc32 } from 'node:zlib';
-import { ByteReader } from '../../protocol/formats/bytes.ts';
 import { chunkAfter } from '../schema/bulkOperations.ts';
 import { decodeChunks, type StreamChunk } from '../schema/chunks.ts';
 import { operationCodec } from '../schema/operations.ts';
+import { contentsIn } from '../schema/steps.ts';
 import type { Entry } from './segmentIndex.ts';
 
 export const endOf = ({ fileOffset, bytes }: Entry): number => fileOffset + bytes;
@@ -26,12 +26,10 @@ export function groupsOf<E extends Entry & { readonly segment?: number }>(
 /** The bytes are copied, so that a small message does not keep a large read in memory. */
 export function chunksIn(bytes: Buffer, { crc, tail }: Entry): StreamChunk[] | 'malformed' {
   if (crc32(bytes) !== crc) return 'malformed';
-  const from = new ByteReader(Buffer.from(bytes));
-  const contents: Buffer[] = [];
-  while (from.left > 0) contents.push(from.bytes());
-  const ofJob = from.ok && contents.length === 2 && chunkAfter(contents[0] as Buffer, contents[1] as Buffer, tail);
+  const contents = contentsIn(Buffer.from(bytes));
+  const ofJob = contents.length === 2 && chunkAfter(contents[0] as Buffer, contents[1] as Buffer, tail);
   if (ofJob) return [ofJob];
-  const steps = from.ok ? operationCodec.decode(contents) : 'malformed';
+  const steps = operationCodec.decode(contents);
   const step = steps !== 'malformed' && steps.length === 1 ? steps[0] : undefined;
   if (step?.head.kind === 'copy' && step.messages[0]) return decodeChunks(step.messages[0]);
   if (step?.head.kind === 'reply')

@@ -18,7 +18,7 @@ import { NumberMap } from '../collections/numberMap.ts';
 import { isBulkOperation } from '../schema/bulkOperations.ts';
 import { releaseWrites } from '../schema/loggedWrites.ts';
 import { readNumber, type StreamId } from '../schema/rows.ts';
-import { streamWritesOf } from '../table/committed.ts';
+import { readableWritesOf } from './readableWrites.ts';
 
 /** Two checksums that tie an index to the file that it describes. */
 export interface IndexBounds {
@@ -71,13 +71,13 @@ export class SegmentIndex {
   readonly #placeOfFirst = new NumberMap();
   /** Only a stream with more entries gets an object. */
   readonly #longer = new Map<StreamId, StreamEntries>();
-  /** The Lamport time of the segment's first `streams` batch, or 0 if it has none. */
+  /** The Lamport time of the segment's first `streams` batch or compacted one, or 0 if it has none. */
   from: Lamport = 0;
 
   /** Adds the next committed batch, whose first byte is at `fileOffset`. */
   add(batch: Batch, fileOffset: number): void {
     this.from ||= batch.baseLamport;
-    const writes = streamWritesOf(batch);
+    const writes = readableWritesOf(batch);
     releaseWrites(batch);
     const { buffer, byteOffset } = batch.bytes;
     for (const { storedSteps, contentsAt, firstAt } of writes) {

@@ -6,11 +6,12 @@
  */
 import type { Lamport } from '../../protocol/epoch.ts';
 import { varintBytes } from '../../protocol/formats/bytes.ts';
+import type { LiveStep } from '../../protocol/formats/compactedBatch.ts';
 import type { Write, WriteTag } from '../../protocol/formats/write.ts';
 import { isBulkOperation } from './bulkOperations.ts';
 import { expand, stepOfJob } from './folding.ts';
 import { type LoggedOperation, type Operation, operationCodec } from './operations.ts';
-import type { Step } from './steps.ts';
+import { contentsIn, type Step } from './steps.ts';
 
 /** What the leader has logged for a write and, if it has them at hand, the operations that this stands for. */
 export interface Logged {
@@ -77,6 +78,23 @@ export function loggedWriteOf(batch: Buffer, { tag, contents }: Write, firstAt: 
   return new LoggedWrite(tag, firstAt, first.byteOffset - batch.byteOffset - varintBytes(first.length), {
     storedSteps,
   });
+}
+
+const noTag: WriteTag = { origin: 0, boot: 0, n: 0 };
+const kindsForReaders: ReadonlySet<LoggedOperation['kind']> = new Set([
+  'append',
+  'addSlots',
+  'endSlots',
+  'copy',
+  'reply',
+]);
+
+/** Decodes a step of the compacted batch with these bytes, as if it were a whole write. No table may apply that (R134). */
+export function loggedWriteOfStep(batch: Buffer, { at, count, contents }: LiveStep): LoggedWrite | 'malformed' {
+  const storedSteps = operationCodec.decode(contentsIn(contents));
+  const step = storedSteps !== 'malformed' && storedSteps.length === 1 ? storedSteps[0] : undefined;
+  if (!step || !kindsForReaders.has(step.head.kind) || step.messages.length !== count - 1) return 'malformed';
+  return new LoggedWrite(noTag, at, contents.byteOffset - batch.byteOffset, { storedSteps: [step] });
 }
 
 export function keepWrites(batch: Batch, writes: readonly LoggedWrite[]): void {

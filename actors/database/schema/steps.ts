@@ -58,6 +58,15 @@ export class StepCodec<Head extends Kinded> {
     }
   }
 
+  /** Decodes one head, without checking its messages. */
+  decodeHead(content: Buffer): Head | 'malformed' {
+    const from = new ByteReader(content);
+    const codec = this.#byCode.get(from.u8());
+    from.varint();
+    const head = codec?.read(from);
+    return head && from.done ? head : 'malformed';
+  }
+
   decode(contents: readonly Buffer[]): Step<Head>[] | 'malformed' {
     const steps: Step<Head>[] = [];
     for (let at = 0; at < contents.length; ) {
@@ -73,6 +82,17 @@ export class StepCodec<Head extends Kinded> {
     }
     return steps;
   }
+}
+
+/** The number of messages that follow an encoded head. */
+export const messageCountIn = (head: Buffer): number => new ByteReader(head, 1).varint();
+
+/** Splits contents that each follow their length. They are views of `bytes`. Returns none if those are malformed. */
+export function contentsIn(bytes: Buffer): Buffer[] {
+  const from = new ByteReader(bytes);
+  const contents: Buffer[] = [];
+  while (from.left > 0) contents.push(from.bytes());
+  return from.ok ? contents : [];
 }
 
 export const bytesOf = (messages: readonly Buffer[]): number => messages.reduce((sum, { length }) => sum + length, 0);

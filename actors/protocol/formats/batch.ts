@@ -1,10 +1,10 @@
 /**
  * A batch holds entries that were appended together. It is the unit of encoding, disk frames, APPEND, DATA, truncation, match
- * and commit (PROTOCOL §2). It is never split, and its bytes are the same on every node.
+ * and commit (PROTOCOL §2). It is never split, and its bytes are the same on every node, unless it has been compacted.
  *
  *   length u32 | crc u32 | version u8 | type u8 | flags u16 | epoch f64 | baseIndex f64 | baseLamport f64 | firstId f64
  *   | count u32 | writes u32 | then each write (write.ts); in a `config` entry, the configuration;
- *   in a `keys` entry, a key checkpoint (keyedWrites.ts)
+ *   in a `keys` entry, a key checkpoint (keyedWrites.ts); in a `compacted` batch, its body (compactedBatch.ts)
  *
  * `crc` is CRC-32 (IEEE 802.3) over everything after it. A batch holds the writes of many clients. A write holds the
  * messages of one request, with the tag (origin, boot, n) of the send that brought it (R10a). Message i of a batch has
@@ -15,17 +15,20 @@
  *   adds configurations, 3 adds configurations with an extent and key checkpoints, 4 adds runs, and 5 adds streams.
  *   From format 6 on, every `streams` batch has the agreed format as its version, whichever fields its operations use.
  * - The writes of a `streams` batch hold operations on named streams (database/schema/operations.ts). They take no message ids.
+ * - A `compacted` batch stands for several of those. It has no writes, and its entries' Lamport times may have gaps.
  */
 
 import { crc32 } from 'node:zlib';
-import { keepWrites, LoggedWrite, loggedWriteOf } from '../../database/schema/loggedWrites.ts';
+import { keepWrites, LoggedWrite, loggedWriteOf, loggedWriteOfStep } from '../../database/schema/loggedWrites.ts';
 import { isWellPacked } from '../../database/schema/packing.ts';
 import { type CheckpointEntry, encodeCheckpointEntry, hasRuns, readCheckpointEntry } from '../dedup/keyedWrites.ts';
+import type { KeyFloors, KeyRecord } from '../dedup/keyPolicy.ts';
 import type { Keys } from '../dedup/keys.ts';
 import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
 import { Configuration, decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
 import { ByteReader } from './bytes.ts';
-import { formatOfRuns, formatOfStreams, newestFormat } from './logFormats.ts';
+import { CompactedBody, type CompactedFacts, CompactedWriter, placeOfRecord } from './compactedBatch.ts';
+import { formatOfCompaction, formatOfRuns, formatOfStreams, newestFormat } from './logFormats.ts';
 import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
 
 const batchVersion = 1;
@@ -40,7 +43,7 @@ export const batchHeaderBytes = 52;
 /** A client request is at most 4 MiB. This leaves space for one such request plus the writes that arrived with it. */
 export const maxBatchBytes = 8 * 1024 * 1024;
 
-const batchTypes = ['data', 'barrier', 'config', 'keys', 'streams'] as const;
+const batchTypes = ['data', 'barrier', 'config', 'keys', 'streams', 'compacted'] as const;
 export type BatchType = (typeof batchTypes)[number];
 
 /** Flag: at least one write has a key or a run of keys. */
@@ -66,7 +69,10 @@ export class Batch implements BatchHeader {
   readonly firstId: number;
   readonly count: number;
   readonly writeCount: number;
+  /** Whether one of its writes has a key. A compacted batch has `keyRecords` instead. */
   readonly hasKeys: boolean;
+  /** The body of a compacted batch, or null for other types. */
+  readonly compacted: CompactedBody | null;
 
   /** Internal to this module. Use `encodeBatch` or `decodeBatch` to create a batch. */
   constructor(bytes: Buffer) {
@@ -79,6 +85,7 @@ export class Batch implements BatchHeader {
     this.firstId = bytes.readDoubleBE(36);
     this.count = bytes.readUInt32BE(44);
     this.writeCount = bytes.readUInt32BE(48);
+    this.compacted = this.type === 'compacted' ? new CompactedBody(this, bytes.subarray(batchHeaderBytes)) : null;
   }
 
   get version(): number {
@@ -112,7 +119,19 @@ export class Batch implements BatchHeader {
     return this.baseIndex + this.count - 1;
   }
   get endLamport(): Lamport {
-    return this.baseLamport + this.count - 1;
+    return this.compacted ? this.compacted.endLamport : this.baseLamport + this.count - 1;
+  }
+  /** The commit index of the table that has judged a compacted batch, or 0 for other types. */
+  get asOf(): Index {
+    return this.compacted?.asOf ?? 0;
+  }
+  /** A compacted batch may lack the keys below these floors (R138). */
+  get keyFloors(): KeyFloors | null {
+    return this.compacted?.keyFloors ?? null;
+  }
+  /** The keys of the batches that a compacted batch stands for. Decodes on every call. */
+  get keyRecords(): readonly KeyRecord[] {
+    return this.compacted?.keyRecords ?? [];
   }
   get end(): Position {
     return { epoch: this.epoch, index: this.endIndex };
@@ -177,27 +196,71 @@ export function encodeBatch(
     if (write.key || write.run) keys = batchHasKeys;
     if (write.run) version = formatOfRuns;
   }
-  const bytes = Buffer.allocUnsafe(length);
-  bytes.writeUInt32BE(length, 0);
-  bytes[8] = version;
-  bytes[9] = batchTypes.indexOf(header.type);
-  bytes.writeUInt16BE(keys, 10);
-  bytes.writeDoubleBE(header.epoch, 12);
-  bytes.writeDoubleBE(header.baseIndex, 20);
-  bytes.writeDoubleBE(header.baseLamport, 28);
-  bytes.writeDoubleBE(header.firstId, 36);
-  bytes.writeUInt32BE(header.count, 44);
-  bytes.writeUInt32BE(writes.length, 48);
+  const bytes = beginBatch(length, version, keys, header, writes.length);
   let at = batchHeaderBytes;
   for (const write of writes) {
     bytes.set(write.bytes, at);
     at += write.bytes.length;
   }
   if (tail) bytes.set(tail, at);
-  bytes.writeUInt32BE(crc32(bytes.subarray(8)), 4);
-  const batch = new Batch(bytes);
+  const batch = finishBatch(bytes);
   if (header.type === 'streams') keepDecided(batch, writes);
   return batch;
+}
+
+function beginBatch(length: number, version: number, flags: number, header: BatchHeader, writeCount: number): Buffer {
+  const bytes = Buffer.allocUnsafe(length);
+  bytes.writeUInt32BE(length, 0);
+  bytes[8] = version;
+  bytes[9] = batchTypes.indexOf(header.type);
+  bytes.writeUInt16BE(flags, 10);
+  bytes.writeDoubleBE(header.epoch, 12);
+  bytes.writeDoubleBE(header.baseIndex, 20);
+  bytes.writeDoubleBE(header.baseLamport, 28);
+  bytes.writeDoubleBE(header.firstId, 36);
+  bytes.writeUInt32BE(header.count, 44);
+  bytes.writeUInt32BE(writeCount, 48);
+  return bytes;
+}
+function finishBatch(bytes: Buffer): Batch {
+  bytes.writeUInt32BE(crc32(bytes.subarray(8)), 4);
+  return new Batch(bytes);
+}
+
+/** Without a writer, the batch holds nothing. */
+export function encodeCompactedBatch(
+  header: Omit<BatchHeader, 'type'>,
+  facts: CompactedFacts,
+  writer = new CompactedWriter(header),
+): Batch {
+  const body = writer.finish(facts);
+  const bytes = beginBatch(batchHeaderBytes + body.length, formatOfCompaction, 0, { ...header, type: 'compacted' }, 0);
+  bytes.set(body, batchHeaderBytes);
+  return finishBatch(bytes);
+}
+
+/**
+ * The part of a compacted batch after `index`, which must be the end of one of the batches that it stands for (R136). If the batch
+ * begins after that index, it is returned as it is.
+ *
+ * Nothing says when a dead entry was written. So the new batch gets the latest Lamport time and wall time at which it can have begun.
+ */
+export function compactedAfter(batch: Batch, index: Index): Batch {
+  const { epoch, firstId, endIndex, compacted } = batch;
+  if (index < batch.baseIndex) return batch;
+  if (!compacted || index >= endIndex) throw new RangeError(`batch ${batch.baseIndex} cannot be split after ${index}`);
+  const { endLamport, asOf, lastTime, keyFloors } = compacted;
+  const steps = compacted.steps.filter((step) => step.index + step.count - 1 > index);
+  const records = compacted.keyRecords.filter((record) => record.endIndex > index);
+  const baseIndex = index + 1;
+  const known = [{ index: endIndex, at: endLamport }, ...steps.slice(0, 1), ...records.slice(0, 1).map(placeOfRecord)];
+  const baseLamport = Math.min(...known.map((place) => place.at - (place.index - baseIndex)));
+  const header = { epoch, baseIndex, baseLamport, firstId, count: endIndex - index };
+  const writer = new CompactedWriter(header);
+  for (const step of steps) writer.addStep(step);
+  for (const record of records) writer.addKeyRecord(record);
+  const firstTime = steps[0]?.time || lastTime;
+  return encodeCompactedBatch(header, { endLamport, asOf, firstTime, lastTime, keyFloors }, writer);
 }
 
 /** Spares the leader from decoding what it has just encoded. */
@@ -242,6 +305,11 @@ export function decodeBatch(bytes: Buffer, deep = true, forLog = false): Batch |
   if (!isCount(batch.firstId) || batch.count < 1 || batch.epoch < 1 || batch.baseIndex < 1) return 'malformed';
   const isOne = batch.count === 1 && batch.writeCount === 0 && !batch.hasKeys;
   const saysRuns = version === formatOfRuns && batch.type === 'data' && batch.hasKeys;
+  if (batch.compacted) {
+    const hasValidHeader = version >= formatOfCompaction && batch.writeCount === 0 && bytes.readUInt16BE(10) === 0;
+    const isValid = hasValidHeader && batch.compacted.hasValidFacts && (!deep || hasValidBody(batch, batch.compacted));
+    return isValid ? batch : 'malformed';
+  }
   if (batch.type === 'streams') {
     if (version < formatOfStreams) return 'malformed';
     if (!deep) return batch;
@@ -274,6 +342,9 @@ function checkedStreamWrites({ bytes, writeCount, baseLamport, count }: Batch): 
   }
   return reader.done && entries === count && flags === bytes.readUInt16BE(10) ? writes : 'malformed';
 }
+
+const hasValidBody = ({ bytes }: Batch, body: CompactedBody): boolean =>
+  body.isWellFormed && body.steps.every((step) => loggedWriteOfStep(bytes, step) !== 'malformed');
 
 function hasValidWrites(batch: Batch, saysRuns: boolean): boolean {
   const { bytes } = batch;

@@ -124,6 +124,8 @@ export interface Outline {
   readonly keyAt: number;
   readonly run: KeyRun | undefined;
   readonly physicalSeconds: number;
+  /** The offset of the first message's length. */
+  readonly contentsAt: number;
 }
 
 /** Skips over one write. It detects the same errors as `readWrite`, but allocates nothing per message. */
@@ -142,8 +144,9 @@ export function skimWrite(reader: ByteReader): Outline {
   reader.varint();
   const physicalSeconds = reader.finite();
   const count = readCount(reader, run);
+  const contentsAt = reader.at;
   for (let left = count; left > 0 && reader.ok; left--) reader.skip(reader.varint());
-  return { tag, count, keyAt, run, physicalSeconds };
+  return { tag, count, keyAt, run, physicalSeconds, contentsAt };
 }
 
 /** Validates bytes that must hold exactly one write. */

@@ -6,6 +6,7 @@
  * Invariant: each stream is in exactly one of the two places.
  */
 
+import type { Lamport } from '../../../protocol/epoch.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
 import type { PageImage, ReadonlySortedMap, Snapshot } from '../../collections/packedMap.ts';
 import type { StoredState } from '../../schema/jobMetadata.ts';
@@ -61,6 +62,10 @@ export class StoredStreams extends BothForms<CachedRows> implements PackedJobSto
   }
   withId(id: StreamId): Stream | undefined {
     return this.jobs.queues[0]?.get(id) ?? this.rows.withId(id) ?? this.jobs.queueWith(id)?.get(id);
+  }
+  /** A packed job is never truncated. */
+  cutOf(name: string, id: StreamId): Lamport | undefined {
+    return this.jobs.queueOf(name)?.has(id) ? 0 : this.rows.withId(id)?.row.cut.offset;
   }
   holds(encoded: Buffer): boolean {
     const name = textAt(encoded, 0);

@@ -1,5 +1,6 @@
 /** The streams of a table, by name and by id. They are sorted by name, so a prefix is a range. */
 
+import type { Lamport } from '../../../protocol/epoch.ts';
 import type { ReadonlySortedMap, Snapshot } from '../../collections/packedMap.ts';
 import type { StoredState } from '../../schema/jobMetadata.ts';
 import { streamSizes } from '../../schema/limits.ts';
@@ -99,6 +100,13 @@ export class PackedStreams extends SortedStreams implements StreamMap {
   }
   plainJob(id: StreamId): PlainJob | undefined {
     return this.#stored.packedJob(id);
+  }
+  /**
+   * Whether the stream with this id still has a row, and has not been truncated up to this offset. `name` is its name or, for a job, its
+   * queue's prefix. This builds no row for a packed job, and looks at no other queue.
+   */
+  hasMessage(name: string, id: StreamId, offset: Lamport): boolean {
+    return offset > (this.#stored.cutOf(name, id) ?? offset);
   }
   /** Whether there is a stream with exactly this encoding. */
   holds(encoded: Buffer): boolean {
