@@ -352,7 +352,7 @@ export class Nodes {
     maySocket: boolean,
   ): Promise<{ readonly value: R } | Failure> {
     const { memory, signal, isClaim = false, lacksRoom, key } = question;
-    const call = key ? key.beginAttempt(question.call(tryMs)) : question.call(tryMs);
+    const call = key ? key.beginAttempt(question.call(tryMs), deadline) : question.call(tryMs);
     const beganAt = this.runtime.now();
     const stop = new AbortController();
     let cancel: Cancel | undefined;

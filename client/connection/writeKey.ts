@@ -10,6 +10,7 @@
  */
 import type { LogError } from '../common/errors.ts';
 import { keyYoungMs } from '../common/limits.ts';
+import type { Deadline } from '../runtime/deadline.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Call } from './request.ts';
 import type { SessionPosition } from './sessionPosition.ts';
@@ -38,7 +39,8 @@ export class WriteKey {
     this.#omitsSince = since === 0;
   }
 
-  /** Returns the request of the next attempt, with the key's headers. */
+  /** Returns the request of the next attempt, with the key's headers. Only a `CallKey` looks at the deadline. */
+  beginAttempt(call: Call, deadline?: Pick<Deadline, 'leftMs'>): Call;
   beginAttempt(call: Call): Call {
     if (!this.#isDoubtful) {
       this.triedAt = this.#runtime.now();

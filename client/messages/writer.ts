@@ -54,6 +54,7 @@ export interface WriterLimits {
 
 export class Writer implements Busy {
   readonly isOfThisRequest = sameRequest();
+  idle: Promise<void> = Promise.resolve();
   readonly #nodes: Nodes;
   readonly #memory: SessionPosition;
   readonly #limits: WriterLimits;
@@ -68,7 +69,6 @@ export class Writer implements Busy {
   #stop = new AbortController();
   #cancelTimer: (() => void) | undefined;
   #lookAt = Infinity;
-  #idle: Promise<void> = Promise.resolve();
 
   constructor(nodes: Nodes, memory: SessionPosition, limits: WriterLimits) {
     this.#runtime = nodes.runtime;
@@ -76,10 +76,6 @@ export class Writer implements Busy {
     this.#nodes = nodes;
     this.#memory = memory;
     this.#limits = limits;
-  }
-
-  get idle(): Promise<void> {
-    return this.#idle;
   }
 
   /** Throws at once for what cannot be queued. */
@@ -114,7 +110,7 @@ export class Writer implements Busy {
       this.#queue.push(item);
       this.#runtime.detached(() => {
         this.#lookIn(item.deadline.leftMs);
-        if (!this.#limits.busy.has(this)) this.#idle = this.#work();
+        if (!this.#limits.busy.has(this)) this.idle = this.#work();
       });
     });
   }
@@ -194,7 +190,7 @@ export class Writer implements Busy {
     const all = [...this.#underWay];
     const callersKey = all[0]?.key;
     const memory = this.#memory;
-    const key = new WriteKey(this.#runtime, memory, callersKey ?? this.#newKey(), callersKey === undefined);
+    const key = new WriteKey(this.#runtime, memory, callersKey ?? this.#newKey(), !callersKey);
     const deadline = {
       // Keep trying while any caller waits.
       get leftMs() {

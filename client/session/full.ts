@@ -1,5 +1,6 @@
 /** Builds `connect` with all calls. Only the entry point for browsers leaves some out. */
 
+import { CallKey } from '../connection/callKey.ts';
 import type { Reach } from '../connection/nodes.ts';
 import { serverTransport, type Transport } from '../connection/request.ts';
 import { newUnreached } from '../connection/unreachedNodes.ts';
@@ -85,6 +86,7 @@ export function connectIn(
       listSchedules,
       queueExtras,
       noteTaken,
+      Key: CallKey,
       flushJobs,
       drain: drainWorkers,
       idle: untilIdle,

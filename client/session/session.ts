@@ -4,6 +4,7 @@ import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { Nodes, Reach } from '../connection/nodes.ts';
 import { SessionPosition } from '../connection/sessionPosition.ts';
+import type { WriteKey } from '../connection/writeKey.ts';
 import { release, sourceKey } from '../copies.ts';
 import { Stream, type StreamParts } from '../messages/appendFrom.ts';
 import { checkedMessage, Received } from '../messages/message.ts';
@@ -77,6 +78,7 @@ export interface Platform extends Reach {
       readonly appendAll: Adder['appendAll'];
       readonly queueExtras: QueueExtras;
       readonly noteTaken: typeof noteTaken;
+      readonly Key: typeof WriteKey;
       readonly flushJobs: typeof flushJobs;
     };
 }

@@ -649,7 +649,7 @@ class _Try:
         # An attempt that hangs must leave time for another before the lease runs out.
         attempt = min(self.lease / 4, ATTEMPT_SECONDS)
         # A repeated renewal or release does no harm, so it needs no key.
-        key = None if route in ("/renew", "/release") else str(uuid.uuid4())
+        key = None if route in ("/renew", "/release") else uuid.uuid4().hex
         return self.worker.nodes.call(
             "POST", route, body, key=key, attempt=attempt, retry_for=retry_for
         )
@@ -873,13 +873,15 @@ class _Nodes:
         self.path = path
         self.token = token
         self.timeout = timeout
+        # The log's Lamport time after the latest write, and the wall time at which that was sent.
+        self.last_write = ("0", -math.inf)
         self.headers = {"Content-Type": "application/json"}
         if token:
             self.headers["Authorization"] = f"Bearer {token}"
 
     def write(self, route: str, body: dict) -> Any:
         """All attempts have the same key, so the write is made only once, whichever nodes get it."""
-        return self.call("POST", route, body, key=str(uuid.uuid4()))
+        return self.call("POST", route, body, key=uuid.uuid4().hex)
 
     def call(
         self,
@@ -898,6 +900,12 @@ class _Nodes:
         if data and len(data) > MAX_REQUEST_BYTES:
             raise QueueError("BODY_TOO_LARGE", f"{len(data)} bytes are more than the 4 MiB of a call")
         headers = {**self.headers, "Idempotency-Key": key} if key else self.headers
+        since, wrote_at = self.last_write
+        if key and time.time() - wrote_at < KEY_SECONDS and (retry_for or self.timeout <= KEY_SECONDS):
+            # Nodes forget a key of this shape after ten minutes, and then refuse a repeat by its time.
+            headers = {**self.headers, "Idempotency-Key": f"~1~{key}:1", "Key-Since": since}
+        is_first_attempt = True
+        omitted = None
         deadline = time.monotonic() + (self.timeout if retry_for is None else retry_for)
         has_spare_attempt = retry_for is None
         # These use the wall clock, because the monotonic one may stand still while the machine sleeps.
@@ -906,15 +914,18 @@ class _Nodes:
         while True:
             if key and time.time() > max(due_at, key_ends_at):
                 # After a long sleep, a node that has forgotten any keys must refuse an unknown one.
-                headers = {**headers, "Key-Since": "0"}
+                headers = {"Key-Since": "0", **headers}
             url = min(self.left_at, key=self.left_at.__getitem__)
             timeout_ms = math.ceil(1000 * (attempt if wait is None else wait))
             target = f"{self.path}{route}?{urlencode({**(query or {}), 'timeout': timeout_ms})}"
             seconds = attempt + (wait or 0.5)
             due_at = time.time() + seconds + 1
+            sent = {name: value for name, value in headers.items() if name != omitted}
             try:
-                return self._send(url, method, target, data, headers, seconds)
+                return self._send(url, method, target, data, sent, seconds)
             except Unavailable as error:
+                is_first_attempt = False
+                omitted = None
                 self._leave(url, str(error), time.monotonic())
                 if time.monotonic() >= deadline:
                     # An attempt that ends this late has slept, and no node is to blame for that.
@@ -924,10 +935,17 @@ class _Nodes:
                 if isinstance(error.__cause__, socket.timeout):  # The network may simply be slow.
                     attempt = min(1.5 * attempt, 30)
                 time.sleep(TICK_SECONDS)
+            except QueueError as error:
+                if not (is_first_attempt and error.code in ("KEY_EXPIRED", "LAMPORT_TIME_ABSURD")):
+                    raise
+                # Only the time of the latest write was refused. One attempt alone cannot be doubled.
+                omitted = "Key-Since"
+                is_first_attempt = False
 
     def _send(
         self, url: str, method: str, target: str, data: bytes | None, headers: dict, timeout: float
     ) -> Any:
+        sent_at = time.time()
         try:
             with _connections.borrow(url, timeout) as connection:
                 connection.request(method, urlsplit(url).path + target, data, headers)
@@ -937,6 +955,8 @@ class _Nodes:
                 # A sick node still works, so it goes before those that have failed in the last minute.
                 self._leave(url, sickness, time.monotonic() - 60)
             if response.status < 300:
+                if "Idempotency-Key" in headers and (since := response.getheader("Lamport-Time")):
+                    self.last_write = (since, sent_at)
                 return None if response.status == 204 else _decode(text.decode(errors="replace"))
         except (OSError, http.client.HTTPException, ValueError) as error:
             raise Unavailable("NO_ANSWER", f"{type(error).__name__}: {error}") from error

@@ -162,11 +162,21 @@ def sleeps():
     queue.add("first")
     queue._nodes._send = send_and_sleep
     sleep_count = 1
-    assert queue.add("once").is_new
+    since, _ = queue._nodes.last_write
+    assert queue.add("once, with a short-lived key").is_new
+    assert [headers.get("Key-Since") for headers in sent] == [since, since], sent
+    assert all(headers["Idempotency-Key"].startswith("~1~") for headers in sent), sent
+    sent.clear()
+    queue._nodes.last_write = (since, time.time() - 3600)
+    assert queue.add("once, after an idle hour").is_new
     assert [headers.get("Key-Since") for headers in sent] == [None, "0"], sent
+    assert not any(headers["Idempotency-Key"].startswith("~1~") for headers in sent), sent
     sent.clear()
     sleep_count = 2
     assert "NO_ANSWER" in error_of(queue.add, "twice") and len(sent) == 2, sent
+    queue._nodes._send = send
+    queue._nodes.last_write = (str(2**50), time.time())
+    assert queue.add("to a log that has been replaced").is_new
 
 
 def older():

@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LogError } from '../../../client/common/errors.ts';
 import { keyYoungMs } from '../../../client/common/limits.ts';
+import { CallKey } from '../../../client/connection/callKey.ts';
 import { SessionPosition } from '../../../client/connection/sessionPosition.ts';
 import { WriteKey } from '../../../client/connection/writeKey.ts';
 import { standardRuntime } from '../../../client/runtime/runtime.ts';
@@ -13,20 +14,20 @@ const expired = new LogError('KEY_EXPIRED', 'too old', { outcome: 'unknown' });
 const lost = new LogError('TIMEOUT', 'no answer', { outcome: 'unknown' });
 const refused = new LogError('NO_LEADER', 'no leader', { outcome: 'not_done' });
 
-function aKey({ isOwn = true, idleMs = 2 * keyYoungMs, lamport = 7 } = {}) {
+function aKey({ isOwn = true, idleMs = 2 * keyYoungMs, lamport = 7, Key = WriteKey, leftMs = 30_000 } = {}) {
   const clock = { wall: 1e12, monotonic: 0 };
   const runtime = { ...standardRuntime, now: () => clock.wall, monotonicNow: () => clock.monotonic };
   const memory = new SessionPosition();
   memory.noteTime(lamport);
   memory.wroteAt = clock.wall - idleMs;
-  const key = new WriteKey(runtime, memory, 'k', isOwn);
-  const nextSince = (): string | undefined => key.beginAttempt({ path: '/' }).headers?.['Key-Since'];
+  const key = new Key(runtime, memory, 'k', isOwn);
+  const nextSince = (): string | undefined => key.beginAttempt({ path: '/' }, { leftMs }).headers?.['Key-Since'];
   /** Makes an attempt that fails, and returns whether the next one follows at once. */
   const fail = (error: LogError): boolean => {
     nextSince();
     return key.noteFailure(error);
   };
-  return { clock, nextSince, fail };
+  return { clock, key, nextSince, fail };
 }
 
 Keys("goes on without an idle session's time once that is refused, also after an attempt that got no answer", () => {
@@ -64,5 +65,23 @@ for (const name of ['wall', 'monotonic'] as const)
       assert.equal([nextSince(), fail(expired)], [`${lamport}`, false]);
     }
   });
+
+Keys("is short-lived only if it is the client's own, the session is busy, and the call ends soon", () => {
+  const nameWith = (options: Parameters<typeof aKey>[0]): string => {
+    const { key, fail } = aKey({ Key: CallKey, idleMs: 1000, ...options });
+    fail(refused);
+    fail(lost);
+    return key.name;
+  };
+  assert.is(nameWith({}), '~1~k');
+  for (const options of [{ isOwn: false }, { idleMs: keyYoungMs }, { lamport: 0 }, { leftMs: keyYoungMs + 1 }])
+    assert.is(nameWith(options), 'k', JSON.stringify(options));
+});
+
+Keys('lacks the time in only one attempt that may be committed, if it is short-lived', () => {
+  const { nextSince, fail } = aKey({ Key: CallKey, idleMs: 1000 });
+  assert.equal([fail(expired), fail(refused), nextSince()], [true, false, undefined]);
+  assert.equal([fail(lost), nextSince(), fail(expired)], [false, '7', false]);
+});
 
 Keys.run();
