@@ -162,6 +162,8 @@ export interface StreamsView {
   /** The start of what is on the disks. What lies between `start` and this is only in the archive. */
   readonly localStart: Lamport;
   readonly localStartIndex: Index;
+  /** Up to this time, the nodes may have forgotten such an idempotency key, and the reply to its write (R138). */
+  keyFloorFor(key: string): Lamport;
   /** Call this with a snapshot of the table, to keep its messages readable until you call the result (R141). */
   keepMessages(): () => void;
 }

@@ -95,6 +95,7 @@ export class Core {
     this.failpoints = input.failpoints;
     this.log = log;
     this.keys = keys;
+    keys.forgetShortLived(log.configurations.committedAt(log.commit).shortKeyFloor);
     this.applier = new Applier(this, input, streams);
     this.wallClock = input.wallClock;
     this.archiveRandom = input.archiveRandom;
@@ -335,6 +336,7 @@ export class Core {
     if (batches.some(({ type }) => type === 'config')) {
       this.#datedAt = this.clock.now();
       const configuration = this.log.configurations.committedAt(index);
+      this.keys.forgetShortLived(configuration.shortKeyFloor);
       for (const name of ['metrics', 'autoVote'] as const)
         tell(this.scope, name, { type: 'configuration.committed', configuration });
     }

@@ -16,7 +16,7 @@ import { crc32 } from 'node:zlib';
 import type { StreamSizes } from '../database/schema/limits.ts';
 import type { Disk, DiskError, Failpoints, LogLines, RandomSource, WallClock } from '../ports.ts';
 import type { HashSeed } from '../protocol/dedup/keyHash.ts';
-import { type KeyMemory, KeyTable } from '../protocol/dedup/keyTable.ts';
+import { concernsKeys, type KeyMemory, KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { BatchMarks } from '../protocol/dedup/packedMarks.ts';
 import type { Index, NodeId } from '../protocol/epoch.ts';
 import { drawId, hasJoined, type Identity } from '../protocol/formats/identityRecord.ts';
@@ -154,7 +154,7 @@ function recoverLog(
     let count = 0;
     for (const marks of keyed) {
       if (marks.endIndex > commit) break;
-      if (marks.told || marks.endIndex > keys.floor.index) keys.add(marks);
+      keys.add(marks);
       count++;
     }
     keyed.splice(0, count);
@@ -164,7 +164,7 @@ function recoverLog(
       onFiles: (names, goOn) => run(table.loadImage(input.memory ? [] : names, identity), goOn),
       onBatch: (batch, previousLamport) => {
         if (batch.baseLamport <= previousLamport) violations.push({ batch: batch.copy(), previousLamport });
-        if (batch.hasKeys || batch.type === 'keys') keyed.push(keys.marksOf(batch));
+        if (concernsKeys(batch)) keyed.push(keys.marksOf(batch));
         table.add(batch);
       },
       onReplaced: (after) => {

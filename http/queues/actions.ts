@@ -16,7 +16,7 @@ import type { Write } from '../request/writes.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
-import { firstMessageAt } from '../streams/replies.ts';
+import { replyTo } from '../streams/replies.ts';
 import { viewAt } from '../streams/views.ts';
 import { activeQueue } from './access.ts';
 import { choose, includesDead } from './choosing.ts';
@@ -54,7 +54,7 @@ export async function writeStep(
     if (result.head.reason === 'notFound') return null;
     throw errorFor(result.head, row.name);
   }
-  return (result.steps?.[0]?.messages[0] ?? orThrow(await firstMessageAt(edge, result.at))).toString();
+  return orThrow(await replyTo(edge, result)).toString();
 }
 
 export const retryJobs = route(api.retryJobs, (input) => actOnJobs('retry', input));

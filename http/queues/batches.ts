@@ -12,7 +12,7 @@ import type { WriteOptions } from '../request/writes.ts';
 import { directRoute } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { deletionErrorFor, type WriteNeeds, write } from '../streams/calls.ts';
-import { firstMessageAt } from '../streams/replies.ts';
+import { replyTo } from '../streams/replies.ts';
 import { type NewJob, plainMessageOf } from './newJob.ts';
 
 /** What the leader gets for one job: an element of the request's list, and a message. */
@@ -65,9 +65,11 @@ async function writeBatch<Item>(
     return { known: [], leftOut: [...jobs.keys()] };
   }
   const step = { head: requestFor(passed.map(({ item }) => item)), messages: passed.map(({ message }) => message) };
-  const { at, steps } = orThrow(await write(edge, [step], options));
-  const reply: BatchReply = JSON.parse(`${steps?.[0]?.messages[0] ?? orThrow(await firstMessageAt(edge, at))}`);
-  setHeaders(ctx, { 'Lamport-Time': nextToken(options.lamportTime, at + timesOfBatch(passed.length, reply) - 1) });
+  const result = orThrow(await write(edge, [step], options));
+  const reply: BatchReply = JSON.parse(orThrow(await replyTo(edge, result)).toString());
+  setHeaders(ctx, {
+    'Lamport-Time': nextToken(options.lamportTime, result.at + timesOfBatch(passed.length, reply) - 1),
+  });
   return passed.length === jobs.length ? reply : withAllPlaces(reply, jobs);
 }
 

@@ -32,6 +32,7 @@ export interface Result {
   readonly at: Lamport;
   /** The client's next Lamport token. */
   readonly token: Lamport;
+  readonly key?: string | undefined;
 }
 
 /**
@@ -62,6 +63,7 @@ export function resultOf(
   node: NodeFacade,
   outcome: Appended | RequestError,
   { lamportTime }: WriteOptions,
+  key: string | undefined,
 ): Result | HttpError {
   if (isError(outcome)) return refusalOf(outcome);
   const { steps, firstLamport: at } = outcome;
@@ -71,7 +73,7 @@ export function resultOf(
   if (deletion) return deletion;
   // A refusal takes one Lamport time, whatever was asked, and a claim takes one for each lease.
   const count = steps?.reduce((sum, { messages }) => sum + 1 + messages.length, 0) ?? outcome.count;
-  return { head, steps, at, token: nextToken(lamportTime, at + count - 1) };
+  return { head, steps, at, token: nextToken(lamportTime, at + count - 1), key };
 }
 
 /** Resolves to an error if the write fails without a logged result. */
@@ -85,7 +87,7 @@ export async function write(
   if (error) return error;
   const outcome = await node.streams.write(steps, options);
   await turns.run(() => {}); // One commit may answer a thousand calls.
-  return resultOf(node, outcome, options);
+  return resultOf(node, outcome, options, options.key);
 }
 
 /**

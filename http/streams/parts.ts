@@ -69,7 +69,7 @@ async function writeAllowed(
   if (error) return mapParts(parts, () => error);
   const outcomes = await node.streams.writeJointly(valid, options);
   await turns.run(() => {}); // One commit may answer many calls.
-  const written = outcomes.map((outcome) => resultOf(node, outcome, options));
+  const written = outcomes.map((outcome, i) => resultOf(node, outcome, options, valid[i]?.key));
   const token = written.reduce(
     (newest, each) => (each instanceof HttpError ? newest : Math.max(newest, each.token)),
     0,

@@ -20,6 +20,7 @@ import {
   type LogPlace,
   shortHashBytes,
 } from './keyedWrites.ts';
+import { type KeyRecord, noFloor } from './keyPolicy.ts';
 import { bodyHashOf, keyIn } from './keys.ts';
 import type { KeyTable } from './keyTable.ts';
 
@@ -55,7 +56,13 @@ export function keyedWrites(batch: Batch): KeyedWrites {
 }
 const shortHashOf = (content: Buffer): string => bodyHashOf([content]).toString('latin1', 0, shortHashBytes);
 
-const nowhere: LogPlace = { index: 0, lamport: 0 };
+/** The key records of a compacted batch, or the record that another batch would leave. */
+export function keyRecordsOf(batch: Batch): readonly KeyRecord[] {
+  if (batch.type === 'compacted') return batch.keyRecords;
+  const { baseIndex, endIndex, endLamport, version } = batch;
+  return batch.hasKeys ? [{ baseIndex, endIndex, endLamport, version, writes: keyedWrites(batch) }] : [];
+}
+
 /** The place of the batch's last keyed message. */
 const endOf = ({ baseIndex, writes }: CheckpointedBatch): LogPlace => {
   const newest = [...writes.values()].at(-1);
@@ -70,7 +77,7 @@ export class KeyCheckpoint {
   readonly #draft: Draft = { batches: [], bytes: 0 };
   readonly #maxBytes: number;
   #isFinished = false;
-  #forgotten: LogPlace = nowhere;
+  #forgotten = noFloor;
   readonly #old: LogPlace;
   readonly #entryBytes: number;
 
@@ -82,7 +89,7 @@ export class KeyCheckpoint {
   constructor(
     keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>,
     entryBytes: number,
-    old: LogPlace = nowhere,
+    old = noFloor,
     maxBytes = Number.POSITIVE_INFINITY,
   ) {
     this.#entryBytes = entryBytes;
@@ -99,15 +106,18 @@ export class KeyCheckpoint {
     if (old.index > floor.index) this.#forget(old);
     return Math.min(last.index, Math.max(old.index, floor.index));
   }
-  /** Adds the next batch that will be trimmed. */
-  add(batch: Batch): void {
+  /** Adds the next batch that will be trimmed. Of a compacted batch, only the part between the indexes `after` and `before` counts. */
+  add(batch: Batch, after = 0, before = Number.POSITIVE_INFINITY): void {
     const { baseIndex, told } = batch;
     if (told) {
       if (!this.#keys.needs(baseIndex)) return;
       const carried: Draft = { batches: [], bytes: 0 };
       for (const one of told.batches) this.#take(carried, one);
       this.#close(carried);
-    } else if (batch.hasKeys) this.#take(this.#draft, { baseIndex, writes: keyedWrites(batch) });
+      return;
+    }
+    for (const { baseIndex, writes } of keyRecordsOf(batch))
+      if (baseIndex > after && baseIndex < before) this.#take(this.#draft, { baseIndex, writes });
   }
   /** Signals that all batches have been added. */
   finish(): void {

@@ -16,9 +16,15 @@ import type { Index } from '../epoch.ts';
 const words = 4;
 const fewestSlots = 8;
 const halfIndex = 2 ** 32;
-/** The load factor that triggers a rehash. The rehash doubles the table if the live marks exceed `growthLoad`. */
+/** The load factor that triggers a rehash. The rehash chooses the smallest size that the live marks fill to at most `growthLoad`. */
 const fullest = 0.75;
 const growthLoad = 0.72;
+
+function slotsFor(marks: number, load: number): Uint32Array {
+  let slots = fewestSlots;
+  while (slots * load < marks) slots *= 2;
+  return new Uint32Array(slots * words);
+}
 
 export class KeyDigests {
   #slots: Uint32Array;
@@ -27,9 +33,11 @@ export class KeyDigests {
 
   /** Reserves capacity for `expected` marks. */
   constructor(expected = 0) {
-    let slots = fewestSlots;
-    while (slots * fullest < expected) slots *= 2;
-    this.#slots = new Uint32Array(slots * words);
+    this.#slots = slotsFor(expected, fullest);
+  }
+
+  get bytes(): number {
+    return this.#slots.byteLength;
   }
 
   add(a: number, b: number, places: number, batch: Index, floor: Index): void {
@@ -70,7 +78,7 @@ export class KeyDigests {
       ((old[at + 2] as number) >>> 16) * halfIndex + (old[at + 3] as number) > floor;
     let live = 0;
     for (let at = 0; at < old.length; at += words) if (lives(at)) live++;
-    this.#slots = new Uint32Array(live > (old.length / words) * growthLoad ? old.length * 2 : old.length);
+    this.#slots = slotsFor(live, growthLoad);
     this.#taken = 0;
     this.#isAppendOnly = asRow;
     for (let at = 0; at < old.length; at += words)

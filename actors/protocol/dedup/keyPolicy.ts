@@ -1,11 +1,11 @@
 /**
- * Says which idempotency keys compaction must keep.
+ * Says which idempotency keys compaction must keep (R138).
  *
- * A key that the library has made up for one call is *short-lived*, because nobody repeats it after that call. Such keys
+ * A key that the library has made up for one call is *short-lived* (R153), because nobody repeats it after that call. Such keys
  * have a floor of their own, which is in the configuration. All other keys are *lasting*.
  */
 import type { Index, Lamport } from '../epoch.ts';
-import { newestFormat } from '../formats/logFormats.ts';
+import { formatOfCompaction } from '../formats/logFormats.ts';
 import type { CheckpointedBatch, LogPlace } from './keyedWrites.ts';
 
 /** What a compacted batch keeps of the keyed writes of one original batch. */
@@ -33,7 +33,7 @@ export const higherFloors = (a: KeyFloors, b: KeyFloors): KeyFloors => ({
 export const isShortLived = (key: string): boolean => key.startsWith('~') && /^~1~[0-9a-z]{4,32}:\d*$/.test(key);
 
 /** Older releases count short-lived keys like all others. So all nodes do that in the batches that those releases can hold. */
-export const separatesShortLived = ({ version }: Pick<KeyRecord, 'version'>): boolean => version >= newestFormat;
+export const separatesShortLived = ({ version }: Pick<KeyRecord, 'version'>): boolean => version >= formatOfCompaction;
 
 export class KeyPolicy {
   readonly floors: KeyFloors;

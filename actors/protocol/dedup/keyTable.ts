@@ -3,88 +3,116 @@
  * log, so every node has the same table, and a key gets the same answer after a leader change (PROTOCOL §8).
  *
  * The table stores key digests, called marks. Up to a hundred consecutive keys in a batch share one mark if they differ only in
- * their trailing number, as the keys of a session do. Marks are grouped into generations, called volumes.
+ * their trailing number, as the keys of a session do.
  *
  * - Only newer marks evict a mark, so the newest `(volumes - 1) * marks` are always known (R10b). The leader limits how fast
  *   they arrive (keyRoom.ts).
  * - Keys below the floor may have been forgotten. A write that may have been tried before the floor is refused as unknown (R10d).
  * - A `keys` entry is a checkpoint of the keys whose messages are being trimmed (R33). A table that already has those keys only
  *   learns their new location. A table whose log starts after them gets the same marks and volume counts from the checkpoint.
+ * - A compacted batch has records of the keys above its floors, which give the same marks as the original batches (R138).
+ * - The marks of short-lived keys are a set of their own (R153). So the volumes of the lasting keys are the same on all nodes,
+ *   whichever records of short-lived keys each has dropped.
  */
 
 import type { Epoch, Index } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
 import { type FirstTry, isTriedBefore } from '../formats/frames.ts';
-import { KeyDigests } from './keyDigests.ts';
+import { keyRecordsOf } from './keyCheckpoint.ts';
 import { type CheckpointedBatch, type KeysMemory, keysOf, type LogPlace } from './keyedWrites.ts';
 import { type HashSeed, KeyHash } from './keyHash.ts';
-import { KeyPolicy, noFloor } from './keyPolicy.ts';
+import {
+  isShortLived,
+  type KeyFloors,
+  KeyPolicy,
+  type KeyRecord,
+  later,
+  noFloor,
+  separatesShortLived,
+} from './keyPolicy.ts';
 import { type Keys, type Span, spanOf, spansOf } from './keys.ts';
-import { type BatchMarks, checkpointAt, wholeAt, wordsOfBatch, wordsOfMark } from './packedMarks.ts';
+import { MarkSet, type MarkSetSize } from './markSet.ts';
+import {
+  type BatchMarks,
+  checkpointAt,
+  floorsAt,
+  shortLivedFlag,
+  wholeAt,
+  wordsOfBatch,
+  wordsOfMark,
+} from './packedMarks.ts';
 
 /** The size of the deduplication table. It must be the same on all nodes of a cluster. */
-export interface KeyMemory {
-  /** The number of volumes. The marks of the oldest volume are evicted all at once. */
-  readonly volumes: number;
-  /** The number of marks per volume. A volume may hold slightly more, because a batch is not split. */
-  readonly marks: number;
+export interface KeyMemory extends MarkSetSize {
   /** The deduplication window: the minimum time for which a key is remembered. */
   readonly lastMs: number;
 }
 
-interface Volume {
-  count: number;
-  /** The last entry of its newest batch. */
-  end: LogPlace;
-}
 /** Says that the checkpoint at `entry` holds the keys of the batches whose base index is in `from`..`to`. */
 interface CheckpointedRange {
   readonly from: Index;
   readonly to: Index;
   readonly entry: Index;
 }
-const parts = 1024;
+
+/** Whether the key table needs the batch's marks when it is rebuilt. */
+export const concernsKeys = ({ hasKeys, type }: Batch): boolean => hasKeys || type === 'keys' || type === 'compacted';
 
 export class KeyTable {
   readonly memory: KeyMemory;
   readonly #hash: KeyHash;
   /** The stem whose digest `#hash` currently holds. */
   #stem: string | undefined;
-  #parts: (KeyDigests | undefined)[] = Array(parts);
-  #volumes: Volume[] = [];
+  #lasting: MarkSet;
+  #shortLived: MarkSet;
+  /** The floor of short-lived keys according to the log. That of their marks is higher if they have overflowed their volumes. */
+  #loggedShortFloor = noFloor;
+  /** The floor of the node that has compacted the latest batches. It may lie ahead of the batches that this table has seen. */
+  #comingFloor = noFloor;
   /** The table has seen every batch from this index on. */
   knownFrom: Index = 1;
   #checkpointed: readonly CheckpointedRange[] = [];
   /** A cache, because a leader needs a batch's marks twice: when it appends the batch and when it commits it. */
   readonly #marks = new WeakMap<Batch, BatchMarks>();
-  floor: LogPlace;
   /** The epoch of the log's very first entry according to a key checkpoint, or 0 before any checkpoint. */
   firstEpoch: Epoch = 0;
-  readonly #expectedInPart: number;
 
   /**
    * To rebuild a table, pass its `floor` and then add everything after that floor. `expected` is the number of marks to reserve
    * capacity for.
    */
-  constructor(memory: KeyMemory, seed: HashSeed = [0, 0], floor: LogPlace = { index: 0, lamport: 0 }, expected = 0) {
-    this.floor = floor;
-    this.#expectedInPart = Math.min(expected, memory.volumes * memory.marks) / parts;
+  constructor(memory: KeyMemory, seed: HashSeed = [0, 0], floor = noFloor, expected = 0) {
+    this.#lasting = new MarkSet(memory, floor, expected);
+    this.#shortLived = new MarkSet(memory, floor);
     this.memory = memory;
     this.#hash = new KeyHash(seed);
   }
 
+  /** The floor of all keys. */
+  get floor(): LogPlace {
+    return this.#lasting.floor;
+  }
   /** What compaction must keep at present. It does not change with the table. */
   get policy(): KeyPolicy {
-    return new KeyPolicy({ all: this.floor, shortLived: noFloor });
+    return new KeyPolicy({ all: this.floor, shortLived: this.#loggedShortFloor });
   }
 
   /** The number of marks. */
   get count(): number {
-    return this.#volumes.reduce((sum, { count }) => sum + count, 0);
+    return this.#lasting.count + this.#shortLived.count;
+  }
+  /** The memory that the marks take. */
+  get bytes(): number {
+    return this.#lasting.bytes + this.#shortLived.bytes;
+  }
+
+  /** The last entry of the newest batch with short-lived keys above their floor, or 0 if there is none. */
+  get shortLivedEnd(): Index {
+    return this.#shortLived.volumes.at(-1)?.end.index ?? 0;
   }
 
   get isEmpty(): boolean {
-    return this.#volumes.length === 0 && this.#checkpointed.length === 0;
+    return this.count === 0 && this.#checkpointed.length === 0;
   }
 
   /** The base index of the batch that holds the key's write, or 0 if the key is unknown. */
@@ -92,15 +120,22 @@ export class KeyTable {
     return this.findAny(spanOf(key));
   }
   /** Like `find`, for any key in the span. */
-  findAny({ stem, from, to }: Span): Index {
-    const words = this.#digest(stem);
-    const part = this.#parts[(words[2] as number) % parts];
-    return part?.find(words[0] as number, words[1] as number, from, to, this.floor.index) ?? 0;
+  findAny(span: Span): Index {
+    const digest = this.#digest(span.stem);
+    const lasting = this.#lasting.find(digest, span);
+    if (!isShortLived(span.stem)) return lasting;
+    // Key checkpoints and batches of older formats put short-lived keys among the lasting ones.
+    const batch = Math.max(lasting, this.#shortLived.find(digest, span));
+    return batch > this.floorFor(span.stem).index ? batch : 0;
   }
 
-  /** Whether keys from the time of `firstTry` may have been evicted (R10d). */
-  mayHaveForgotten(firstTry: FirstTry): boolean {
-    return isTriedBefore(firstTry, this.floor);
+  /** The floor that applies to this key or stem. */
+  floorFor(key: string): LogPlace {
+    return isShortLived(key) ? later(this.floor, this.#shortLived.floor) : this.floor;
+  }
+  /** Whether this key or stem may have been evicted since the time of `firstTry` (R10d). */
+  mayHaveForgotten(firstTry: FirstTry, key = ''): boolean {
+    return isTriedBefore(firstTry, this.floorFor(key));
   }
 
   /** The index of the checkpoint that holds the keys of this batch, or `batch` itself if no checkpoint does. */
@@ -115,51 +150,76 @@ export class KeyTable {
 
   /** Clears the table for a log that now starts at index `first`. */
   beginAnew(first: Index): void {
-    this.#parts = Array(parts);
-    this.#volumes = [];
+    this.#lasting = new MarkSet(this.memory, noFloor);
+    this.#shortLived = new MarkSet(this.memory, noFloor);
+    this.#loggedShortFloor = noFloor;
+    this.#comingFloor = noFloor;
     this.#checkpointed = [];
     this.knownFrom = first;
-    this.floor = { index: 0, lamport: 0 };
   }
 
   /** The table's state after all committed batches, for a key checkpoint. */
   remembered(firstEpoch: Epoch): KeysMemory {
-    return { firstEpoch, floor: this.floor, volumes: this.#volumes.map((volume) => ({ ...volume })) };
+    return { firstEpoch, floor: this.floor, volumes: this.#lasting.volumes };
+  }
+
+  /** Forgets the short-lived keys up to a floor that the committed log names. */
+  forgetShortLived(floor: LogPlace): void {
+    this.#loggedShortFloor = later(this.#loggedShortFloor, floor);
+    this.#shortLived.raiseFloor(floor);
+    if (this.#shortLived.count === 0) this.#shortLived = new MarkSet(this.memory, this.#shortLived.floor); // Frees their memory.
   }
 
   /** Adds the next committed batch. */
   commit(batch: Batch): { readonly count: number } {
-    return { count: batch.hasKeys || batch.type === 'keys' ? this.add(this.marksOf(batch)) : 0 };
+    return { count: concernsKeys(batch) ? this.add(this.marksOf(batch)) : 0 };
   }
   /** Returns the number of new marks. */
   add(marks: BatchMarks): number {
-    if (marks.told) return this.#applyCheckpoint(marks.baseIndex, marks.told);
-    const { baseIndex, endIndex, endLamport, count, words } = marks;
-    if (count > 0) this.#add(baseIndex, { index: endIndex, lamport: endLamport }, words, 0, count);
+    const { baseIndex, endIndex, endLamport, count, words, shortLived, told, compacted } = marks;
+    if (told) return this.#applyCheckpoint(baseIndex, told);
+    const end = { index: endIndex, lamport: endLamport };
+    if (compacted) this.#raiseFloors(compacted.floors, end);
+    for (const record of compacted?.records ?? []) this.add(record);
+    if (words.length > 0) this.#addLasting(baseIndex, end, words, 0, words.length);
+    this.#shortLived.add(baseIndex, end, shortLived);
     return count;
   }
-  /** Adds the output of `packMarks`, skipping batches at or below the floor. */
+  /** Adds the output of `packMarks`. */
   addPacked(words: Uint32Array): void {
     for (let from = 0; from < words.length; ) {
       const baseIndex = wholeAt(words, from);
-      const entry = checkpointAt(words, from);
+      const entry = checkpointAt(words, from) ?? floorsAt(words, from);
       if (entry) {
-        this.#applyCheckpoint(baseIndex, entry.told);
+        if ('told' in entry) this.#applyCheckpoint(baseIndex, entry.told);
+        else this.#raiseFloors(entry.floors, entry.batchEnd);
         from = entry.end;
         continue;
       }
       const end = { index: baseIndex + (words[from + 4] as number), lamport: wholeAt(words, from + 2) };
-      const count = words[from + 5] as number;
+      const flaggedCount = words[from + 5] as number;
       from += wordsOfBatch;
-      if (end.index > this.floor.index) this.#add(baseIndex, end, words, from, count);
-      from += count * wordsOfMark;
+      const to = from + (flaggedCount % shortLivedFlag) * wordsOfMark;
+      if (flaggedCount >= shortLivedFlag) this.#shortLived.add(baseIndex, end, words, from, to);
+      else this.#addLasting(baseIndex, end, words, from, to);
+      from = to;
     }
   }
-  #add(baseIndex: Index, end: LogPlace, words: Uint32Array, from: number, count: number): void {
-    const volume = this.#volume();
-    volume.count += count;
-    volume.end = end;
-    this.#put(words, baseIndex, from, from + count * wordsOfMark);
+
+  /**
+   * Raises the floors for a compacted batch that ends at `end`. They never pass the batches that the table has seen, because a rescue
+   * may put new entries, with higher Lamport times, in the place of later ones.
+   */
+  #raiseFloors({ all, shortLived }: KeyFloors, end: LogPlace): void {
+    this.#lasting.raiseFloor(all.index < end.index ? all : end);
+    this.forgetShortLived(shortLived.index < end.index ? shortLived : end);
+    if (all.lamport > this.#comingFloor.lamport) this.#comingFloor = all;
+  }
+  /** Marks below the coming floor are not counted, so that the next volume begins at the same batch as on the other nodes. */
+  #addLasting(baseIndex: Index, end: LogPlace, words: Uint32Array, from: number, to: number): void {
+    const coming = this.#comingFloor;
+    if (end.index <= coming.index && end.lamport <= coming.lamport) this.#lasting.raiseFloor(end);
+    else this.#lasting.add(baseIndex, end, words, from, to);
   }
 
   /** Applies a key checkpoint. Returns the number of marks that the table did not have yet. */
@@ -171,7 +231,7 @@ export class KeyTable {
     for (const { baseIndex, words } of batches) {
       const isKnown = baseIndex >= this.knownFrom || baseIndex <= this.floor.index;
       if (isKnown || earlier.some((range) => range.from <= baseIndex && baseIndex <= range.to)) continue;
-      this.#put(words, baseIndex);
+      this.#lasting.put(baseIndex, words);
       count += words.length / wordsOfMark;
     }
     const kept = this.#checkpointed.filter(
@@ -181,58 +241,43 @@ export class KeyTable {
     if (!memory) return count;
     this.firstEpoch = memory.firstEpoch;
     // During replay, the floor may already be past that of the checkpoint.
-    if (memory.floor.index > this.floor.index) this.floor = memory.floor;
-    const { index } = this.floor;
-    this.#volumes = memory.volumes.filter(({ end }) => end.index > index).map((volume) => ({ ...volume }));
+    this.#lasting.raiseFloor(memory.floor, memory.volumes);
     return count;
   }
 
-  #put(words: Uint32Array, baseIndex: Index, from = 0, to = words.length): void {
-    for (let at = from; at < to; at += wordsOfMark) {
-      const part = (words[at + 2] as number) % parts;
-      let marks = this.#parts[part];
-      if (!marks) {
-        marks = new KeyDigests(this.#expectedInPart);
-        this.#parts[part] = marks;
-      }
-      marks.add(words[at] as number, words[at + 1] as number, words[at + 3] as number, baseIndex, this.floor.index);
-    }
-  }
-
-  /** The volume that is being filled. Opening a new one may evict the oldest. */
-  #volume(): Volume {
-    const newest = this.#volumes.at(-1);
-    if (newest && newest.count < this.memory.marks) return newest;
-    const next = { count: 0, end: this.floor };
-    this.#volumes.push(next);
-    if (this.#volumes.length > this.memory.volumes) this.floor = (this.#volumes.shift() as Volume).end;
-    return next;
-  }
-
   marksOf(batch: Batch): BatchMarks {
-    const known = this.#marks.get(batch);
-    if (known) return known;
-    const { baseIndex, endIndex, endLamport } = batch;
-    const words = batch.hasKeys ? this.#wordsOf(batch.keys()) : nothing;
-    const { told } = batch;
-    const marks: BatchMarks = {
-      baseIndex,
-      endIndex,
-      endLamport,
-      count: words.length / wordsOfMark,
-      words,
-      ...(told && {
-        told: { memory: told.memory, batches: told.batches.map((one) => this.#checkpointedWordsOf(one)) },
-      }),
-    };
+    const marks = this.#marks.get(batch) ?? this.#computeMarks(batch);
     this.#marks.set(batch, marks);
     return marks;
   }
 
+  #computeMarks(batch: Batch): BatchMarks {
+    const { told, keyFloors: floors } = batch;
+    if (told) {
+      const batches = told.batches.map((one) => this.#checkpointedWordsOf(one));
+      return { ...this.#marksOfKeys(batch, []), told: { memory: told.memory, batches } };
+    }
+    if (!floors) return this.#marksOfKeys(batch, batch.keys());
+    const records = keyRecordsOf(batch).map((record) => this.#marksOfKeys(record, keysOf(record.writes)));
+    const count = records.reduce((sum, record) => sum + record.count, 0);
+    return { ...this.#marksOfKeys(batch, []), count, compacted: { floors, records } };
+  }
+  #marksOfKeys(batch: Omit<KeyRecord, 'writes'>, keys: readonly Keys[]): BatchMarks {
+    const { baseIndex, endIndex, endLamport } = batch;
+    const lasting: Keys[] = [];
+    const others: Keys[] = [];
+    const separates = separatesShortLived(batch);
+    for (const key of keys) (separates && typeof key === 'string' && isShortLived(key) ? others : lasting).push(key);
+    const words = this.#wordsOf(lasting);
+    const shortLived = this.#wordsOf(others);
+    const count = (words.length + shortLived.length) / wordsOfMark;
+    return { baseIndex, endIndex, endLamport, count, words, shortLived };
+  }
   #checkpointedWordsOf({ baseIndex, writes }: CheckpointedBatch): Pick<BatchMarks, 'baseIndex' | 'words'> {
     return { baseIndex, words: this.#wordsOf(keysOf(writes)) };
   }
   #wordsOf(keys: readonly Keys[]): Uint32Array {
+    if (keys.length === 0) return nothing;
     const spans: Span[] = [];
     for (const some of keys) spans.push(...spansOf(some));
     const words = new Uint32Array(spans.length * wordsOfMark);

@@ -91,7 +91,7 @@ export class Deduplicator {
       const batch = keys.findAny(span);
       if (batch > 0) return { kind: 'known', batch };
     }
-    if (keys.mayHaveForgotten(firstTry)) return { kind: 'expired' };
+    if (keys.mayHaveForgotten(firstTry, spans[0]?.stem)) return { kind: 'expired' };
     return keyRoom.isLeft(this.#marks + this.#taken.length + spans.length - 1, clock.now()) ? null : { kind: 'full' };
   }
 

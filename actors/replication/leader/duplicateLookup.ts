@@ -5,7 +5,7 @@
  * A batch is read and decoded once for all concurrent lookups. That matters when a session resumes and resends many writes.
  */
 
-import { keyedWrites } from '../../protocol/dedup/keyCheckpoint.ts';
+import { keyRecordsOf } from '../../protocol/dedup/keyCheckpoint.ts';
 import { finderIn, type KeyedWrite } from '../../protocol/dedup/keyedWrites.ts';
 import type { Epoch, Index } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
@@ -38,7 +38,7 @@ export class DuplicateLookup {
   }
 
   /**
-   * Answers from the batch that starts at `first` or, if that was trimmed, from its key checkpoint. This may need a disk read.
+   * Answers from the batch that starts at `first` or, if that is gone, from its key record or checkpoint. This may need a disk read.
    */
   ask(submission: Submission, first: Index): void {
     const batch = this.#core.keys.placeOf(first);
@@ -69,14 +69,14 @@ export class DuplicateLookup {
     const waiting = this.#waiting.get(batch) ?? [];
     this.#waiting.delete(batch);
     if (!found) return; // The batch has been deleted, so the outcome stays unknown.
-    const find = finderOf(found);
+    const find = finderOf(found, batch);
     this.#keep(batch, find);
     for (const submission of waiting) this.#answer(submission, find);
   }
 
   #inMemory(batch: Index): Finder | undefined {
     const found = this.#core.log.batchesAfter(batch - 1, 1);
-    return found === 'cold' || !found[0] ? undefined : finderOf(found[0]);
+    return found === 'cold' || !found[0] ? undefined : finderOf(found[0], batch);
   }
 
   #keep(batch: Index, find: Finder): void {
@@ -91,7 +91,8 @@ export class DuplicateLookup {
   }
 }
 
-function finderOf(batch: Batch): Finder {
-  const { told } = batch;
-  return finderIn(told ? new Map(told.batches.flatMap(({ writes }) => [...writes])) : keyedWrites(batch));
+/** `batch` holds the index `first`. If it is compacted, it stands for other batches too, which may have had the same key. */
+function finderOf(batch: Batch, first: Index): Finder {
+  const records = batch.told?.batches ?? keyRecordsOf(batch).filter(({ baseIndex }) => baseIndex === first);
+  return finderIn(new Map(records.flatMap(({ writes }) => [...writes])));
 }

@@ -8,7 +8,7 @@
 
 import type { SegmentIndex } from '../../database/reading/segmentIndex.ts';
 import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
-import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
+import { concernsKeys, type KeyTable } from '../../protocol/dedup/keyTable.ts';
 import { type BatchMarks, packMarks } from '../../protocol/dedup/packedMarks.ts';
 import { samePosition } from '../../protocol/epoch.ts';
 import { decodeSegmentHeader, type SegmentHeader, segmentHeaderBytes } from '../../protocol/formats/record.ts';
@@ -108,7 +108,7 @@ function surveyFrames(
     {
       onBatch: (batch, previousLamport) => {
         if (batch.baseLamport <= previousLamport) isPlain = false;
-        if (keys && (batch.hasKeys || batch.type === 'keys')) marks.push(keys.marksOf(batch));
+        if (keys && concernsKeys(batch)) marks.push(keys.marksOf(batch));
       },
       onReplaced: (after) => {
         while ((marks.at(-1)?.endIndex ?? 0) > after) marks.pop();

@@ -267,8 +267,8 @@ export class Trimmer {
     let keyed = 0;
     for (const batch of batches) {
       if (batch.baseIndex >= progress.start.index || keyed >= maxKeyedPerTurn) break;
-      if (batch.hasKeys) keyed += batch.count;
-      progress.checkpoint.add(batch);
+      if (batch.hasKeys || batch.type === 'compacted') keyed += batch.count;
+      progress.checkpoint.add(batch, progress.readTo, progress.start.index);
       progress.readTo = batch.endIndex;
     }
     if (progress.readTo + 1 >= progress.start.index) progress.checkpoint.finish();
