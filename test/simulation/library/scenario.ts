@@ -4,7 +4,7 @@ import { SeededRandom } from '../../support/seededRandom.ts';
 import { healthyLink } from './faults.ts';
 import type { LinkShape } from './link.ts';
 import { type AppProcess, Machine, type ProcessOptions } from './machine.ts';
-import { Nodes } from './nodes.ts';
+import { Nodes, type NodesOptions } from './nodes.ts';
 import { Journal } from './promises.ts';
 import { runSteps } from './scheduler.ts';
 
@@ -20,10 +20,10 @@ export interface Scenario {
 }
 
 /** Runs the script when the nodes have a leader. It fails if the script throws, or a promise of the library is broken. */
-export async function play(script: (scenario: Scenario) => Promise<void>): Promise<void> {
+export async function play(script: (scenario: Scenario) => Promise<void>, options: NodesOptions = {}): Promise<void> {
   const random = new SeededRandom('scenario');
   const nodes = new Nodes(
-    { segmentBytes: 8 * 1024 * 1024 },
+    { segmentBytes: 8 * 1024 * 1024, ...options },
     {
       granted: () => journal.counts.leases++,
       leaseEnded: ({ end }) => end.how === 'ranOut' && journal.counts.leasesRunOut++,
