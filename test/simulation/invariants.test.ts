@@ -56,6 +56,23 @@ function healthy(): Invariants {
   return judge;
 }
 
+/** Lets the leader commit two batches of stream writes, which node 1 lacks. */
+function withStreams(judge: Invariants): readonly [Written, Written] {
+  const fields = { type: 'streams', firstId: 3, nextId: 3 } as const;
+  const originals = [batch(3, first, fields), batch(4, first, fields)] as const;
+  for (const id of [2, 3]) for (const one of originals) judge.wrote(id, one);
+  judge.committed(3, originals);
+  return originals;
+}
+const compacted = ([from, { endIndex, endLamport }]: readonly [Written, Written], more: Partial<Written> = {}): Written => ({
+  ...from,
+  type: 'compacted',
+  crc: 1,
+  endIndex,
+  endLamport,
+  ...more,
+});
+
 type Forgery = readonly [what: string, forge: (judge: Invariants) => void];
 
 const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> = {
@@ -212,6 +229,13 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
       },
     ],
   ],
+  I40: [
+    ['an uncommitted entry is compacted', (judge) => judge.wrote(1, compacted(withStreams(judge), { endIndex: 5 }))],
+    ['a plain message is compacted', (judge) => judge.wrote(1, batch(2, first, { type: 'compacted' }))],
+    ['compaction changes an epoch', (judge) => judge.wrote(1, compacted(withStreams(judge), { epoch: second }))],
+    ['compaction changes an id', (judge) => judge.wrote(1, compacted(withStreams(judge), { nextId: 4 }))],
+    ['compaction changes a time', (judge) => judge.wrote(1, compacted(withStreams(judge), { endLamport: 31 }))],
+  ],
 };
 
 /** The invariants that only a whole run checks: those of liveness, streams, groups and the archive. Seeded bugs cover them (bugs/table.ts). */
@@ -260,6 +284,15 @@ Forged('tolerate data loss and exits that an injected fault caused', () => {
   judge.began(1);
   judge.wrote(2, batch(3));
   judge.failed(1, 'EIO', true);
+  assert.equal(judge.broken, []);
+});
+
+Forged('take a compacted batch for its originals', () => {
+  const judge = healthy();
+  const replacement = compacted(withStreams(judge));
+  judge.wrote(1, replacement);
+  judge.acknowledged(1, 4);
+  judge.committed(1, [replacement]);
   assert.equal(judge.broken, []);
 });
 

@@ -35,6 +35,8 @@ export interface CrashDiskOptions {
   readonly onDurable?: (name: string) => void;
   /** Called for each file that the process removes. */
   readonly onRemoved?: (name: string) => void;
+  /** Called for each file that a rename has just replaced, before that is durable. */
+  readonly onReplaced?: (name: string) => void;
   /** Called when something other than the process modifies the platter. */
   readonly onTampered?: (what: Tampering) => void;
 }
@@ -310,7 +312,14 @@ export class CrashDisk {
         if (!platter) return refuse(done, 'missing', `${from} is missing`);
         this.#files.delete(from);
         this.#files.set(to, platter);
-        change(metaMs(), { names: [from, to], undo: () => this.#restore(before, from, to) }, done, () => undefined);
+        const freedBytes = before.get(to)?.bytes.length ?? 0;
+        this.faults.freeBytes += freedBytes;
+        const undo = (): void => {
+          this.#restore(before, from, to);
+          this.faults.freeBytes -= freedBytes;
+        };
+        change(metaMs(), { names: [from, to], undo }, done, () => undefined);
+        if (before.has(to)) this.#options.onReplaced?.(to);
       },
       remove: (name, done) => {
         if (isDead()) return;

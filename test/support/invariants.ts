@@ -4,13 +4,14 @@
  *
  * The simulator reports each event as it happens, so the cost of a check depends on what changed and not on the size of the log.
  * Every batch that was ever durable on any node is kept once for the whole run. That way all logs can be compared, including
- * truncated ones.
+ * truncated ones. A compacted batch counts as the committed batches that it replaces (twin/originals.ts).
  *
  * This file depends on neither the cluster nor the disk, so tests can violate each invariant with a made-up sequence of events.
  */
 
 import type { Start } from '../../actors/protocol/archive/state.ts';
 import { type Epoch, type Index, type Lamport, majorityOf, type NodeId, ownerOf } from '../../actors/protocol/epoch.ts';
+import type { BatchType } from '../../actors/protocol/formats/batch.ts';
 import {
   Configuration,
   formedWith,
@@ -18,6 +19,7 @@ import {
   startOf,
   type Voter,
 } from '../../actors/protocol/membership/configuration.ts';
+import { isCompacted, originalsOf, placeOf } from './twin/originals.ts';
 
 export const invariants = {
   I1: 'one leader per epoch: only its owner campaigns and leads in it, and only during one boot (L1, R2)',
@@ -59,6 +61,7 @@ export const invariants = {
   I37: 'a dead letter is replayed or discarded once, and a replayed one gets one result or is dead again (R74)',
   I38: 'a time to live ends and a finished stream is cleaned up, but never early; only an idle stream is deleted as idle; no group handles a message that was truncated before its lease (R47, R77, R86, R103)',
   I39: 'slots and shorthand read exactly like their expansion: in counts, statuses, listings, lags, reads, checkpoints and backups (R96, R97)',
+  I40: 'a compacted batch replaces whole committed batches of stream writes, with their epoch, ids and order of Lamport times (R131, R133)',
 } as const;
 export type InvariantNumber = keyof typeof invariants;
 
@@ -70,6 +73,7 @@ export interface Broken {
 
 /** A batch as it is stored on a platter. */
 export interface Written {
+  readonly type?: BatchType | undefined;
   readonly previousIndex: Index;
   readonly previousEpoch: Epoch;
   readonly baseIndex: Index;
@@ -120,16 +124,6 @@ function expectedFirstId(nextId: number, { configuration }: Pick<Written, 'confi
   return gap.firstId === nextId ? gap.nextId : nextId;
 }
 
-const placeOf = (log: readonly { readonly baseIndex: Index }[], index: Index): number => {
-  let low = 0;
-  let high = log.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((log[middle] as { baseIndex: Index }).baseIndex < index) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-};
 const holds = (log: readonly Written[], { baseIndex, crc }: Committed): boolean =>
   log[placeOf(log, baseIndex)]?.baseIndex === baseIndex && log[placeOf(log, baseIndex)]?.crc === crc;
 
@@ -326,8 +320,24 @@ export class Invariants {
   }
   /** Records that a batch has become durable in a node's log. */
   wrote(id: NodeId, batch: Written): void {
-    const { log, isStranger } = this.#witness(id);
-    if (isStranger) return;
+    if (this.#witness(id).isStranger) return;
+    if (!isCompacted(batch)) return this.#wrote(id, batch);
+    let { previousIndex, previousEpoch, begins = false } = batch;
+    for (const original of this.#originalsOf(id, batch)) {
+      this.#wrote(id, { ...original, previousIndex, previousEpoch, begins });
+      previousIndex = original.endIndex;
+      previousEpoch = original.epoch;
+      begins = false;
+    }
+  }
+  #originalsOf(id: NodeId, batch: Committed): readonly Committed[] {
+    const originals = originalsOf(this.#committed, batch);
+    if (typeof originals !== 'string') return originals;
+    this.report('I40', `node ${id} has the compacted batch ${batch.baseIndex}..${batch.endIndex}, but ${originals}`);
+    return [];
+  }
+  #wrote(id: NodeId, batch: Written): void {
+    const { log } = this.#witness(id);
     this.diskOf(id); // Learn the incarnation now, because a wiped disk no longer tells who held its batches.
     const known = this.#register(id, batch);
     const gap = batch.configuration?.gap;
@@ -449,9 +459,10 @@ export class Invariants {
   // ----------------------------------------------------------------------------------------------------- commits
 
   /** Checks the batches that a node has just committed. */
-  committed(id: NodeId, batches: readonly Committed[]): void {
+  committed(id: NodeId, announced: readonly Committed[]): void {
     const witness = this.#witness(id);
     if (witness.isStranger) return;
+    const batches = announced.flatMap((batch) => this.#originalsOf(id, batch));
     for (const batch of batches) {
       const { baseIndex, endIndex } = batch;
       const { commit } = witness;
@@ -486,6 +497,7 @@ export class Invariants {
     const { baseIndex, endIndex, crc, epoch, baseLamport, endLamport, firstId, nextId, configuration = null } = given;
     const before = this.#committed.at(-1);
     const batch: Committed = {
+      type: given.type,
       baseIndex,
       endIndex,
       crc,

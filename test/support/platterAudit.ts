@@ -93,6 +93,7 @@ export class PlatterAudit {
       const batch = decodeBatch(bytes, false);
       if (batch === 'malformed' || batch.crc !== header.batchCrc) return false;
       this.#listener.wrote({
+        type: batch.type,
         previousIndex: header.previous.index,
         previousEpoch: header.previous.epoch,
         baseIndex: batch.baseIndex,

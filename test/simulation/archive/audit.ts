@@ -13,6 +13,7 @@ import type { Index } from '../../../actors/protocol/epoch.ts';
 import type { Configuration } from '../../../actors/protocol/membership/configuration.ts';
 import type { Committed, Invariants } from '../../support/invariants.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
+import { isCompacted, originalsOf } from '../../support/twin/originals.ts';
 
 interface Range {
   readonly first: Index;
@@ -35,6 +36,12 @@ export interface AuditedTimeline {
 
 const inOrder = (objects: ReadonlyMap<string, Range>): Range[] =>
   [...objects.values()].sort((a, b) => a.first - b.first);
+
+/** An archive that was turned on late begins with compacted batches. The twin checks what they hold. */
+const isCommitted = ({ log }: AuditedTimeline, batch: Committed): boolean =>
+  isCompacted(batch)
+    ? typeof originalsOf([...log.values()], batch) !== 'string'
+    : log.get(batch.baseIndex)?.crc === batch.crc;
 
 export class ArchiveAudit {
   readonly timelines = new Map<string, AuditedTimeline>();
@@ -128,7 +135,7 @@ export class ArchiveAudit {
     for (const [at, { offset, bytes: length }] of head.blocks.entries()) {
       const batches = decodeBlock(head, at, bytes.subarray(offset, offset + length));
       if (batches === 'malformed') return wrong('has a malformed block');
-      const alien = batches.find(({ baseIndex, crc }) => timeline.log.get(baseIndex)?.crc !== crc);
+      const alien = batches.find((batch) => !isCommitted(timeline, batch));
       if (alien) return wrong(`holds a batch at ${alien.baseIndex} that is not committed`);
       for (const batch of batches.filter(({ hasKeys, type }) => hasKeys && type === 'data'))
         this.keys.set(

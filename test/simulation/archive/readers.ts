@@ -12,6 +12,7 @@ import type { HistoryRead } from '../../../actors/runtime/archiveEvents.ts';
 import type { Committed } from '../../support/invariants.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import { rowsOf } from '../../support/streamRows.ts';
+import { originalSumsOf, placeOf } from '../../support/twin/originals.ts';
 import type { StreamCalls, Surroundings } from '../streams/calls.ts';
 
 export class HistoryReaders {
@@ -59,8 +60,11 @@ export class HistoryReaders {
       (found) => {
         if (found.length === 0) return this.#check(isTrimmed(), `node ${node} lacks ${what}`);
         const matters = ({ firstId, nextId }: Committed): boolean => !isById || nextId > Math.max(firstId, id);
-        const shown = found.filter(matters).map(({ crc }) => crc);
-        const due = committedLog.slice(at).filter(matters);
+        const shown = originalSumsOf(committedLog, found.filter(matters));
+        // A read returns the whole batch that holds the entry, and a compacted one may begin earlier.
+        const { baseIndex, endIndex } = found[0] as Batch;
+        const holdsEntry = baseIndex <= batch.baseIndex && batch.baseIndex <= endIndex;
+        const due = committedLog.slice(holdsEntry ? placeOf(committedLog, baseIndex) : at).filter(matters);
         const isRight = shown.every((crc, i) => crc === due[i]?.crc);
         this.#check(isRight || isTrimmed(), `node ${node} returns other batches from ${what} on than were committed`);
       },
@@ -77,7 +81,7 @@ export class HistoryReaders {
     const { id, tail } = row;
     const offset = id + random.int(tail - id);
     const backFrom = random.chance(0.6) ? { last: offset + 1, count: random.pick([1, 5, 50]) } : undefined;
-    const after = Math.max(view.start - 1, backFrom ? 0 : offset);
+    const after = Math.max(view.start - 1, row.cut.offset, backFrom ? 0 : offset);
     const last = backFrom?.last ?? tail;
     if (last <= after) return;
     const range = { id, after, tail, maxBytes: backFrom ? 1024 * 1024 : random.pick([1, 2000]) };
@@ -85,7 +89,9 @@ export class HistoryReaders {
       node,
       (reply) => ({ type: 'stream.read', range: { ...range, ...(backFrom && { backFrom }) }, reply }),
       (chunks) => {
-        if (streams.view(node)?.start !== view.start) return; // The HTTP layer would read again.
+        const now = streams.view(node);
+        // After a trim, a deletion or a truncation, the HTTP layer would read again or report it (R144).
+        if (now?.start !== view.start || now.table.get(id)?.cut.offset !== row.cut.offset) return;
         const written = streams.ledger.committed.messages.get(id) ?? [];
         const all = written.filter((one) => one.offset > Math.max(id, after) && one.offset <= last);
         const found = messagesIn(row, chunks, after, last).map((one) => ({ offset: one.offset, text: `${one.value}` }));

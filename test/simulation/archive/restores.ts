@@ -11,6 +11,7 @@ import { PlatterAudit } from '../../support/platterAudit.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
+import { originalSumsOf } from '../../support/twin/originals.ts';
 import type { ArchiveAudit, AuditedTimeline } from './audit.ts';
 
 export interface RestoreWish {
@@ -91,7 +92,7 @@ export class Restores {
     const point = leap.baseIndex - 1;
     const start = startAt(timeline, point);
     const log = [...timeline.log.values()].filter(({ endIndex }) => endIndex <= point);
-    const sums = (batches: readonly Committed[]): string => batches.map(({ crc }) => crc).join();
+    const sums = (batches: readonly Committed[]): string => originalSumsOf(log, batches).join();
     const isEqual = sums(written) === sums(log.filter(({ baseIndex }) => baseIndex >= start));
     this.#check(isEqual, wish, `differs from the committed entries ${start}..${point}`);
     const isTooLate = beforeId !== null && (log.at(-1)?.nextId ?? 0) > beforeId;
