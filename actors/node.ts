@@ -107,7 +107,7 @@ type ChildFailed = { readonly type: `xstate.error.actor.${string}`; readonly act
  * The default key table takes at most 256 MiB. It remembers each key for ten minutes, plus one minute for a retry in transit.
  * That allows a sustained 14,000 key digests per second, and a burst of 1.3 million more.
  */
-const keyMemory: KeyMemory = { volumes: 16, marks: 720_000, lastMs: 660_000 };
+export const keyMemory: KeyMemory = { volumes: 16, marks: 720_000, lastMs: 660_000 };
 
 const handshakeTimeoutMs = 2000;
 const silentMs = 5000;

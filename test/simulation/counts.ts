@@ -1,9 +1,10 @@
 /** What happened in a run, in numbers. */
+import { type CompactionCounts, noCompactionCounts } from '../support/twin/compactionAudit.ts';
 import { type ArchiveCounts, noArchiveCounts } from './archive/archiveRun.ts';
 import { type GroupCounts, noGroupCounts } from './groups/workers.ts';
 import { noStreamCounts, type StreamCounts } from './streams/clients.ts';
 
-export interface Counts extends StreamCounts, GroupCounts, ArchiveCounts {
+export interface Counts extends StreamCounts, GroupCounts, ArchiveCounts, CompactionCounts {
   crashes: number;
   powerCuts: number;
   restarts: number;
@@ -39,4 +40,5 @@ export const noCounts: Readonly<Counts> = {
   ...noStreamCounts,
   ...noGroupCounts,
   ...noArchiveCounts,
+  ...noCompactionCounts,
 };

@@ -5,7 +5,7 @@
  * - The survivor is a voter that no other fault may damage permanently (see faults.ts), and is not a majority by itself.
  * - None of its entries conflicts with a committed one. A partitioned leader may have such entries, and that cannot be detected
  *   once the other nodes are gone: after a rescue, the ids would refer to that leader's messages.
- * - With named streams, it is not in the middle of copying a log. Such a rescue loses older streams too (namedStreams.slow.test.ts).
+ * - With named streams, it is not in the middle of copying a trimmed or compacted log. Such a rescue loses older streams too (namedStreams.slow.test.ts).
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { FaultContext } from './faults.ts';
@@ -34,7 +34,7 @@ export function loseAllButOne({
   for (const id of [...cluster.nodes, ...replaced.values()]) cluster.crash(id);
   const left = found.find((id) => {
     cluster.look(id);
-    return invariants.isAsCommitted(id) && (!hasStreams || invariants.knowsItsStart(id));
+    return invariants.isAsCommitted(id) && (!hasStreams || (invariants.knowsItsStart(id) && cluster.hasWholeTable(id)));
   });
   if (left === undefined) return 'power cut at all nodes: none of them can be rescued';
   for (const id of cluster.nodes) {

@@ -52,8 +52,8 @@ export type Wire = readonly [from: NodeId, to: NodeId];
 /** Injects a fault and returns its description, or null if there was nothing to break. */
 type Fault = (place: FaultContext) => string | null;
 
-/** Lists all failpoints. A rare one is reached seldom, and by few nodes. */
-const isRare: Readonly<Record<FailpointName, boolean>> = {
+/** Lists all failpoints but those of a rewrite (compaction/compactionRun.ts). A rare one is reached seldom, and by few nodes. */
+const isRare: Readonly<Record<Exclude<FailpointName, `rewrite.${string}`>, boolean>> = {
   'promise.written': false,
   'promise.persisted': false,
   'batch.encoded': false,
@@ -66,7 +66,7 @@ const isRare: Readonly<Record<FailpointName, boolean>> = {
   'roster.persisted': false,
   'damage.recorded': false,
 };
-export const failpoints = Object.keys(isRare) as readonly FailpointName[];
+export const failpoints = Object.keys(isRare) as readonly (keyof typeof isRare)[];
 
 const running = ({ cluster }: FaultContext): readonly NodeId[] => cluster.nodes.filter((id) => cluster.isUp(id));
 /** Picks one of these nodes, with a bias towards the leader. */

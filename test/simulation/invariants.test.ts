@@ -64,7 +64,10 @@ function withStreams(judge: Invariants): readonly [Written, Written] {
   judge.committed(3, originals);
   return originals;
 }
-const compacted = ([from, { endIndex, endLamport }]: readonly [Written, Written], more: Partial<Written> = {}): Written => ({
+const compacted = (
+  [from, { endIndex, endLamport }]: readonly [Written, Written],
+  more: Partial<Written> = {},
+): Written => ({
   ...from,
   type: 'compacted',
   crc: 1,
@@ -229,6 +232,7 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
       },
     ],
   ],
+  I45: [['a node starts without a committed entry that was durable', (judge) => judge.recovered(1, 1)]],
   I40: [
     ['an uncommitted entry is compacted', (judge) => judge.wrote(1, compacted(withStreams(judge), { endIndex: 5 }))],
     ['a plain message is compacted', (judge) => judge.wrote(1, batch(2, first, { type: 'compacted' }))],
@@ -307,7 +311,8 @@ Forged('allow uncommitted entries to be overwritten', () => {
 });
 
 Forged('are each violated here or by a seeded bug', () => {
-  assert.equal(Object.keys(forgeries).concat(ofTheRun).sort(), Object.keys(invariants).sort());
+  const ofTheTwin = ['I41', 'I42', 'I43', 'I44', 'I46'];
+  assert.equal(Object.keys(forgeries).concat(ofTheRun, ofTheTwin).sort(), Object.keys(invariants).sort());
   for (const invariant of ofTheRun)
     assert.ok(
       [...seededBugs, ...slotBugs].some(({ shows }) => shows.source.split(':')[0] === `^${invariant}`),

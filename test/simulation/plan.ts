@@ -15,6 +15,7 @@ import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import type { WireShape } from '../support/simulatedNetwork.ts';
 import { type ArchivePlan, drawArchive } from './archive/plan.ts';
+import { drawCompactionSizes } from './compaction/sizes.ts';
 import { type FaultName, faultNames } from './faults.ts';
 
 export interface ClientPlan {
@@ -107,6 +108,8 @@ export interface Plan {
   readonly namedStreams: NamedStreamsPlan | null;
   /** Null if the run has no consumer groups. */
   readonly groups: GroupsPlan | null;
+  /** Whether its thresholds are low enough for much compaction, and faults are aimed at that. */
+  readonly compacts: boolean;
   /** Null if the run has no archive. */
   readonly archive: ArchivePlan | null;
   /** The nodes whose log may rot or whose disk may be wiped. They are always a minority (R-D3, R-D4). */
@@ -128,6 +131,8 @@ export interface PlanOptions {
   readonly autoVote?: boolean;
   /** Whether the log is archived, and so also trimmed. By default, each seed chooses. */
   readonly archive?: boolean;
+  /** Whether the log is compacted often. It needs streams. By default, most seeds choose that, unless `faults` are given. */
+  readonly compacts?: boolean;
   /** Changes the plan after it has been drawn. */
   readonly adjust?: (plan: Plan) => Plan;
   /** Run without faults and with about one write per second, to measure the cost of the simulator itself. */
@@ -206,6 +211,26 @@ const drawGroups = (random: SeededRandom): GroupsPlan => ({
   hasFinishes: random.fork('finishes').chance(0.5),
 });
 
+/** Garbage needs deletions, and only full segments are compacted. */
+function withCompaction(plan: Plan, { compacts, faults }: PlanOptions, random: SeededRandom): Plan {
+  const { namedStreams: streams, clients } = plan;
+  if (!streams || !(compacts ?? (!faults && random.chance(0.7)))) return plan;
+  const sizes = { ...streams.sizes, ...drawCompactionSizes(random) };
+  return {
+    ...plan,
+    compacts: true,
+    segmentBytes: 32 * 1024,
+    safetyMs: Math.max(plan.safetyMs, 10_000),
+    clients: {
+      ...clients,
+      writers: Math.min(clients.writers, 2),
+      streams: Math.min(clients.streams, 1),
+      textBytes: 64,
+    },
+    namedStreams: { ...streams, churn: Math.max(streams.churn, 0.2), sizes },
+  };
+}
+
 function trimChance({ archive }: PlanOptions, hasStreams: boolean): number {
   if (archive) return 1;
   return hasStreams ? 0.7 : 0.3;
@@ -257,7 +282,7 @@ export function drawPlan(random: SeededRandom, { calm = false, ...wanted }: Plan
   const each = (value: () => number): ReadonlyMap<NodeId, number> => new Map(voters.map((id) => [id, value()]));
   // Only old segments may rot, so use small segments.
   const segmentBytes = faults.includes('rot') ? 32 * 1024 : drawnBytes;
-  return {
+  const plan: Plan = {
     voters,
     newcomers,
     autoVote,
@@ -298,9 +323,11 @@ export function drawPlan(random: SeededRandom, { calm = false, ...wanted }: Plan
     },
     namedStreams: hasStreams ? drawNamedStreams(random.fork('named streams'), hasGroups ? groupPrefix : '') : null,
     groups: hasGroups ? drawGroups(random.fork('groups')) : null,
+    compacts: false,
     archive,
     // Membership changes may shrink the cluster to three voters, which tolerate only one fragile node.
     fragile: random.shuffle(voters).slice(0, isChanging ? 1 : (count - 1) / 2),
     bareMajority: !calm && random.chance(0.3) && !autoVote,
   };
+  return withCompaction(plan, options, random.fork('compaction'));
 }

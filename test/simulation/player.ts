@@ -11,7 +11,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { LibraryFaultName } from './library/plan.ts';
 import type { LibraryResult } from './library/result.ts';
 import { runLibrary } from './library/run.ts';
-import { type Result, type RunOptions, runSimulation } from './run.ts';
+import { type Result, type RunOptions, runAndRead } from './run.ts';
 
 /** With `library`, the seed is one of the library's simulation, which has faults of its own. */
 export type SeedOptions = RunOptions & { readonly library?: { readonly faults?: readonly LibraryFaultName[] } };
@@ -19,7 +19,7 @@ export type SeedOptions = RunOptions & { readonly library?: { readonly faults?: 
 export const runSeed = async (options: SeedOptions): Promise<Result | LibraryResult> =>
   options.library
     ? runLibrary({ seed: options.seed, story: options.story ?? 0, ...options.library })
-    : runSimulation(options);
+    : runAndRead(options);
 
 export interface TimedResult {
   readonly result: Result | LibraryResult;

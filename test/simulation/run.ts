@@ -15,6 +15,8 @@
  *   pause and repeat calls.
  * - A third of the runs that trim also archive, to a bucket that fails, loses responses and applies writes late. Checkpoints,
  *   copies and chunks are scaled down to a few kilobytes.
+ * - Most runs with streams compact every few kilobytes. Each compacted batch is compared with a second log that is never
+ *   compacted, the twin (support/twin/), and further faults are aimed at rewrites and at nodes that catch up.
  *
  * Nodes start from segment summaries as real ones do, so rot can survive a restart unnoticed. The report calls that "hidden rot".
  *
@@ -29,11 +31,14 @@ import { SeededRandom } from '../support/seededRandom.ts';
 import { type Ending, type LogLine, SimulatedCluster } from '../support/simulatedCluster.ts';
 import { ArchiveRun } from './archive/archiveRun.ts';
 import { agreeOnFormat, checkVotes, hasQuorumOfDisks, settleVotes } from './autoVoting.ts';
+import { CompactionRun } from './compaction/compactionRun.ts';
+import { TwinReader } from './compaction/twinReader.ts';
 import { type Counts, noCounts } from './counts.ts';
 import { type FaultContext, type FaultName, faults, partitions, type Wire } from './faults.ts';
 import { Workers } from './groups/workers.ts';
 import { convergeMsMax, HealedCluster, summaryMs, waitFor } from './healedCluster.ts';
 import { drawNearLimit, leapBy } from './leaps.ts';
+import { runSteps } from './library/scheduler.ts';
 import { Operators } from './people.ts';
 import { diskLosses, drawPlan, operatorFaults, type Plan, type PlanOptions } from './plan.ts';
 import { SimulatedClients } from './simulatedClients.ts';
@@ -71,6 +76,13 @@ export function runSimulation(options: RunOptions): Result {
   return new Run(options).run();
 }
 
+/** The same run, followed by the reads that need promises: by prefix, by time and backwards, and a backup (I44). */
+export async function runAndRead(options: RunOptions): Promise<Result> {
+  const run = new Run(options);
+  const result = run.run();
+  return result.broken.length > 0 || !run.plan.compacts ? result : run.read();
+}
+
 class Run implements FaultContext {
   readonly cluster: SimulatedCluster;
   readonly random: SeededRandom;
@@ -86,6 +98,7 @@ class Run implements FaultContext {
   readonly #streams: StreamClients | null;
   readonly #workers: Workers | null;
   readonly #archive: ArchiveRun | null;
+  readonly #compaction: CompactionRun | null;
   readonly #people: Operators;
   readonly #healed: HealedCluster;
   readonly #story: EventTrace;
@@ -168,6 +181,9 @@ class Run implements FaultContext {
       new Workers(surroundings, this.#streams.calls, root.fork('workers'), this.plan, groups);
     for (const id of newcomers.keys()) this.cluster.join(id);
     this.#archive = archive && new ArchiveRun(surroundings, root.fork('archive'), archive, this.#streams?.calls);
+    this.#compaction = this.plan.compacts
+      ? new CompactionRun(this, root.fork('compaction'), (words) => this.#tell(null, words))
+      : null;
     this.core = this.cluster.nodes;
     this.#people = new Operators(this.cluster, root.fork('people'), this.plan.fragile, (node, words) =>
       this.#tell(node, words),
@@ -208,6 +224,23 @@ class Run implements FaultContext {
     }
   }
 
+  async read(): Promise<Result> {
+    const { cluster } = this;
+    let isOver = false;
+    const end = (): void => {
+      isOver = true;
+    };
+    const failed = (error: unknown): void => {
+      if (error !== stopped) cluster.invariants.report('I15', `${Object(error).stack ?? error}`);
+      end();
+    };
+    const reader = new TwinReader(cluster, this.random.fork('twin'));
+    reader.backupPauseMs = 0;
+    reader.readEveryKind(this.#healed.whole).then(end, failed);
+    await runSteps(cluster.clock, () => isOver, failed);
+    return this.#result(cluster.invariants.broken);
+  }
+
   /** Throws from a timer, because an actor that is running now would catch the error. */
   #stop(): void {
     this.later(0, () => {
@@ -223,12 +256,15 @@ class Run implements FaultContext {
     this.#streams?.start();
     this.#workers?.start();
     this.#archive?.start(this.rotten);
+    this.#compaction?.start();
     const { faults, safetyMs } = this.plan;
     if (!faults.includes('rescue')) this.#break(safetyMs);
     else {
       this.#break(safetyMs / 2);
       this.#phase = 'start';
+      this.#compaction?.heal();
       this.#strike('rescue');
+      this.#compaction?.start();
       this.#break(safetyMs / 2);
     }
     this.#phase = 'liveness';
@@ -236,10 +272,15 @@ class Run implements FaultContext {
     this.#streams?.stop();
     this.#workers?.heal(() => this.#healed.whole);
     this.#archive?.heal();
+    this.#compaction?.heal();
     this.#heal();
     this.#archive?.catchUp();
     if (this.plan.autoVote) settleVotes(this.cluster);
     if (!this.#isLost) this.#healed.check();
+    if (!this.#isLost && this.#compaction) {
+      this.#compaction.finish(this.#healed.whole);
+      this.#streams?.repeatOldWrites(this.#healed.whole);
+    }
     this.#clients.finish();
   }
 
@@ -388,8 +429,11 @@ class Run implements FaultContext {
   // ---------------------------------------------------------------------------------------------- events and results
 
   #delivered(id: NodeId, target: string, event: { readonly type: string }): void {
-    if (target === 'writer' && event.type === 'log.write')
-      this.#streams?.ledger.appended((event as unknown as { readonly batch: Batch }).batch);
+    if (target === 'writer' && event.type === 'log.write') {
+      const { batch } = event as unknown as { readonly batch: Batch };
+      this.#streams?.ledger.appended(batch);
+      if (batch.type === 'compacted') this.#compaction?.received(id);
+    }
     if (target !== 'ingress' || event.type !== 'commit.advanced') return;
     this.#archive?.audit.committed();
     this.#streams?.committedAt(id);
@@ -485,6 +529,7 @@ class Run implements FaultContext {
         ...this.#streams?.counts,
         ...this.#workers?.counts,
         ...this.#archive?.counts,
+        ...cluster.compaction.counts,
       },
       faults: this.#faults,
       failpoints: cluster.reached,

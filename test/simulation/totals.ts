@@ -1,5 +1,6 @@
 /** Sums up the statistics of many runs and formats them. */
 
+import { describeCompaction } from '../support/twin/compactionAudit.ts';
 import type { Counts } from './counts.ts';
 import { type FaultName, faultNames } from './faults.ts';
 import type { Result } from './run.ts';
@@ -68,6 +69,7 @@ export class Totals {
       `archive      ${n('timelines')} timelines, ${n('chunks')} chunks (${n('expiredChunks')} expired), ${n('deltas')} deltas, ` +
         `${n('bucketFaults')} faults, ${n('downloads')} downloads, ${n('historyReads')} reads at random places ` +
         `(${n('readsUnavailable')} more got 503), ${n('restores')} restores`,
+      describeCompaction(n),
       `voters       ${n('voterChanges')} changes, among ${n('configurations')} configuration entries`,
       `faults       ${named(this.#faults, faultNames) || 'none'}`,
       `failpoints   ${named(this.#failpoints, [...this.#failpoints.keys()].sort()) || 'none'}`,

@@ -62,6 +62,12 @@ export const invariants = {
   I38: 'a time to live ends and a finished stream is cleaned up, but never early; only an idle stream is deleted as idle; no group handles a message that was truncated before its lease (R47, R77, R86, R103)',
   I39: 'slots and shorthand read exactly like their expansion: in counts, statuses, listings, lags, reads, checkpoints and backups (R96, R97)',
   I40: 'a compacted batch replaces whole committed batches of stream writes, with their epoch, ids and order of Lamport times (R131, R133)',
+  I41: 'only committed entries before the horizon are compacted, and the horizon never moves back or reaches the newest checkpoint (R131)',
+  I42: 'a compacted batch has every message, part of a copy and reply that could still be read at its `asOf`, unchanged (R132)',
+  I43: 'compacted batches and key tables know every key that a log without compaction knows (R138)',
+  I44: 'every kind of read, and a backup, returns what it would from a log that is never compacted (R140, R141, R144)',
+  I45: 'a node starts with all that was durable, unless a fault has changed its files (R139, R-D3)',
+  I46: 'in a healthy cluster without clients, garbage leaves the disks, and then rewrites and checkpoints end (R143)',
 } as const;
 export type InvariantNumber = keyof typeof invariants;
 
@@ -124,7 +130,7 @@ function expectedFirstId(nextId: number, { configuration }: Pick<Written, 'confi
   return gap.firstId === nextId ? gap.nextId : nextId;
 }
 
-const holds = (log: readonly Written[], { baseIndex, crc }: Committed): boolean =>
+const holds = (log: readonly Committed[], { baseIndex, crc }: Committed): boolean =>
   log[placeOf(log, baseIndex)]?.baseIndex === baseIndex && log[placeOf(log, baseIndex)]?.crc === crc;
 
 export const epochWords = (epoch: Epoch): string => `${Math.floor(epoch / 65_536)}.${ownerOf(epoch)}`;
@@ -232,6 +238,11 @@ export class Invariants {
   historyStart(scale: keyof Start): number {
     return Math.max(0, ...this.configurations.map((one) => (one.archive?.start ?? startOf(one))[scale]));
   }
+  /** Where the log on this node's platter ends. */
+  durableEnd(id: NodeId): Index {
+    const { log, begin } = this.#witness(id);
+    return log.at(-1)?.endIndex ?? begin;
+  }
   /** The highest epoch that this node has sent. */
   highestEpochSent(id: NodeId): Epoch {
     return this.#witness(id).told;
@@ -244,6 +255,15 @@ export class Invariants {
     const witness = this.#witness(id);
     witness.life++;
     witness.commit = null;
+  }
+  /** Checks where the log of a node ends after its start. */
+  recovered(id: NodeId, lastIndex: Index): void {
+    const { log, isStranger } = this.#witness(id);
+    // Entries that are not committed may have been replaced by a write that the audit has not seen complete.
+    const end = log.findLast((batch) => holds(this.#committed, batch))?.endIndex ?? 0;
+    const words = (): string =>
+      `node ${id} starts with entries up to ${lastIndex}, but those up to ${end} were durable`;
+    this.check(isStranger || lastIndex >= end, 'I45', words);
   }
   /** Records that a fault destroyed all or part of a node's log. The audit then reads the platter again from the start. */
   logLost(id: NodeId): void {
@@ -301,9 +321,8 @@ export class Invariants {
 
   /** Checks an ACK that counts towards a quorum. */
   acknowledged(id: NodeId, match: Index): void {
-    const { log, begin, isStranger } = this.#witness(id);
-    if (isStranger) return;
-    const end = log.at(-1)?.endIndex ?? begin;
+    if (this.#witness(id).isStranger) return;
+    const end = this.durableEnd(id);
     this.check(end >= match, 'I6', () => `node ${id} acknowledges ${match}, but its durable log ends at ${end}`);
   }
 

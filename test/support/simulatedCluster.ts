@@ -9,7 +9,7 @@ import { crc32 } from 'node:zlib';
 import type { EventObject } from 'xstate-pinned';
 import { streamSizes as realStreamSizes, type StreamSizes } from '../../actors/database/schema/limits.ts';
 import type { Appended, AppendRequest, ReadPoint, ReadRequest, RequestError } from '../../actors/facade.ts';
-import { createNode, type Node } from '../../actors/node.ts';
+import { createNode, type Node, keyMemory as realKeyMemory } from '../../actors/node.ts';
 import { readHistory } from '../../actors/nodeFacade.ts';
 import { StateReader } from '../../actors/observer/stateReader.ts';
 import type { Disk, FailpointName, LeaseHolders, LogFields, Past } from '../../actors/ports.ts';
@@ -36,6 +36,8 @@ import { SimulatedBucket, smallArchiveSizes } from './simulatedBucket.ts';
 import { addressOf, peerPort, SimulatedNetwork, type WireShape } from './simulatedNetwork.ts';
 import { diskSeenBy, SimulatedProcess } from './simulatedProcess.ts';
 import { bindingFrameIn } from './speech.ts';
+import { CompactionAudit } from './twin/compactionAudit.ts';
+import { TwinLog } from './twin/twinLog.ts';
 
 export interface ClusterOptions extends WireShape {
   readonly voters?: readonly NodeId[];
@@ -116,6 +118,8 @@ interface Machine {
   audit: PlatterAudit;
   /** How the platter was tampered with since the last start. */
   readonly tampered: Set<Tampering>;
+  /** Whether it ever was. */
+  wasTampered: boolean;
   process: SimulatedProcess;
   node: Node | null;
   /** The node process that was asked to stop. */
@@ -165,6 +169,8 @@ export class SimulatedCluster {
   /** Descriptions of invariant violations, plus any that a test adds. */
   readonly violations: string[] = [];
   readonly invariants: Invariants;
+  readonly twin: TwinLog;
+  readonly compaction: CompactionAudit;
   /** A hash of every event between actors, including its time and target. The same seed must give the same hash. */
   trace = 0;
   /** All messages that were ever committed, in order. */
@@ -191,6 +197,8 @@ export class SimulatedCluster {
       (id) => this.#machine(id).audit.disk,
       () => this.clock.now(),
     );
+    this.twin = new TwinLog(this.invariants);
+    this.compaction = new CompactionAudit(this.twin, this.invariants, options.keyMemory ?? realKeyMemory);
     this.network = new SimulatedNetwork({
       ...options,
       clock: this.clock,
@@ -204,7 +212,7 @@ export class SimulatedCluster {
     const { writeMs, diskSizes, memory } = this.#options;
     const totalBytes = diskSizes?.get(id) ?? this.#options.totalBytes;
     const random = this.random.fork(`disk ${id}`);
-    const disk = new CrashDisk({
+    const disk: CrashDisk = new CrashDisk({
       clock: this.clock,
       random: () => random.next(),
       writeMs: writeMs ?? [0.2, 0.5],
@@ -213,7 +221,12 @@ export class SimulatedCluster {
         if (!memory && name.startsWith('segment')) this.#machine(id).audit.look();
       },
       onRemoved: (name) => this.invariants.removed(id, name, this.#machine(id).audit.needs(name)),
-      onTampered: (what) => this.#machine(id).tampered.add(what),
+      onReplaced: (name) => this.#replaced(id, disk, name),
+      onTampered: (what) => {
+        const machine = this.#machine(id);
+        machine.tampered.add(what);
+        machine.wasTampered ||= what !== 'all';
+      },
     });
     const process = new SimulatedProcess(this.clock);
     const wallSkewMs = this.random.fork(`wall ${id}`).next() * maxWallSkewMs;
@@ -223,6 +236,7 @@ export class SimulatedCluster {
       disk,
       audit,
       tampered: new Set(),
+      wasTampered: id !== nodeId,
       process,
       node: null,
       stopping: null,
@@ -278,6 +292,7 @@ export class SimulatedCluster {
     const process = new SimulatedProcess(this.clock);
     const random = this.random.fork(`rescue at ${this.clock.now()}`);
     const { nodeId, disk, audit } = machine;
+    if (machine.wasTampered || !this.hasWholeTable(id)) this.compaction.excuseLosses();
     let isDone = false;
     recoverNode(
       {
@@ -307,6 +322,14 @@ export class SimulatedCluster {
     return isDone;
   }
 
+  /** Whether the node's log reaches every `asOf` in it, so that it has the deletions of all that it lacks (R135). */
+  hasWholeTable(id: NodeId): boolean {
+    return this.invariants.durableEnd(id) >= this.compaction.asOfAt(id);
+  }
+  get segmentBytes(): number {
+    return this.#options.segmentBytes ?? 1024 * 1024;
+  }
+
   /** Audits the node's platter again, for example after a power cut. */
   look(id: NodeId): void {
     this.#machine(id).audit.look();
@@ -331,6 +354,15 @@ export class SimulatedCluster {
       began: (index) => this.invariants.logStartsAfter(id, index),
       lost: () => this.invariants.logLost(id),
     });
+  }
+
+  #replaced(id: NodeId, disk: CrashDisk, name: string): void {
+    if (/^segment-\d{10}$/.test(name)) this.compaction.exchanged(id, name, disk.content(name));
+  }
+  #appended(id: NodeId, batch: Batch): void {
+    this.invariants.appended(batch);
+    if (batch.type === 'compacted') this.compaction.received(id, batch);
+    else this.twin.appended(batch);
   }
 
   #sent(from: NodeId, to: NodeId, frame: Buffer): void {
@@ -386,7 +418,7 @@ export class SimulatedCluster {
         if (target === 'ingress' && event.type === 'commit.advanced' && process.alive)
           this.#committed(id, (event as unknown as CommitAdvanced).batches);
         if (target === 'writer' && event.type === 'log.write' && process.alive)
-          this.invariants.appended((event as unknown as { readonly batch: Batch }).batch);
+          this.#appended(id, (event as unknown as { readonly batch: Batch }).batch);
         if (event.type === 'hello.received') this.#backdate((event as unknown as { readonly frame: Hello }).frame);
         if (event.type === 'node.bound' || event.type === 'roster.persist') this.#backdateAlone(event);
         if (event.type === 'ping.received') this.#dropVitals(id, event as unknown as FrameReceived<'ping'>);
@@ -425,6 +457,8 @@ export class SimulatedCluster {
             this.lines.push(line);
             watch?.line?.(line);
             if (event === 'log_recovered' && machine.audit.hasRot) this.startsOverRot++;
+            if (typeof fields.last_index === 'number' && /^log_(recovered|damaged)$/.test(event))
+              this.#recovered(id, fields.last_index);
             if (event !== 'leader_elected' || fields.leader !== id) return;
             const epoch = fields.epoch as Epoch;
             this.leaderships.push({ at: this.clock.now(), id, epoch });
@@ -439,6 +473,10 @@ export class SimulatedCluster {
     watch?.began?.(id);
   }
 
+  /** The audit cannot tell how much a node sets aside because of rot. */
+  #recovered(id: NodeId, lastIndex: number): void {
+    if (!this.#machine(id).wasTampered) this.invariants.recovered(id, lastIndex);
+  }
   #dropVitals(id: NodeId, { peer, frame }: FrameReceived<'ping'>): void {
     if (this.#options.withoutVitals?.some((old) => old === id || old === peer))
       Object.assign(frame, { vitals: undefined });
@@ -475,7 +513,8 @@ export class SimulatedCluster {
     const instantly = [0, 0] as const;
     const times = { readMs: instantly, writeMs: instantly, createMs: instantly };
     const onDurable = (): void => audit.look();
-    const disk = new CrashDisk({ clock: this.clock, random: () => 0, ...times, onDurable });
+    const onReplaced = (name: string): void => this.#replaced(id, disk, name);
+    const disk: CrashDisk = new CrashDisk({ clock: this.clock, random: () => 0, ...times, onDurable, onReplaced });
     const audit = this.#audit(id, disk, machine.disk);
     this.invariants.logLost(id);
     machine.audit = audit;
@@ -646,6 +685,7 @@ export class SimulatedCluster {
 
   #committed(id: NodeId, batches: readonly Batch[]): void {
     this.invariants.committed(id, batches);
+    this.compaction.committed();
     for (const batch of batches)
       if (batch.nextId > (this.#history.at(-1)?.id ?? 0) + 1) this.#history.push(...messagesIn(batch));
   }

@@ -21,7 +21,7 @@ import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { rowsOf } from '../../support/streamRows.ts';
 import type { ClientPlan, NamedStreamsPlan } from '../plan.ts';
-import { StreamCalls, type Surroundings } from './calls.ts';
+import { type Send, StreamCalls, type Surroundings } from './calls.ts';
 import { ImageSpoiler } from './images.ts';
 import type { StreamLedger } from './ledger.ts';
 
@@ -48,6 +48,7 @@ export type StreamCounts = typeof noStreamCounts;
 
 type Plan = NamedStreamsPlan & Pick<ClientPlan, 'thinkMs' | 'textBytes' | 'saysSince'>;
 const spoilEveryMs = 100;
+const maxOldRepeats = 20;
 const timeoutsMs = [300, 1000, 3000] as const;
 
 export class StreamClients {
@@ -62,6 +63,8 @@ export class StreamClients {
   readonly #starts = new Map<NodeId, Lamport>();
   /** The highest Lamport time in any response. */
   #heard: Lamport = 0;
+  /** The writes with a key that have been decided. */
+  readonly #decided: { readonly send: Send; readonly outcome: WriteOutcome & { readonly at: Lamport } }[] = [];
   #texts = 0;
   #isStopping = false;
 
@@ -203,6 +206,7 @@ export class StreamClients {
       open++;
       const answered = (outcome: WriteOutcome): void => {
         this.#learn(steps, outcome);
+        if (hasKey && outcome.kind === 'done') this.#decided.push({ send, outcome });
         if ('code' in outcome && outcome.code === 'FORMAT_TOO_OLD') this.#upgrade(this.#anyNode());
         // Now and then a response is lost on its way, so the client repeats a write that was decided long ago.
         if (left > 0 && (!('at' in outcome) || random.chance(0.1))) attempt(random.between(5, 300), left - 1);
@@ -212,6 +216,26 @@ export class StreamClients {
     };
     attempt(0, mayRepeat ? 3 : 0);
     if (mayRepeat && random.chance(0.2)) attempt(random.pick([0, 2, 50]), 0);
+  }
+
+  /** I43. Repeats writes whose batches may have been compacted since. Each gets its first answer, unless its key has expired. */
+  repeatOldWrites(nodes: readonly NodeId[]): void {
+    const { invariants } = this.#cluster;
+    const { lost } = this.ledger.committed;
+    const surviving = this.#decided.filter(
+      ({ outcome: { at } }) => !lost.some(({ after, before }) => after < at && at < before),
+    );
+    let open = 0;
+    for (const { send, outcome: first } of this.#random.shuffle(surviving).slice(0, maxOldRepeats)) {
+      open++;
+      send(this.#random.pick(nodes), 3000, (outcome) => {
+        open--;
+        const words = (): string =>
+          `the repeat of the write at ${first.at} is answered with ${JSON.stringify(outcome)}`;
+        invariants.check(!('at' in outcome) || (outcome.kind === 'done' && outcome.at === first.at), 'I43', words);
+      });
+    }
+    this.#cluster.runUntil(() => open === 0);
   }
 
   /** A cluster may have an older format if its founders were older (R40). */

@@ -1,0 +1,116 @@
+/**
+ * The oracle of compaction: every stream that has ever existed, with all its messages, and when each ceased to be readable.
+ *
+ * It works from what a reader is promised, and shares nothing with the stream table or with the nodes' judgement of what is live.
+ * Every question names a commit index, so that a node is judged by what it could know.
+ */
+import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
+import type { Operation } from '../../../actors/database/schema/operations.ts';
+import type { CopyPart, StreamId } from '../../../actors/database/schema/rows.ts';
+import type { Step } from '../../../actors/database/schema/steps.ts';
+import type { Index, Lamport } from '../../../actors/protocol/epoch.ts';
+
+export interface TwinMessage {
+  readonly stream: StreamLife;
+  readonly offset: Lamport;
+  readonly value: Buffer;
+  readonly time: number;
+  /** The write that appended it, and the end of that write's batch. */
+  readonly chunk: StreamChunk;
+  readonly index: Index;
+}
+
+export class StreamLife {
+  readonly id: StreamId;
+  readonly name: string;
+  readonly createdAt: Index;
+  deletedAt: Index = Number.POSITIVE_INFINITY;
+  readonly messages: TwinMessage[] = [];
+  source: { readonly stream: StreamLife; readonly upTo: Lamport } | undefined;
+  readonly forks: StreamLife[] = [];
+  readonly cuts: { readonly index: Index; readonly offset: Lamport }[] = [];
+  /** Each copy replaces the one before. A stream that is no longer kept has one without parts. */
+  readonly copies: { readonly index: Index; readonly parts: readonly CopyPart[] }[] = [];
+
+  constructor(id: StreamId, name: string, createdAt: Index) {
+    this.id = id;
+    this.name = name;
+    this.createdAt = createdAt;
+  }
+
+  existsAt(commit: Index): boolean {
+    return this.createdAt <= commit && commit < this.deletedAt;
+  }
+  /** The offset of its last truncated message. */
+  cutAt(commit: Index): Lamport {
+    return this.cuts.findLast(({ index }) => index <= commit)?.offset ?? 0;
+  }
+  /** Whether a read of this stream, or of any fork of it, can reach this offset. */
+  isReadable(offset: Lamport, commit: Index): boolean {
+    if (offset <= this.cutAt(commit)) return false;
+    const inherits = (fork: StreamLife): boolean =>
+      offset <= (fork.source?.upTo ?? 0) && fork.isReadable(offset, commit);
+    return this.existsAt(commit) || this.forks.some(inherits);
+  }
+  /** Whether it or any fork of it exists. */
+  isHeldAt(commit: Index): boolean {
+    return this.existsAt(commit) || this.forks.some((fork) => fork.isHeldAt(commit));
+  }
+  /** Its own messages that are not truncated. */
+  ownAt(commit: Index): TwinMessage[] {
+    const cut = this.cutAt(commit);
+    return this.messages.filter(({ index, offset }) => index <= commit && offset > cut);
+  }
+  /** What a read of the whole stream returns, including the messages that it inherits. */
+  wholeAt(commit: Index): TwinMessage[] {
+    const { source } = this;
+    const after = this.cutAt(commit);
+    const inherited = source?.stream.wholeAt(commit).filter(({ offset }) => offset > after && offset <= source.upTo);
+    return [...(inherited ?? []), ...this.ownAt(commit)];
+  }
+}
+
+export class StreamLives {
+  readonly all = new Map<StreamId, StreamLife>();
+  /** The stream of each part of a copy, once a `copied` has named it. */
+  readonly #owners = new Map<Lamport, StreamLife>();
+
+  /** Notes one operation of the batch that ends at `index`, and returns the messages that it appends. */
+  note({ head, messages }: Step<Operation>, at: Lamport, index: Index): readonly TwinMessage[] {
+    if (head.kind === 'append' && head.settings) {
+      const created = new StreamLife(head.id, head.name, index);
+      this.all.set(head.id, created);
+      const { fork } = head.settings;
+      const source = fork && this.all.get(fork.source);
+      if (source) created.source = { stream: source, upTo: fork.upTo };
+      source?.forks.push(created);
+    }
+    const stream = 'id' in head && this.all.get(head.id);
+    if (!stream) return [];
+    if (head.kind === 'delete') stream.deletedAt = Math.min(stream.deletedAt, index);
+    if (head.kind === 'truncate') stream.cuts.push({ index, offset: head.cut.offset });
+    if (head.kind === 'change' && !head.settings.keep) stream.copies.push({ index, parts: [] });
+    if (head.kind === 'copied') {
+      stream.copies.push({ index, parts: head.copy.parts });
+      for (const part of head.copy.parts) this.#owners.set(part.at, stream);
+    }
+    if (head.kind !== 'append') return [];
+    const { previous, earlier, time, due } = head;
+    const chunk = { at, previous, earlier, messages, time, due };
+    const appended = messages.map((value, i) => ({ stream, offset: at + 1 + i, value, time, chunk, index }));
+    for (const message of appended) stream.messages.push(message);
+    return appended;
+  }
+
+  /** Whether a reader needs this part of a copy at this commit, or once a copy that was still being made then is complete. */
+  needsPart(at: Lamport, commit: Index): boolean {
+    const stream = this.#owners.get(at);
+    if (!stream) return false;
+    return stream.copies.some(({ index, parts }, i) => {
+      const from = Math.max(index, commit);
+      const part = parts.find((each) => each.at === at);
+      const isInForce = from < (stream.copies[i + 1]?.index ?? Number.POSITIVE_INFINITY);
+      return part !== undefined && isInForce && stream.isReadable(part.last, from);
+    });
+  }
+}
