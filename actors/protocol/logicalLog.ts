@@ -46,6 +46,8 @@ export interface RecoveredLog {
   /** The lowest Lamport time that a stored entry can have, and whether any of them holds named streams. */
   readonly lowestLamport?: Lamport;
   readonly hasStreams?: boolean;
+  /** The highest `asOf` of its compacted batches, or 0 if it has none (R135). */
+  readonly asOf?: Index;
   readonly runs: readonly EpochRun[];
   /** Where the tail begins. */
   readonly floor: LogBoundary;

@@ -8,6 +8,7 @@ import { type Block, decodeDirectory, SegmentIndex } from '../../actors/database
 import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
 import type { Disk } from '../../actors/ports.ts';
 import { maxBatchBytes } from '../../actors/protocol/formats/batch.ts';
+import { Exchanges } from '../../actors/store/segments/exchanges.ts';
 import type { SegmentReader } from '../../actors/store/segments/reader.ts';
 import type { ChunksOutcome } from '../../actors/store/streams/chunkReader.ts';
 import { IndexFiles } from '../../actors/store/streams/indexFiles.ts';
@@ -65,6 +66,7 @@ async function storeWith(segments: Segments, files: readonly Buffer[]) {
   };
   const store = new StreamStore(disk, 0, {
     reader: { readBytes } as SegmentReader,
+    exchanges: new Exchanges(),
     isTrimmed: () => false,
     buildIndex,
   });

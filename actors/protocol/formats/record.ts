@@ -104,6 +104,7 @@ export type Unreadable = 'malformed' | 'unsupported';
 /** Where the first frame of a file lies. */
 export const framesOffsetOf = ({ compacted }: Pick<SegmentHeader, 'compacted'>): number =>
   compacted ? compactedHeaderBytes : segmentHeaderBytes;
+export const nextSegmentOf = ({ number, compacted }: SegmentHeader): number => compacted?.next ?? number + 1;
 
 const aligned = (bytes: number): number => Math.ceil(bytes / recordAlignment) * recordAlignment;
 /** The size of a frame on disk. Pass 0 for a marker. */

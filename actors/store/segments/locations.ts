@@ -14,6 +14,7 @@ import type { Batch } from '../../protocol/formats/batch.ts';
 import { isBefore, type Place } from '../../protocol/formats/record.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
 import type { SegmentStart } from '../../runtime/events.ts';
+import { isInRange, type SegmentRange } from './exchanges.ts';
 import { SparseIndex } from './sparseIndex.ts';
 
 const markEveryBytes = 64 * 1024;
@@ -106,12 +107,34 @@ export class Locations {
     this.#commit = previous.index;
   }
 
+  /** Puts a compacted file in the place of a run, which no truncation may cross. It has no index if it has no batch. */
+  replace(range: SegmentRange, sparseIndex: SparseIndex | undefined): void {
+    const earlier = this.#sparseIndexes.filter(({ segment }) => segment < range.first);
+    const later = this.#sparseIndexes.filter(({ segment }) => segment >= range.next);
+    this.#sparseIndexes = earlier.concat(sparseIndex ?? [], later);
+    this.#jumps = this.#jumps.filter(({ from }) => !isInRange(from.segment, range));
+  }
+
+  /** Undefined if the segment has no live batch. */
+  sparseIndexOf(segment: number): SparseIndex | undefined {
+    const sparseIndex = this.#sparseIndexFor((each) => each.segment <= segment);
+    return sparseIndex?.segment === segment ? sparseIndex : undefined;
+  }
+  /** The last live entry in the files before this segment, or else the beginning. */
+  positionBefore(segment: number): Position {
+    return this.#sparseIndexes[this.#countOf((each) => each.segment < segment)]?.before ?? this.#last;
+  }
+
   /** The newest segment at which the log could start and still contain the entry `first`, or null if there is none. */
   beginningBefore(first: Index): SparseIndex | null {
-    return this.#sparseIndexes.findLast((each) => each.before.index < first && !this.#isCrossed(each)) ?? null;
+    return this.#sparseIndexes.findLast((each) => each.before.index < first && !this.isCrossed(each.segment)) ?? null;
+  }
+  /** The newest segment, up to this one, at which the log could start. */
+  beginningUpTo(segment: number): SparseIndex | null {
+    return this.#sparseIndexes.findLast((each) => each.segment <= segment && !this.isCrossed(each.segment)) ?? null;
   }
   /** Whether a batch in or after this segment replaces batches in an earlier segment. */
-  #isCrossed({ segment }: SparseIndex): boolean {
+  isCrossed(segment: number): boolean {
     return this.#jumps.some(({ from, to }) => from.segment < segment && to.segment >= segment);
   }
 
@@ -122,7 +145,7 @@ export class Locations {
     const at = this.#sparseIndexes.findIndex(({ segment }) => isWanted(segment));
     const [own, next] = this.#sparseIndexes.slice(at, at + 2);
     if (at < 0 || !own || !next || next.before.index > this.#commit) return null;
-    return { segment: own.segment, isCrossed: this.#isCrossed(own) || this.#isCrossed(next) };
+    return { segment: own.segment, isCrossed: this.isCrossed(own.segment) || this.isCrossed(next.segment) };
   }
   /** The sparse index and the jumps of a log that consists of one segment, for that segment's summary. */
   get onlySparseIndex(): { readonly marks: Float64Array; readonly jumps: readonly number[] } | null {
@@ -149,7 +172,7 @@ export class Locations {
       const index = each.before.index + 1;
       if (index > upTo) break;
       if (index <= after) freedBytes = 0;
-      else if (!this.#isCrossed(each))
+      else if (!this.isCrossed(each.segment))
         starts.push({ index, firstId: each.firstId, lamport: each.firstLamport, freedBytes });
       freedBytes += bytesOf(each.segment);
     }
@@ -226,8 +249,12 @@ export class Locations {
     return found && samePosition(found.previous, previous) ? low : -1;
   }
 
-  /** Binary search for the last sparse index that satisfies `isEarly`, which must be monotonic along the log. */
+  /** The last sparse index that satisfies `isEarly`. */
   #sparseIndexFor(isEarly: (sparseIndex: SparseIndex) => boolean): SparseIndex | null {
+    return this.#sparseIndexes[this.#countOf(isEarly) - 1] ?? null;
+  }
+  /** Binary search for how many sparse indexes satisfy `isEarly`, which must be monotonic along the log. */
+  #countOf(isEarly: (sparseIndex: SparseIndex) => boolean): number {
     let low = 0;
     let high = this.#sparseIndexes.length;
     while (low < high) {
@@ -235,6 +262,6 @@ export class Locations {
       if (isEarly(this.#sparseIndexes[middle] as SparseIndex)) low = middle + 1;
       else high = middle;
     }
-    return this.#sparseIndexes[low - 1] ?? null;
+    return low;
   }
 }

@@ -1,7 +1,16 @@
 /** The segment files during recovery: which exist and which are open. Any I/O error is reported once and ends the recovery. */
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../../ports.ts';
-import type { Place } from '../../protocol/formats/record.ts';
-import { copyFile, endOfData, freeQuarantine, segmentName, segmentsAmong } from './segmentFiles.ts';
+import { unfinishedRewriteName } from '../../protocol/formats/fileNames.ts';
+import { encodeSegmentHeader, type Place, type SegmentHeader } from '../../protocol/formats/record.ts';
+import {
+  copyFile,
+  endOfData,
+  freeQuarantine,
+  indexName,
+  segmentName,
+  segmentsAmong,
+  summaryName,
+} from './segmentFiles.ts';
 import { createSegment, type SegmentSizes, segmentSizeFor } from './segmentSizes.ts';
 
 export class OpenSegments {
@@ -13,8 +22,9 @@ export class OpenSegments {
   readonly #zeros = new Map<number, { readonly from: number; readonly end: number }>();
   /** The names of all files in the data directory. */
   names: readonly string[] = [];
-  /** The segment numbers, in ascending order. */
+  /** The segment numbers, in ascending order, without those that are known to be covered. */
   numbers: readonly number[] = [];
+  readonly #covered: number[] = [];
 
   constructor(disk: Disk, sizes: SegmentSizes, failed: (error: DiskError) => void) {
     this.#disk = disk;
@@ -35,11 +45,17 @@ export class OpenSegments {
   has(segment: number): boolean {
     return this.numbers.includes(segment);
   }
-  /** The first segment that is missing between two existing ones, or 0 if there is none. */
-  get missing(): number {
-    const [lowest = 0] = this.numbers;
-    const gap = this.numbers.findIndex((segment, i) => segment !== lowest + i);
-    return gap < 0 ? 0 : lowest + gap;
+  /** The first segment after this one that is missing although a later one exists, or 0 if there is none. */
+  missingAfter(segment: number): number {
+    const gap = this.numbers.filter((each) => each > segment).findIndex((each, i) => each !== segment + 1 + i);
+    return gap < 0 ? 0 : segment + 1 + gap;
+  }
+  /** Notes that an intact compacted file covers all files between itself and `next`. From now on, nothing reads those. */
+  cover(segment: number, next: number): void {
+    const isCovered = (each: number): boolean => each > segment && each < next;
+    if (!this.numbers.some(isCovered)) return;
+    for (const each of this.numbers) if (isCovered(each)) this.#covered.push(each);
+    this.numbers = this.numbers.filter((each) => !isCovered(each));
   }
 
   open(segment: number, then: (file: DiskFile) => void): void {
@@ -128,7 +144,38 @@ export class OpenSegments {
     this.close();
     this.#zeros.clear();
     if (at.offset === 0) return moveNext();
-    this.open(at.segment, (file) => copyFile(this.#disk, file, aside + segmentName(at.segment), this.or(moveNext)));
+    this.open(at.segment, (file) =>
+      copyFile(this.#disk, file, file.bytes, aside + segmentName(at.segment), this.or(moveNext)),
+    );
+  }
+
+  /** Replaces a compacted file with its first `bytes`, under this header. One rename does that, as for any rewrite. */
+  cutCompacted(header: SegmentHeader, bytes: number, then: () => void): void {
+    const disk = this.#disk;
+    const finish = (copy: DiskFile): void =>
+      copy.write(0, [encodeSegmentHeader(header)], (written) => {
+        copy.close();
+        this.close();
+        if (written.ok) disk.rename(unfinishedRewriteName, segmentName(header.number), this.or(then));
+        else this.#failed(written.error);
+      });
+    const reopen = (): void => disk.open(unfinishedRewriteName, this.or(finish));
+    this.open(header.number, (file) => copyFile(disk, file, bytes, unfinishedRewriteName, this.or(reopen)));
+  }
+
+  /** Deletes what an interrupted rewrite has left: its unfinished file, or the covered files with their caches (R139). */
+  removeLeftovers(then: () => void): void {
+    const ofCovered = this.#covered.flatMap((each) => [summaryName(each), indexName(each), segmentName(each)]);
+    const wanted = new Set([unfinishedRewriteName, ...ofCovered]);
+    // A segment's caches sort before it, so that a crash leaves none of them behind alone.
+    const leftovers = this.names.filter((name) => wanted.has(name)).sort();
+    this.names = this.names.filter((name) => !wanted.has(name));
+    const removeNext = (): void => {
+      const name = leftovers.shift();
+      if (name === undefined) then();
+      else this.#disk.remove(name, this.or(removeNext));
+    };
+    removeNext();
   }
 
   /** A disk callback that passes the value to `then`, or reports the error. */

@@ -9,6 +9,7 @@
  */
 import type { Disk, DiskFile } from '../../ports.ts';
 import { decodeFrameHeader, frameHeaderBytes, type Place, samePlace } from '../../protocol/formats/record.ts';
+import type { LogFile, LogFiles } from './logFiles.ts';
 import { segmentName } from './segmentFiles.ts';
 
 const segmentsPerRound = 16;
@@ -18,8 +19,9 @@ export interface PatrolledLog {
   lastWrite(): Place | null;
   /** The oldest segment that is not trimmed. */
   first(): number;
-  /** The offset at which the segment's frames end. */
-  endOf(segment: number): number;
+  readonly files: LogFiles;
+  /** False if the file has left the log, or is being exchanged. */
+  isCurrent(file: LogFile): boolean;
 }
 
 export interface Finding {
@@ -48,22 +50,26 @@ export class Patrol {
     if (!newest || !witness || samePlace(newest, witness)) return done(null);
     const first = this.#log.first();
     const from = this.#nextSegment > newest.segment ? first : Math.max(first, this.#nextSegment);
-    this.#nextSegment = Math.min(from + segmentsPerRound, newest.segment + 1);
-    const others = Array.from({ length: this.#nextSegment - from }, (_, i) => from + i);
+    const files = this.#log.files.from(from, segmentsPerRound);
+    const others = files.map(({ segment }) => segment).filter((segment) => segment <= newest.segment);
+    this.#nextSegment = (others.at(-1) ?? newest.segment) + 1;
     this.#visit([...new Set([first, witness.segment, ...others])], witness, done);
   }
 
   #visit([segment, ...rest]: readonly number[], witness: Place, done: Found): void {
     if (segment === undefined) return done(null);
-    const end = this.#log.endOf(segment);
+    const file = this.#log.files.get(segment);
+    if (!file || !this.#log.isCurrent(file)) return this.#visit(rest, witness, done);
+    // The newest file grows while it is being opened.
+    const expected = { ...file };
     const judge = (fault: string | null): void => {
-      // A trim may have deleted the file meanwhile.
-      if (fault === null || segment < this.#log.first()) this.#visit(rest, witness, done);
+      // A trim or a rewrite may have taken the file meanwhile.
+      if (fault === null || !this.#log.isCurrent(file)) this.#visit(rest, witness, done);
       else done({ segment, why: `the file ${segmentName(segment)} ${fault}` });
     };
     this.#disk.open(segmentName(segment), (opened) => {
       if (!opened.ok) return judge(opened.error.kind === 'missing' ? 'is missing' : null);
-      findFault(opened.value, end, segment === witness.segment ? witness : null, (fault) => {
+      findFault(opened.value, expected, segment === witness.segment ? witness : null, (fault) => {
         opened.value.close();
         judge(fault);
       });
@@ -71,8 +77,14 @@ export class Patrol {
   }
 }
 
-function findFault(file: DiskFile, end: number, frame: Place | null, done: (fault: string | null) => void): void {
+function findFault(
+  file: DiskFile,
+  { end, compacted }: LogFile,
+  frame: Place | null,
+  done: (fault: string | null) => void,
+): void {
   if (file.bytes < end) return done(`has been cut to ${file.bytes} bytes`);
+  if (compacted) return done(file.bytes > end ? 'has been replaced with an older copy' : null);
   if (!frame) return done(null);
   file.read(frame.offset, frameHeaderBytes, (read) => {
     const isLost = read.ok && typeof decodeFrameHeader(read.value, 0, frame) === 'string';

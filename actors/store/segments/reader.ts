@@ -6,6 +6,7 @@
  * - The end locations of recent reads are cached, so a reader that continues where it stopped needs no new search.
  * - Only a few blocks are read at a time and only a few files are open, however many readers there are. The others wait in FIFO
  *   order. Without this limit, the log's own writes would queue behind all the reads.
+ * - A read that the exchange of a file overtakes starts again, so it uses one version of each file (R140).
  */
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../../ports.ts';
 import type { Index } from '../../protocol/epoch.ts';
@@ -17,9 +18,10 @@ import {
   isBefore,
   type Place,
   samePlace,
-  segmentHeaderBytes,
 } from '../../protocol/formats/record.ts';
+import type { Exchanges } from './exchanges.ts';
 import type { Jump, Locations } from './locations.ts';
+import { firstFrameOf, type LogFiles } from './logFiles.ts';
 import { segmentName } from './segmentFiles.ts';
 
 /** Bounds for the size of one disk read, which covers the requested bytes plus the distance from the sparse index mark. */
@@ -39,8 +41,6 @@ export type ReadOutcome =
 
 export interface ReadRequest {
   readonly locations: Locations;
-  /** The offset at which each segment's frames end, indexed by segment number - 1. */
-  readonly ends: readonly number[];
   readonly after: Index;
   readonly maxBytes: number;
   readonly done: (outcome: ReadOutcome) => void;
@@ -48,6 +48,8 @@ export interface ReadRequest {
 
 /** A read in progress. */
 interface Walk extends ReadRequest {
+  /** The number of exchanges at its start. */
+  readonly since: number;
   readonly batches: Batch[];
   bytes: number;
   /** The end of the newest batch found, or `after`. */
@@ -58,14 +60,18 @@ interface Walk extends ReadRequest {
 
 export class SegmentReader {
   readonly #disk: Disk;
+  readonly #logFiles: LogFiles;
+  readonly #exchanges: Exchanges;
   /** Least recently used first. */
   readonly #files = new Map<number, DiskFile>();
   readonly #places = new Map<Index, Place>();
   #reads = 0;
   readonly #waiting: (() => void)[] = [];
 
-  constructor(disk: Disk) {
+  constructor(disk: Disk, files: LogFiles, exchanges: Exchanges) {
     this.#disk = disk;
+    this.#logFiles = files;
+    this.#exchanges = exchanges;
   }
 
   read(request: ReadRequest): void {
@@ -80,17 +86,18 @@ export class SegmentReader {
       return;
     }
     this.#places.delete(after);
-    this.#go({ ...request, batches: [], bytes: 0, upTo: after, place, jump: locations.jumpFrom(place) });
+    const since = this.#exchanges.count;
+    this.#go({ ...request, since, batches: [], bytes: 0, upTo: after, place, jump: locations.jumpFrom(place) });
   }
 
-  /** Clears the cached locations, which may point to dead batches after a truncation. */
+  /** Clears the cached locations, which may point to dead batches after a truncation, or into a replaced file. */
   forget(): void {
     this.#places.clear();
   }
-  /** Closes the files below segment `lowest` before they are deleted. An open file would keep its disk space. */
-  close(lowest: number): void {
+  /** Closes files before they are deleted or replaced. An open file would keep its disk space. */
+  close(isLeaving: (segment: number) => boolean): void {
     for (const [segment, file] of this.#files) {
-      if (segment >= lowest) continue;
+      if (!isLeaving(segment)) continue;
       this.#files.delete(segment);
       file.close();
     }
@@ -99,8 +106,8 @@ export class SegmentReader {
   /** Reads blocks until there is enough data. */
   #go(walk: Walk): void {
     this.#skip(walk);
-    const { place, ends } = walk;
-    const left = (ends[place.segment - 1] ?? 0) - place.offset;
+    const { place } = walk;
+    const left = this.#logFiles.endOf(place.segment) - place.offset;
     if (left <= 0) {
       this.#finish(walk);
       return;
@@ -112,6 +119,8 @@ export class SegmentReader {
   #block(walk: Walk, bytes: number, left: number): void {
     const { place } = walk;
     this.readBytes(place, bytes, (read) => {
+      if (this.#exchanges.hasSpoiled(walk.since, !read.ok))
+        return this.#exchanges.repeat(walk.since, () => this.read(walk));
       if (!read.ok) return this.#failed(walk, read.error);
       const outcome = this.#take(walk, read.value, place);
       if (typeof outcome === 'string') return this.#damaged(walk, outcome);
@@ -169,13 +178,15 @@ export class SegmentReader {
   /** Skips dead batches, and moves from the end of a segment to the next one. */
   #skip(walk: Walk): void {
     for (;;) {
-      const { place, jump, ends, locations } = walk;
+      const { place, jump, locations } = walk;
       if (jump && !isBefore(place, jump.from)) {
         walk.place = jump.to;
         walk.jump = locations.jumpFrom(jump.to);
-      } else if (place.offset >= (ends[place.segment - 1] ?? 0) && place.segment < ends.length) {
-        walk.place = { segment: place.segment + 1, offset: segmentHeaderBytes };
-      } else return;
+        continue;
+      }
+      const next = place.offset >= this.#logFiles.endOf(place.segment) && this.#logFiles.after(place.segment);
+      if (!next) return;
+      walk.place = firstFrameOf(next);
     }
   }
 
@@ -206,7 +217,12 @@ export class SegmentReader {
       done({ ok: true, value: known });
       return;
     }
+    const version = this.#logFiles.get(segment);
     this.#disk.open(segmentName(segment), (outcome) => {
+      if (!version || version !== this.#logFiles.get(segment) || this.#exchanges.includes(segment)) {
+        if (outcome.ok) outcome.value.close();
+        return done({ ok: false, error: { kind: 'missing', message: `${segmentName(segment)} has left the log` } });
+      }
       if (outcome.ok) {
         this.#files.get(segment)?.close(); // Another reader opened it at the same time.
         this.#files.set(segment, outcome.value);

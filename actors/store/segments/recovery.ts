@@ -19,6 +19,8 @@
  * - For a full segment that has a summary (summary.ts), only the summary is read, except for the newest segments. Damage in such
  *   a segment is not found here. A reader or the scrubber (scrubber.ts) finds it later and deletes the summary, so that the next
  *   startup reads the segment.
+ * - A compacted file names the segment that follows it, and any files in between are ignored (R139). It was durable before it got
+ *   its name, so any fault in it is damage. Nothing is ever appended to it: a log that ends with it goes on in that next segment.
  * - Memory use does not grow with the log: it holds one block at a time, plus the log's tail (replay.ts).
  */
 import type { Disk, DiskError, DiskFile } from '../../ports.ts';
@@ -27,15 +29,19 @@ import type { Index } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import type { Extent } from '../../protocol/formats/identityRecord.ts';
 import {
+  type CompactedFile,
+  compactedHeaderBytes,
   decodeFrameHeader,
   decodeSegmentHeader,
   type FrameHeader,
   findFrames,
+  framesOffsetOf,
   type Place,
   type SegmentHeader,
   segmentHeaderBytes,
 } from '../../protocol/formats/record.ts';
-import { walkFrames } from './frames.ts';
+import { type EndOfFrames, walkFrames } from './frames.ts';
+import { compactedLogFile, type LogFile } from './logFiles.ts';
 import { OpenSegments } from './openSegments.ts';
 import type { Replay } from './replay.ts';
 import { segmentName } from './segmentFiles.ts';
@@ -54,15 +60,13 @@ export type Verdict =
 /** The state from which the writer continues. */
 export interface WriterState {
   readonly segment: number;
-  /** The lowest existing segment. */
-  readonly lowest: number;
   readonly file: DiskFile;
   /** The offset of the next write, or 0 if the segment is blank. */
   readonly end: number;
   /** The next segment, if it already exists. */
   readonly next: DiskFile | null;
-  /** The end offset of each segment, indexed by segment number - 1. */
-  readonly ends: number[];
+  /** The files before this segment, oldest first. */
+  readonly earlier: readonly LogFile[];
   /** The segments for which only the summary was read, in ascending order. */
   readonly adopted: readonly number[];
   readonly chain: number;
@@ -74,6 +78,8 @@ export type ScanOutcome =
   | { readonly kind: 'open'; readonly verdict: Verdict; readonly writer: WriterState; readonly fresh: boolean }
   | { readonly kind: 'damaged'; readonly verdict: Verdict & { readonly kind: 'damaged' } }
   | { readonly kind: 'failed'; readonly error: DiskError };
+
+type LastFrame = Extract<EndOfFrames, { kind: 'end' | 'refused' }>;
 
 const newestFloor = (known: ReadonlyMap<number, KnownSegment>): LogPlace => {
   let newest: LogPlace = { index: 0, lamport: 0 };
@@ -92,7 +98,10 @@ export class Recovery {
   readonly #replay: Replay;
   #done: (outcome: ScanOutcome) => void = () => {};
   #again: () => void = () => {};
-  #ends: number[] = [];
+  /** The files that have been read to their end. */
+  #files: LogFile[] = [];
+  /** The header of the good part of a damaged compacted file. */
+  #cut: (SegmentHeader & { readonly compacted: CompactedFile }) | null = null;
   #lowest = 1;
   /** The files lack the entries up to `#missingTo`. That is fine if a record says that they were trimmed (`#droppedTo`). */
   #missingTo: Index = 0;
@@ -140,7 +149,6 @@ export class Recovery {
     this.#fresh = lowest === undefined;
     if (lowest === undefined) return this.#conclude({ segment: 1, offset: 0 }, { kind: 'clean' });
     this.#lowest = lowest;
-    this.#ends = Array(lowest - 1).fill(0);
     const summaries = this.#summaries;
     if (!summaries) return this.#enter(lowest);
     summaries.read(numbers, names, (known) => {
@@ -165,18 +173,19 @@ export class Recovery {
       reader.onBeginning?.();
       this.#again();
     } else if (verdict.kind === 'damaged') this.#done({ kind: 'damaged', verdict });
-    else this.#settle(end, verdict);
+    else this.#segments.removeLeftovers(() => this.#settle(end, verdict));
   }
 
   // ------------------------------------------------------------------------------------------------------ reading
 
   #enter(first: number): void {
-    for (let segment = first; ; segment++) {
+    for (let segment = first; ; ) {
       const known = this.#known.get(segment);
       if (!known) return this.#readHeader(segment);
       if (!this.#continues(segment, known.header)) return;
       if (this.#hasKeys(known)) return this.#adoptWithKeys(segment, known);
       this.#adopt(segment, known, null);
+      segment = known.next.number;
     }
   }
 
@@ -186,22 +195,25 @@ export class Recovery {
   }
 
   #readHeader(segment: number): void {
-    this.#segments.read(segment, 0, segmentHeaderBytes, (bytes) => {
+    this.#segments.read(segment, 0, compactedHeaderBytes, (bytes) => {
       const header = decodeSegmentHeader(bytes, segment);
       if (header === 'unsupported') this.#unsupported({ segment, offset: 0 });
       else if (header === 'malformed')
         this.#judge(segment === this.#lowest ? { segment, offset: 0 } : this.#endBefore(segment));
-      else if (this.#continues(segment, header)) this.#frames(segment);
+      else if (this.#continues(segment, header)) this.#frames(segment, header);
     });
   }
+  /** Where the log goes on if nothing in this segment counts. */
   #endBefore(segment: number): Place {
-    return { segment: segment - 1, offset: this.#ends[segment - 2] ?? 0 };
+    const previous = this.#files.findLast((each) => each.segment < segment) as LogFile;
+    return previous.compacted ? { segment, offset: 0 } : { segment: previous.segment, offset: previous.end };
   }
 
   /** Whether the segment with this header continues the log. If not, reports the damage. */
-  #continues(segment: number, { previousCrc, begin }: SegmentHeader): boolean {
+  #continues(segment: number, { previousCrc, begin, compacted }: SegmentHeader): boolean {
     const isLowest = segment === this.#lowest;
-    if (isLowest && segment > 1) {
+    // A rewrite leaves out a log that was replaced (R34), so even segment 1 may begin later.
+    if (isLowest && (segment > 1 || (compacted && begin.position.index > 0))) {
       this.#chain = previousCrc;
       this.#missingTo = Math.max(1, begin.position.index); // The missing files may have held only a marker.
       this.#replay.beginWith(begin);
@@ -216,45 +228,46 @@ export class Recovery {
   }
 
   /** Takes a segment from its summary, without reading its frames. */
-  #adopt(segment: number, { summary, next }: KnownSegment, keys: Uint32Array | null): void {
+  #adopt(segment: number, { header, fileBytes, summary, next }: KnownSegment, keys: Uint32Array | null): void {
     this.#replay.adopt(segment, summary, next.begin, keys);
     this.#droppedTo = Math.max(this.#droppedTo, summary.droppedTo);
     this.#chain = next.previousCrc;
     this.#highestWrite = Math.max(this.#highestWrite, next.firstWrite - 1);
-    this.#ends[segment - 1] = summary.end;
+    if (header.compacted) this.#addCompacted(segment, header.compacted);
+    else this.#files.push({ segment, end: summary.end, bytes: fileBytes });
     this.#adopted.push(segment);
   }
   #adoptWithKeys(segment: number, known: KnownSegment): void {
     this.#keys?.take(segment, (keys) => {
-      if (!keys) return this.#frames(segment);
+      if (!keys) return this.#frames(segment, known.header);
       this.#adopt(segment, known, keys);
-      this.#enter(segment + 1);
+      this.#enter(known.next.number);
     });
   }
 
-  #frames(segment: number): void {
+  #frames(segment: number, header: SegmentHeader): void {
     this.#replay.reader.onSegment?.(segment, this.#segments.numbers.at(-1) as number);
     this.#segments.open(segment, (file) =>
       walkFrames({
         file,
-        from: { segment, offset: segmentHeaderBytes },
+        from: { segment, offset: framesOffsetOf(header) },
         chain: this.#chain,
         blockBytes,
-        take: (header, batch, place) => {
-          const why = batch && this.#apply(header, batch, place);
+        take: (frame, batch, place) => {
+          const why = batch && this.#apply(frame, batch, place);
           if (why) return why;
-          if (header.begins) this.#droppedTo = Math.max(this.#droppedTo, header.previous.index);
-          this.#replay.commitTo(header.commit);
-          this.#chain = header.crc;
-          this.#highestWrite = Math.max(this.#highestWrite, header.write);
-          this.#writeStart = { segment, offset: header.writeStart };
+          if (frame.begins) this.#droppedTo = Math.max(this.#droppedTo, frame.previous.index);
+          this.#replay.commitTo(frame.commit);
+          this.#chain = frame.crc;
+          this.#highestWrite = Math.max(this.#highestWrite, frame.write);
+          this.#writeStart = { segment, offset: frame.writeStart };
           return null;
         },
         done: (end) => {
-          if (end.kind === 'end') this.#endOfFrames(end.at);
-          else if (end.kind === 'refused') this.#damaged(end.at, end.why);
+          if (end.kind === 'failed') this.#done(end);
           else if (end.kind === 'unsupported') this.#unsupported(end.at);
-          else this.#done(end);
+          else if (header.compacted) this.#endOfCompacted(header, header.compacted, end);
+          else this.#endOfFrames(end, file.bytes);
         },
       }),
     );
@@ -274,13 +287,33 @@ export class Recovery {
     return begins ? replay.beginAnew(previous, batch, place) : replay.add(previous, batch, place);
   }
 
-  #endOfFrames(place: Place): void {
-    this.#ends[place.segment - 1] = place.offset;
-    if (this.#segments.has(place.segment + 1)) {
-      this.#enter(place.segment + 1);
-      return;
+  #endOfFrames(end: LastFrame, fileBytes: number): void {
+    const { segment, offset } = end.at;
+    this.#files.push({ segment, end: offset, bytes: fileBytes });
+    if (end.kind === 'refused') this.#damaged(end.at, end.why);
+    else if (this.#segments.has(segment + 1)) this.#enter(segment + 1);
+    else this.#judge(end.at);
+  }
+
+  #endOfCompacted(header: SegmentHeader, compacted: CompactedFile, end: LastFrame): void {
+    const { segment, offset } = end.at;
+    const chain = this.#chain;
+    if (end.kind === 'refused' || offset !== compacted.bytes || chain !== compacted.lastCrc) {
+      this.#cut = { ...header, compacted: { ...compacted, bytes: offset, lastCrc: chain, nextCrc: chain } };
+      this.#files.push(compactedLogFile(segment, this.#cut.compacted));
+      const why = end.kind === 'refused' ? end.why : `the file ${segmentName(segment)} lacks entries that it once held`;
+      return this.#damaged(end.at, why);
     }
-    this.#judge(place);
+    const { next } = compacted;
+    this.#addCompacted(segment, compacted);
+    if (this.#segments.has(next)) this.#enter(next);
+    else this.#damaged({ segment: next, offset: 0 }, `segment ${next} is missing`);
+  }
+
+  #addCompacted(segment: number, compacted: CompactedFile): void {
+    this.#files.push(compactedLogFile(segment, compacted));
+    this.#segments.cover(segment, compacted.next);
+    this.#chain = compacted.nextCrc;
   }
 
   // ------------------------------------------------------------------------------------------------------ judging
@@ -297,7 +330,7 @@ export class Recovery {
         const mayBeEnd = data.length === 0 && bad.offset > 0;
         if (isProof && !mayBeEnd) return this.#damaged(bad, 'a later segment was written');
         if (isProof) return this.#judgeNext(bad);
-        const { missing } = this.#segments;
+        const missing = this.#segments.missingAfter(bad.segment);
         if (missing) return this.#damaged(bad, `segment ${missing} is missing`);
         findShortfall(this.#segments, bad, data, this.#extent, (why) => {
           if (why) return this.#damaged(bad, why);
@@ -344,19 +377,10 @@ export class Recovery {
 
   #settle(end: Place, verdict: Verdict): void {
     const { segment, offset } = end;
-    this.#ends[segment - 1] = offset;
-    this.#ends.length = segment;
+    const earlier = this.#files.filter((each) => each.segment < segment);
     settle(this.#segments, end, this.#writeStart, (file, next) => {
       this.#segments.close((each) => each === segment || (next !== null && each === segment + 1));
-      const writer = {
-        segment,
-        lowest: this.#lowest,
-        file,
-        end: offset,
-        next,
-        ends: this.#ends,
-        adopted: this.#adopted,
-      };
+      const writer = { segment, file, end: offset, next, earlier, adopted: this.#adopted };
       const state = { ...writer, chain: this.#chain, write: this.#highestWrite };
       this.#done({ kind: 'open', verdict, fresh: this.#fresh, writer: state });
     });
@@ -366,11 +390,13 @@ export class Recovery {
 
   #damaged(at: Place, why: string): void {
     const tell = (place: Place): void => this.#conclude(place, { kind: 'damaged', at: place, why });
-    this.#findBeginning(this.#segments.numbers.at(-1) as number, at.segment, () => {
+    const beyond = this.#segments.numbers.filter((segment) => segment >= at.segment);
+    this.#findBeginning(beyond, () => {
       if (this.#beginsWell()) return tell(at);
       this.#replay.forget();
       this.#chain = 0;
-      this.#ends = [];
+      this.#files = [];
+      this.#cut = null;
       tell({ segment: this.#lowest, offset: 0 });
     });
   }
@@ -380,16 +406,13 @@ export class Recovery {
     return this.#lowest === 1 || (this.#missingTo > 0 && this.#droppedTo >= this.#missingTo);
   }
   /** Searches beyond the damage for the record of the trim. Starts with the newest segment, where it is most likely to be. */
-  #findBeginning(segment: number, lowest: number, then: () => void): void {
-    if (this.#beginsWell() || this.#missingTo === 0 || segment < lowest) return then();
-    const note = (droppedTo: Index): void => {
-      this.#droppedTo = Math.max(this.#droppedTo, droppedTo);
-      this.#findBeginning(segment - 1, lowest, then);
-    };
-    if (!this.#segments.has(segment)) return note(0);
+  #findBeginning(segments: number[], then: () => void): void {
+    const segment = segments.pop();
+    if (this.#beginsWell() || this.#missingTo === 0 || segment === undefined) return then();
     this.#segments.dataAfter({ segment, offset: 0 }, (data) => {
       const frames = [...findFrames(data, { segment, offset: 0 })].filter(({ begins }) => begins);
-      note(Math.max(0, ...frames.map(({ previous }) => previous.index)));
+      this.#droppedTo = Math.max(this.#droppedTo, ...frames.map(({ previous }) => previous.index));
+      this.#findBeginning(segments, then);
     });
   }
 
@@ -398,12 +421,16 @@ export class Recovery {
     this.#done = done;
     const { at } = verdict;
     const isAll = at.segment === this.#lowest && at.offset === 0;
-    const end = at.offset > 0 ? at : this.#endBefore(at.segment);
-    if (isAll) {
-      this.#lowest = 1;
-      this.#adopted.length = 0;
-    }
-    this.#segments.quarantineAfter(at, () => this.#settle(isAll ? { segment: 1, offset: 0 } : end, verdict));
+    if (isAll) this.#adopted.length = 0;
+    const segments = this.#segments;
+    const cut = this.#cut;
+    const goOnAt = (end: Place): void => this.#settle(end, verdict);
+    const truncate = (): void => {
+      if (isAll) goOnAt({ segment: 1, offset: 0 });
+      else if (cut) segments.cutCompacted(cut, at.offset, () => goOnAt({ segment: cut.compacted.next, offset: 0 }));
+      else goOnAt(at.offset > 0 ? at : this.#endBefore(at.segment));
+    };
+    segments.removeLeftovers(() => segments.quarantineAfter(at, truncate));
   }
 
   #unsupported({ segment, offset }: Place): void {

@@ -66,6 +66,8 @@ export class Replay {
   #lowestId = 1;
   #lowestLamport: Lamport = 1;
   #hasStreams = false;
+  /** A compacted batch holds committed entries, so no truncation lowers this. */
+  #asOf: Index = 0;
   #tail: Batch[] = [];
   #tailFrom = 0;
   #tailBytes = 0;
@@ -92,6 +94,7 @@ export class Replay {
     this.#lowestId = mark.nextId;
     this.#lowestLamport = mark.lamport + 1;
     this.#hasStreams = false;
+    this.#asOf = 0;
     this.locations.beginAnew(mark.position);
     this.streams.clear();
     this.#runs = runsFrom(mark.position);
@@ -134,6 +137,7 @@ export class Replay {
     this.streams.commitTo(position.index);
     if (summary.streamsFrom > 0) this.streams.adopt(segment, summary.streamsFrom, summary.bounds);
     this.#hasStreams ||= summary.streamsFrom > 0;
+    this.#asOf = Math.max(this.#asOf, summary.asOf);
     this.#runs.push(...summary.runs);
     this.#configurations.push(...summary.configurations);
     this.#messageLamport = summary.messageLamport || this.#newestMessage();
@@ -164,7 +168,8 @@ export class Replay {
     if (batch.firstId !== firstId) return `first id ${batch.firstId}, expected ${firstId}`;
     locations.append(previous, batch, place);
     if (this.#indexesStreams) this.streams.append(batch, place);
-    this.#hasStreams ||= batch.type === 'streams';
+    this.#hasStreams ||= batch.type === 'streams' || batch.type === 'compacted';
+    this.#asOf = Math.max(this.#asOf, batch.asOf);
     this.reader.onBatch?.(batch, this.#end.lamport);
     if (batch.epoch !== previous.epoch) this.#runs.push({ epoch: batch.epoch, firstIndex: batch.baseIndex });
     if (batch.type === 'config') this.#configurations.push(batch.copy());
@@ -202,6 +207,7 @@ export class Replay {
       lowestId: this.#lowestId,
       lowestLamport: this.#lowestLamport,
       hasStreams: this.#hasStreams,
+      asOf: this.#asOf,
       runs: this.#runs,
       floor: this.#floor,
       messageLamport: this.#messageLamport,

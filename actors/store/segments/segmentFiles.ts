@@ -1,10 +1,15 @@
 /** The names of the log's files, and operations on whole files. */
 import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
+import { compactedHeaderBytes, decodeSegmentHeader, type SegmentHeader } from '../../protocol/formats/record.ts';
 
 const prefix = 'segment-';
 const quarantine = 'quarantined-';
 
 export const segmentName = (segment: number): string => `${prefix}${String(segment).padStart(10, '0')}`;
+
+/** A summary's name has more digits than its segment's (summaries.ts). */
+export const summaryName = (segment: number): string => `${prefix}${String(segment).padStart(20, '0')}`;
+export const indexName = (segment: number): string => `index-${String(segment).padStart(10, '0')}`;
 
 /** The numbers of the segments among these files, in ascending order. */
 export const segmentsAmong = (names: readonly string[]): number[] =>
@@ -21,6 +26,20 @@ export function freeQuarantine(names: readonly string[]): string {
       highest = Math.max(highest, Number.parseInt(name.slice(quarantine.length), 10) || 0);
   }
   return `${quarantine}${highest + 1}-`;
+}
+
+export function readHeader(disk: Disk, segment: number, done: DiskCallback<SegmentHeader>): void {
+  const name = segmentName(segment);
+  disk.open(name, (opened) => {
+    if (!opened.ok) return done(opened);
+    opened.value.read(0, compactedHeaderBytes, (read) => {
+      opened.value.close();
+      if (!read.ok) return done(read);
+      const header = decodeSegmentHeader(read.value, segment);
+      if (typeof header === 'object') done({ ok: true, value: header });
+      else done({ ok: false, error: { kind: 'failed', message: `the header of the file ${name} is ${header}` } });
+    });
+  });
 }
 
 const blockBytes = 1024 * 1024;
@@ -53,18 +72,18 @@ export function endOfData(file: DiskFile, from: number, done: DiskCallback<numbe
   next(from);
 }
 
-/** Copies a whole file to a new name. The copy is durable when `done` is called. */
-export function copyFile(disk: Disk, from: DiskFile, name: string, done: DiskCallback): void {
-  disk.create(name, from.bytes, (created) => {
+/** Copies the first `bytes` of a file to a new name. The copy is durable when `done` is called. */
+export function copyFile(disk: Disk, from: DiskFile, bytes: number, name: string, done: DiskCallback): void {
+  disk.create(name, bytes, (created) => {
     if (!created.ok) return done(created);
     const to = created.value;
     const next = (at: number): void => {
-      if (at >= from.bytes) {
+      if (at >= bytes) {
         to.close();
         done({ ok: true, value: undefined });
         return;
       }
-      from.read(at, Math.min(blockBytes, from.bytes - at), (read) => {
+      from.read(at, Math.min(blockBytes, bytes - at), (read) => {
         if (!read.ok) return done(read);
         to.write(at, [read.value], (written) => (written.ok ? next(at + read.value.length) : done(written)));
       });

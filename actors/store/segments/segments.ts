@@ -25,26 +25,33 @@
  * - The log may start at any index. Files are deleted oldest first, after a marker has recorded the new start on disk (R35). A
  *   batch with `begins` replaces the whole log in a single frame (R34). Before writing either, the caller must make sure that
  *   older releases refuse to start on this data directory (R41).
+ * - Full files may be replaced by a compacted one, beside the writes (rewriting.ts).
  */
 
 import type { Disk, DiskError, DiskFile } from '../../ports.ts';
 import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import type { Extent } from '../../protocol/formats/identityRecord.ts';
 import { frameBytes, type Place, segmentHeaderBytes } from '../../protocol/formats/record.ts';
 import { invariant, type LogBoundary, logStart, type RecoveredLog } from '../../protocol/logicalLog.ts';
+import type { Task } from '../../protocol/task.ts';
 import type { SegmentStart } from '../../runtime/events.ts';
-import { StreamStore } from '../streams/streamStore.ts';
+import { type BuiltIndex, StreamStore } from '../streams/streamStore.ts';
+import { Exchanges } from './exchanges.ts';
+import { type FullFile, listFullFiles } from './fullFiles.ts';
 import { encodeGroup, type FrameItem, itemBytes, type LogItem } from './group.ts';
 import { Locations } from './locations.ts';
+import { type LogFile, LogFiles } from './logFiles.ts';
 import { NextSegment } from './nextSegment.ts';
 import { Patrol } from './patrol.ts';
 import { type ReadOutcome, SegmentReader } from './reader.ts';
 import { Recovery, type ScanOutcome, type Verdict, type WriterState } from './recovery.ts';
+import { Removals } from './removals.ts';
 import { type RecoveryReader, Replay } from './replay.ts';
-import { segmentName } from './segmentFiles.ts';
+import { type RewriteOutcome, type RewritePace, rewrite } from './rewriting.ts';
 import { type SegmentSizes, segmentSizeFor } from './segmentSizes.ts';
 import { Summaries } from './summaries.ts';
-import { type Pace, survey } from './survey.ts';
+import { type FullSegment, type Pace, survey } from './survey.ts';
 import { Surveys } from './surveys.ts';
 
 export type { LogItem } from './group.ts';
@@ -110,7 +117,10 @@ const fullSpeed: Pace = { rest: (goOn) => goOn(), isStopped: false };
 export class SegmentedLog {
   readonly #disk: Disk;
   readonly #options: SegmentedLogOptions;
+  readonly #files = new LogFiles();
+  readonly #exchanges = new Exchanges();
   readonly #reader: SegmentReader;
+  readonly #removals: Removals;
   readonly #summaries: Summaries | null;
   readonly streams: StreamStore;
   readonly surveys: Surveys;
@@ -124,15 +134,10 @@ export class SegmentedLog {
   #writing = false;
 
   #segment = 0;
-  /** `#lowest` is the lowest existing segment. Segments below `#firstKept` are waiting to be deleted. */
-  #lowest = 1;
+  /** Segments below this one are waiting to be deleted. */
   #firstKept = 1;
-  #unlinking = false;
   #file: DiskFile | null = null;
   #fileEnd = 0;
-  /** The offset at which each segment's frames end, indexed by segment number - 1. */
-  #ends: number[] = [];
-  #bytesBefore = 0;
   #chain = 0;
   #write = 0;
   #lastWrite: Place | null = null;
@@ -145,29 +150,40 @@ export class SegmentedLog {
     this.#disk = disk;
     this.#options = { ...defaultSegments, ...options };
     this.#next = new NextSegment(disk, this.#options);
-    this.#reader = new SegmentReader(disk);
+    const files = this.#files;
+    const exchanges = this.#exchanges;
+    const reader = new SegmentReader(disk, files, exchanges);
+    this.#reader = reader;
     this.#summaries = options.stamp === undefined ? null : new Summaries(disk, options.stamp);
     const isTrimmed = (segment: number): boolean => segment < this.#firstKept;
     this.streams = new StreamStore(disk, options.recentStreamBytes ?? 0, {
-      reader: this.#reader,
+      reader,
+      exchanges,
       isTrimmed,
-      buildIndex: (segment, done) => {
-        const full = { segment, end: this.#ends[segment - 1] ?? 0, isCrossed: false };
-        const input = { ...full, disk, summaries: this.#summaries as Summaries, keys: null, pace: fullSpeed };
-        survey(input, (found) => done((found.kind === 'whole' && found.streams) || null));
-      },
+      buildIndex: (segment, done) => this.#buildIndex(segment, done),
     });
     this.surveys = new Surveys(disk, this.#summaries, this.streams, {
       locations: () => (this.#state === 'open' ? this.#locations : null),
-      endOf: (segment) => this.#ends[segment - 1] ?? 0,
+      describe: (segment) => this.#describe(segment),
       isFull: (segment) => segment < this.#segment,
       isTrimmed,
     });
     this.patrol = new Patrol(disk, {
+      files,
       // A log in memory has no summaries, and no files that anybody could change.
       lastWrite: () => this.#summaries && this.#lastWrite,
       first: () => this.#firstKept,
-      endOf: (segment) => this.#ends[segment - 1] ?? 0,
+      isCurrent: (file) => this.#isCurrent(file),
+    });
+    this.#removals = new Removals(disk, {
+      files,
+      reader,
+      exchanges,
+      isTrimmed,
+      forget: (segment) => {
+        this.surveys.forget(segment);
+        this.streams.remove(segment);
+      },
     });
   }
 
@@ -188,7 +204,7 @@ export class SegmentedLog {
   }
   /** Bytes in use in all segments. */
   get bytes(): number {
-    return this.#bytesBefore + this.#fileEnd;
+    return this.#files.usedBytes;
   }
   /** The durable end of an open log. */
   get extent(): Extent {
@@ -196,18 +212,18 @@ export class SegmentedLog {
     if (this.#fileEnd > 0 || segment === 1)
       return { segment, offset: this.#fileEnd, fileBytes: this.#currentFile().bytes };
     // Recovery ends before a blank segment.
-    const offset = this.#ends[segment - 2] ?? 0;
-    return { segment: segment - 1, offset, fileBytes: offset };
+    const { segment: previous, end: offset } = this.#files.before(segment) ?? { segment: segment - 1, end: 0 };
+    return { segment: previous, offset, fileBytes: offset };
   }
   get segments(): number {
     return this.#segment;
   }
   /** The first entry of the newest segments that fit into `bytes`. The newest segment counts even if it alone is larger. */
   firstWithin(bytes: number): Index {
-    return this.#locations.firstWithin(bytes, (segment) => this.#ends[segment - 1] ?? 0);
+    return this.#locations.firstWithin(bytes, (segment) => this.#files.endOf(segment));
   }
   startsIn(after: Index, upTo: Index): SegmentStart[] {
-    return this.#locations.startsIn(after, upTo, (segment) => this.#ends[segment - 1] ?? 0);
+    return this.#locations.startsIn(after, upTo, (segment) => this.#files.endOf(segment));
   }
   get segmentBytes(): number {
     return this.#options.segmentBytes;
@@ -289,13 +305,12 @@ export class SegmentedLog {
 
   #open(writer: WriterState): void {
     this.#segment = writer.segment;
-    this.#lowest = writer.lowest;
-    this.#firstKept = writer.lowest;
+    this.#firstKept = writer.earlier[0]?.segment ?? writer.segment;
     this.#file = writer.file;
     this.#fileEnd = writer.end;
-    this.#ends = writer.ends;
+    for (const file of writer.earlier) this.#files.add(file);
+    this.#files.add({ segment: writer.segment, end: writer.end, bytes: writer.file.bytes });
     this.surveys.adopted(writer.adopted);
-    this.#bytesBefore = writer.ends.reduce((sum, end) => sum + end, -writer.end);
     this.#chain = writer.chain;
     this.#write = writer.write;
     this.#next.file = writer.next;
@@ -337,18 +352,24 @@ export class SegmentedLog {
     // A first segment with only a marker stays until a record can say that entries were trimmed.
     if (sparseIndex?.before.index === 0) return done({ kind: 'written' });
     const finish = (outcome: WriteOutcome): void => {
-      if (outcome.kind === 'written' && sparseIndex && sparseIndex.segment > this.#firstKept) {
-        this.#locations.beginWith(sparseIndex);
-        this.#firstKept = sparseIndex.segment;
-        this.streams.index.dropBefore(sparseIndex.segment);
-        this.#reader.forget();
-      }
+      if (outcome.kind === 'written' && sparseIndex) this.#beginAt(sparseIndex.segment);
       done(outcome);
-      if (outcome.kind === 'written') this.#unlink();
+      if (outcome.kind === 'written') this.#removals.goOn();
     };
     if (sparseIndex && sparseIndex.before.index > this.beginning.index)
       this.#begin([{ previous: sparseIndex.before, batch: null, begins: true }], commit, finish);
     else finish({ kind: 'written' });
+  }
+
+  /** If that segment has been merged with earlier ones meanwhile, or is about to be, all of those stay. */
+  #beginAt(segment: number): void {
+    const { current } = this.#exchanges;
+    const first = this.#locations.beginningUpTo(current && this.#exchanges.includes(segment) ? current.first : segment);
+    if (!first || first.segment <= this.#firstKept) return;
+    this.#locations.beginWith(first);
+    this.#firstKept = first.segment;
+    this.streams.index.dropBefore(first.segment);
+    this.#reader.forget();
   }
 
   #begin(items: readonly FrameItem[], commit: Index, done: (outcome: WriteOutcome) => void): void {
@@ -401,6 +422,10 @@ export class SegmentedLog {
     return this.#file;
   }
 
+  get #newest(): LogFile {
+    return this.#files.all.at(-1) as LogFile;
+  }
+
   /** The offset of the next frame. */
   #start(): number {
     return this.#fileEnd === 0 ? segmentHeaderBytes : this.#fileEnd;
@@ -414,7 +439,8 @@ export class SegmentedLog {
       const fileBytes = Math.min(file.bytes, Math.ceil(this.#fileEnd / pageBytes) * pageBytes);
       return this.#saveExtent({ ...this.extent, fileBytes }, done, () =>
         // Recovery accepts either length, so an error here costs only space.
-        this.#disk.shorten(file.name, fileBytes, () => {
+        this.#disk.shorten(file.name, fileBytes, (shortened) => {
+          if (shortened.ok) this.#newest.bytes = fileBytes;
           this.#roll();
           this.#put(items, from, commit, done);
         }),
@@ -458,7 +484,7 @@ export class SegmentedLog {
       this.#lastWrite = group.places[0] as Place;
       this.#chain = group.chain;
       this.#fileEnd += group.bytes;
-      this.#ends[this.#segment - 1] = this.#fileEnd;
+      this.#newest.end = this.#fileEnd;
       for (let i = from; i < to; i++) {
         const { previous, batch, begins } = items[i] as FrameItem;
         if (!batch) continue;
@@ -472,7 +498,7 @@ export class SegmentedLog {
       this.streams.index.commitTo(this.#locations.commit);
       if (to < items.length) return this.#put(items, to, commit, done);
       this.#prepareEarly();
-      this.#unlink();
+      this.#removals.goOn();
       if (this.extentKeeper?.extent?.segment === this.#segment) done({ kind: 'written' });
       else this.saveEnd(done);
     });
@@ -491,24 +517,6 @@ export class SegmentedLog {
 
   // ----------------------------------------------------------------------------------------------------- segments
 
-  /** Deletes the trimmed segments, oldest first. If one cannot be deleted, it is retried after the next write. */
-  #unlink(): void {
-    if (this.#unlinking || this.#lowest >= this.#firstKept) return;
-    this.#unlinking = true;
-    this.#reader.close(this.#firstKept);
-    const segment = this.#lowest;
-    this.#disk.remove(segmentName(segment), (outcome) => {
-      this.#unlinking = false;
-      if (!outcome.ok && outcome.error.kind !== 'missing') return;
-      this.#lowest = segment + 1;
-      this.surveys.forget(segment);
-      this.streams.remove(segment);
-      this.#bytesBefore -= this.#ends[segment - 1] ?? 0;
-      this.#ends[segment - 1] = 0;
-      this.#unlink();
-    });
-  }
-
   #roll(): void {
     const next = this.#next.file;
     invariant(
@@ -517,8 +525,8 @@ export class SegmentedLog {
       'the next segment is not prepared, or the frame is too large for any segment',
     );
     this.#currentFile().close();
-    this.#bytesBefore += this.#fileEnd;
     this.#segment++;
+    this.#files.add({ segment: this.#segment, end: 0, bytes: next.bytes });
     this.#file = next;
     this.#fileEnd = 0;
     this.#next.file = null;
@@ -561,6 +569,66 @@ export class SegmentedLog {
     });
   }
 
+  // --------------------------------------------------------------------------------------------------- compacting
+
+  /** The highest commit index that this node's own disk has recorded. */
+  get recordedCommit(): Index {
+    return this.#locations.commit;
+  }
+
+  /** The full files whose entries are all committed and lie before this index, oldest first. */
+  fullFilesBefore(before: Index): FullFile[] {
+    if (this.#state !== 'open') return [];
+    // The saved extent must never name a file that is rewritten, because a start would then miss its old length.
+    const newest = Math.min(this.extent.segment, this.extentKeeper?.extent?.segment ?? Number.POSITIVE_INFINITY);
+    return listFullFiles({
+      files: this.#files,
+      locations: this.#locations,
+      firstKept: this.#firstKept,
+      newest,
+      before,
+    });
+  }
+
+  /** Replaces a run of those files with one that holds these batches, which must stand for the same entries. One runs at a time. */
+  rewrite(run: readonly FullFile[], batches: readonly Batch[], pace: RewritePace): Task<RewriteOutcome> {
+    const log = {
+      disk: this.#disk,
+      files: this.#files,
+      locations: this.#locations,
+      exchanges: this.#exchanges,
+      reader: this.#reader,
+      streams: this.streams,
+      surveys: this.surveys,
+      removals: this.#removals,
+      isOpen: () => this.#state === 'open',
+      isTrimmed: (segment: number) => segment < this.#firstKept,
+      fullFiles: () => this.fullFilesBefore(Number.POSITIVE_INFINITY),
+    };
+    return rewrite(log, run, batches, pace);
+  }
+
+  #isCurrent(file: LogFile): boolean {
+    const { segment } = file;
+    return segment >= this.#firstKept && this.#files.get(segment) === file && !this.#exchanges.includes(segment);
+  }
+
+  #describe(segment: number): Omit<FullSegment, 'isCrossed'> | undefined {
+    const file = this.#files.get(segment);
+    return file && { segment, next: file.compacted?.next ?? segment + 1, end: file.end };
+  }
+
+  /** Reads a full segment to build its stream index. Yields null if that fails, or if the file is replaced meanwhile. */
+  #buildIndex(segment: number, done: (built: BuiltIndex | null) => void): void {
+    const file = this.#files.get(segment);
+    const full = this.#describe(segment);
+    if (!file || !full) return done(null);
+    const summaries = this.#summaries as Summaries;
+    survey({ ...full, isCrossed: false, disk: this.#disk, summaries, keys: null, pace: fullSpeed }, (found) =>
+      done((found.kind === 'whole' && this.#isCurrent(file) && found.streams) || null),
+    );
+  }
+
   // ------------------------------------------------------------------------------------------------------ reading
 
   /**
@@ -568,7 +636,7 @@ export class SegmentedLog {
    * end of the log it calls back immediately with none. Trimmed entries yield 'gone'. Uncommitted batches come from LogicalLog.
    */
   read(after: Index, maxBytes: number, done: (outcome: ReadOutcome) => void): void {
-    this.#reader.read({ locations: this.#locations, ends: this.#ends, after, maxBytes, done });
+    this.#reader.read({ locations: this.#locations, after, maxBytes, done });
   }
 
   /** An index to read after, such that the batch with this message starts within the first 64 KiB. */

@@ -65,6 +65,10 @@ export class SparseIndex {
   indexFor(messageId: number): Index {
     return this.before.index + this.#at(this.#newest(messages, messageId - this.firstId), entries);
   }
+  /** The entry before the last marked batch at or before this offset, or before the first batch. */
+  indexAtOffset(at: number): Index {
+    return this.before.index + this.#at(Math.max(0, this.#newest(offset, at)), entries);
+  }
 
   #at(mark: number, column: Column): number {
     return this.#marks[mark * columns + column] as number;

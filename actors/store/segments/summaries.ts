@@ -6,8 +6,15 @@
  *   still recognizes them as node files when deleting one.
  */
 import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
-import { decodeSegmentHeader, type SegmentHeader, segmentHeaderBytes } from '../../protocol/formats/record.ts';
-import { segmentName } from './segmentFiles.ts';
+import {
+  compactedHeaderBytes,
+  decodeSegmentHeader,
+  linkCrcOf,
+  nextSegmentOf,
+  type SegmentHeader,
+  versionCrcOf,
+} from '../../protocol/formats/record.ts';
+import { segmentName, summaryName } from './segmentFiles.ts';
 import {
   type Bounds,
   decodeKeys,
@@ -18,8 +25,6 @@ import {
   summaryHeaderBytes,
 } from './summary.ts';
 
-const summaryName = (segment: number): string => `segment-${String(segment).padStart(20, '0')}`;
-
 /** Enough to read the head of most summaries in one call. */
 const firstReadBytes = 12 * 1024;
 const atOnce = 16;
@@ -28,13 +33,13 @@ const keysAhead = 8;
 /** A segment with a valid summary, which does not need to be read. */
 export interface KnownSegment {
   readonly header: SegmentHeader;
+  readonly fileBytes: number;
   /** The header of the following segment. */
   readonly next: SegmentHeader;
   readonly summary: Summary;
 }
 
 interface Header {
-  readonly crc: number;
   readonly header: SegmentHeader;
   readonly fileBytes: number;
 }
@@ -55,8 +60,9 @@ export class KeysAhead {
     for (let i = 0; i < keysAhead; i++) this.#readNext();
   }
 
-  /** Call this once for each segment, in order. Yields null if the digests cannot be read. */
+  /** Call this in the order of the segments. Those that a compacted file covers are left out. Yields null if reading fails. */
   take(segment: number, take: (marks: Uint32Array | null) => void): void {
+    while ((this.#wanted[0]?.[0] ?? Number.POSITIVE_INFINITY) <= segment) this.#readNext();
     this.#taker = { segment, take };
     this.#give();
   }
@@ -97,25 +103,28 @@ export class Summaries {
     const wanted = segments.slice(0, -2).filter((segment) => all.has(summaryName(segment)));
     const headers = new Map<number, Header>();
     const known = new Map<number, KnownSegment>();
-    const ends = new Set(wanted.flatMap((segment) => [segment, segment + 1]));
+    const isWanted = new Set(wanted);
+    const ends = segments.filter((segment, i) => isWanted.has(segment) || isWanted.has(segments[i - 1] ?? 0));
     const readHeader = (segment: number, then: () => void): void =>
-      this.#start(segmentName(segment), segmentHeaderBytes, (bytes, file) => {
+      this.#start(segmentName(segment), compactedHeaderBytes, (bytes, file) => {
         const header = bytes && decodeSegmentHeader(bytes, segment);
-        if (bytes && file && header && typeof header === 'object')
-          headers.set(segment, { crc: bytes.readUInt32BE(4), header, fileBytes: file.bytes });
+        if (file && header && typeof header === 'object') headers.set(segment, { header, fileBytes: file.bytes });
         file?.close();
         then();
       });
-    const hasBounds = (segment: number): boolean => headers.has(segment) && headers.has(segment + 1);
+    const nextOf = (segment: number): Header | undefined => {
+      const own = headers.get(segment);
+      return own && headers.get(nextSegmentOf(own.header));
+    };
     const readSummary = (segment: number, then: () => void): void =>
       this.#summary(segment, (summary) => {
-        const [own, next] = [headers.get(segment) as Header, headers.get(segment + 1) as Header];
-        const bounds = { header: own.crc, next: next.crc, stamp: this.#stamp };
+        const [own, next] = [headers.get(segment) as Header, nextOf(segment) as Header];
+        const bounds = this.bounds(own.header, next.header);
         if (summary && sameBounds(summary.bounds, bounds) && summary.end <= own.fileBytes)
-          known.set(segment, { header: own.header, next: next.header, summary });
+          known.set(segment, { ...own, next: next.header, summary });
         then();
       });
-    forEach([...ends], readHeader, () => forEach(wanted.filter(hasBounds), readSummary, () => done(known)));
+    forEach(ends, readHeader, () => forEach(wanted.filter(nextOf), readSummary, () => done(known)));
   }
 
   /** Reads a summary's key digests. Yields null if they cannot be read. */
@@ -130,8 +139,8 @@ export class Summaries {
     });
   }
 
-  bounds(header: Buffer, next: Buffer): Bounds {
-    return { header: header.readUInt32BE(4), next: next.readUInt32BE(4), stamp: this.#stamp };
+  bounds(header: SegmentHeader, next: SegmentHeader): Bounds {
+    return { header: versionCrcOf(header), next: linkCrcOf(next), stamp: this.#stamp };
   }
 
   write(segment: number, bytes: Buffer, done: DiskCallback): void {

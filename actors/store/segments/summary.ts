@@ -6,6 +6,7 @@
  *
  * - It identifies its segment by the checksums of two headers: the segment's own, and the next segment's, which includes the
  *   checksum of this one's last frame. They no longer match if the file was replaced, or continued by an older release.
+ *   Compaction changes the first checksum, but not the second, so the summary of the file before stays valid (R140).
  * - It is made only if all entries are committed and no truncation crosses a boundary of the segment. So it never changes later,
  *   and does not depend on earlier segments.
  * - Keys are stored as the key table's digests. `floor` is the table's floor at the time when the summary was made.
@@ -40,8 +41,10 @@ export interface Summary {
   readonly keyMarks: number;
   /** Whether the segment holds a key checkpoint. If so, its keys are always read, because they include the key table's state. */
   readonly tellsKeys: boolean;
-  /** The Lamport time of the segment's first `streams` batch, or 0 if it has none. */
+  /** The Lamport time of the segment's first `streams` or compacted batch, or 0 if it has none. */
   readonly streamsFrom: Lamport;
+  /** The highest `asOf` of its compacted batches, or 0 if it has none (R135). */
+  readonly asOf: Index;
 }
 export interface Bounds {
   /** The checksums of this segment's header and of the next segment's header. */
@@ -74,6 +77,7 @@ export function encodeSummary(summary: Omit<Summary, 'keysBytes'>, keys: Buffer)
   });
   head.varint(floor.index).varint(floor.lamport).varint(keys.length).varint(keyMarks).bool(tellsKeys);
   if (summary.streamsFrom > 0) head.varint(summary.streamsFrom);
+  if (summary.asOf > 0) head.varint(summary.asOf);
   const body = head.finish();
   const sums = new ByteWriter(summaryHeaderBytes);
   sums.u32(magic).u32(crc32(body)).u32(body.length).u32(crc32(keys));
@@ -99,9 +103,10 @@ export function decodeSummary(bytes: Buffer): Summary | 'malformed' {
   const floor = { index: reader.varint(), lamport: reader.varint() };
   const [keysBytes, keyMarks, tellsKeys] = [reader.varint(), reader.varint(), reader.bool()];
   const streamsFrom = reader.left > 0 ? reader.varint() : 0;
+  const asOf = reader.left > 0 ? reader.varint() : 0;
   if (!reader.done || configurations.includes('malformed')) return 'malformed';
   const found = { bounds, end, droppedTo, messageLamport, runs, jumps, marks, floor, keysBytes, keyMarks, tellsKeys };
-  return { ...found, streamsFrom, configurations: configurations as Batch[] };
+  return { ...found, streamsFrom, asOf, configurations: configurations as Batch[] };
 }
 
 // ------------------------------------------------------------------------------------------------------------ keys

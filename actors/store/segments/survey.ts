@@ -11,7 +11,12 @@ import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
 import { concernsKeys, type KeyTable } from '../../protocol/dedup/keyTable.ts';
 import { type BatchMarks, packMarks } from '../../protocol/dedup/packedMarks.ts';
 import { samePosition } from '../../protocol/epoch.ts';
-import { decodeSegmentHeader, type SegmentHeader, segmentHeaderBytes } from '../../protocol/formats/record.ts';
+import {
+  compactedHeaderBytes,
+  decodeSegmentHeader,
+  framesOffsetOf,
+  type SegmentHeader,
+} from '../../protocol/formats/record.ts';
 import type { BuiltIndex } from '../streams/streamStore.ts';
 import { walkFrames } from './frames.ts';
 import { Replay } from './replay.ts';
@@ -25,6 +30,8 @@ const urgentBlockBytes = 1024 * 1024;
 
 export interface FullSegment {
   readonly segment: number;
+  /** The segment that follows it. */
+  readonly next: number;
   /** The offset at which the segment's frames end. */
   readonly end: number;
   /** Whether a truncation crosses one of its boundaries. */
@@ -58,7 +65,7 @@ export interface SurveyInput extends FullSegment {
 
 export function survey(input: SurveyInput, done: (survey: Survey) => void): void {
   const { disk, segment, summaries } = input;
-  withHeader(disk, segment + 1, (next) => {
+  withHeader(disk, input.next, (next) => {
     if (!next) return done({ kind: 'failed' });
     next.file.close();
     withHeader(disk, segment, (own) => {
@@ -67,13 +74,10 @@ export function survey(input: SurveyInput, done: (survey: Survey) => void): void
         own.file.close();
         done(outcome);
       };
-      const [header, follower] = [
-        decodeSegmentHeader(own.bytes, segment),
-        decodeSegmentHeader(next.bytes, segment + 1),
-      ];
+      const [header, follower] = [decodeSegmentHeader(own.bytes, segment), decodeSegmentHeader(next.bytes, input.next)];
       if (typeof header === 'string' || typeof follower === 'string')
         return finish({ kind: 'damaged', why: 'the header of a segment is malformed' });
-      surveyFrames(input, own.file, header, follower, summaries.bounds(own.bytes, next.bytes), finish);
+      surveyFrames(input, own.file, header, follower, summaries.bounds(header, follower), finish);
     });
   });
 }
@@ -88,7 +92,7 @@ function withHeader(disk: Disk, segment: number, done: (opened: Opened | null) =
       file.close();
       done(null);
     };
-    file.read(0, segmentHeaderBytes, take);
+    file.read(0, compactedHeaderBytes, take);
   });
 }
 
@@ -100,7 +104,9 @@ function surveyFrames(
   bounds: Bounds,
   done: (survey: Survey) => void,
 ): void {
-  const { begin } = header;
+  const { begin, compacted } = header;
+  const isContinued = (chain: number): boolean =>
+    compacted ? chain === compacted.lastCrc && compacted.nextCrc === next.previousCrc : chain === next.previousCrc;
   let isPlain = !isCrossed;
   let droppedTo = 0;
   const marks: BatchMarks[] = [];
@@ -120,7 +126,7 @@ function surveyFrames(
   replay.beginWith(begin);
   walkFrames({
     file,
-    from: { segment, offset: segmentHeaderBytes },
+    from: { segment, offset: framesOffsetOf(header) },
     chain: header.previousCrc,
     blockBytes: isUrgent ? urgentBlockBytes : blockBytes,
     rest: (goOn) => pace.rest(goOn),
@@ -134,7 +140,7 @@ function surveyFrames(
     },
     done: (found) => {
       if (found.kind === 'failed' || found.kind === 'refused') return done({ kind: 'failed' });
-      if (found.kind !== 'end' || found.at.offset !== end || found.chain !== next.previousCrc)
+      if (found.kind !== 'end' || found.at.offset !== end || !isContinued(found.chain))
         return done({ kind: 'damaged', why: `the record at ${found.at.offset} is corrupt` });
       if (isPlain) replay.commitTo(next.begin.position.index);
       const sparseIndex = replay.locations.onlySparseIndex;
@@ -143,7 +149,9 @@ function surveyFrames(
       const index = keys ? kept : replay.streams.inMemory(segment);
       const streams = index && { streams: { index, bounds } };
       if (!keys) return done({ kind: 'whole', summary: null, ...streams });
-      const { runs, configurations, messageLamport } = replay.finish();
+      const { runs, configurations, messageLamport, asOf = 0 } = replay.finish();
+      // Without `streamsFrom`, a start would not know that it must read the segment.
+      if (asOf > 0 && !index) return done({ kind: 'whole', summary: null });
       const summary = {
         bounds,
         end,
@@ -154,6 +162,7 @@ function surveyFrames(
         ...sparseIndex,
         floor: keys.floor,
         streamsFrom: index?.from ?? 0,
+        asOf,
         tellsKeys: marks.some(({ told }) => told !== undefined),
         keyMarks: marks.reduce((sum, { count }) => sum + count, 0),
       };

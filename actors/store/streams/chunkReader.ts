@@ -35,6 +35,12 @@ export class ChunkReader {
     this.#recent.add(batch, place);
   }
 
+  /** Call this when a file before this segment has been replaced. */
+  forgetBefore(segment: number): void {
+    this.#recent.forgetBefore(segment);
+    this.#ahead.clear();
+  }
+
   read(entries: readonly Located[], done: (outcome: ChunksOutcome) => void): void {
     // Memory has only the newest batches, so the entries that it has are at the end.
     const newestFirst: StreamChunk[] = [];

@@ -11,10 +11,9 @@ import {
 } from '../../database/reading/segmentIndex.ts';
 import type { StreamId } from '../../database/schema/rows.ts';
 import type { Disk } from '../../ports.ts';
+import { indexName } from '../segments/segmentFiles.ts';
 import type { Bounds } from '../segments/summary.ts';
 import { LoadingCache } from './loadingCache.ts';
-
-const indexName = (segment: number): string => `index-${String(segment).padStart(10, '0')}`;
 
 /** This is enough for the directory of any index that a node writes. */
 const firstReadBytes = 16 * 1024;

@@ -18,10 +18,15 @@ const cachedPieces = 32;
 
 export class ReadAhead {
   readonly #read: Read;
-  readonly #pieces = new LoadingCache<Buffer>(cachedPieces);
+  #pieces = new LoadingCache<Buffer>(cachedPieces);
 
   constructor(read: Read) {
     this.#read = read;
+  }
+
+  /** Also forgets the pieces that are still being read. */
+  clear(): void {
+    this.#pieces = new LoadingCache(cachedPieces);
   }
 
   /** Yields undefined if no one piece holds the entry intact. The caller must then read it from the disk, and judge any error. */

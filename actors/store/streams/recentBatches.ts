@@ -31,6 +31,11 @@ export class RecentBatches {
     this.#batches = this.#batches.slice(count);
   }
 
+  forgetBefore(segment: number): void {
+    this.#batches = this.#batches.filter((each) => each.segment >= segment);
+    this.#bytes = this.#batches.reduce((sum, { bytes }) => sum + bytes.length + overheadBytes, 0);
+  }
+
   /** Returns the bytes at this place of a segment, if one of the batches has them. */
   read(place: Place, length: number): Buffer | undefined {
     let [low, high] = [0, this.#batches.length];

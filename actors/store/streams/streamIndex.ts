@@ -11,12 +11,13 @@ import type { Index, Lamport } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import { frameHeaderBytes, type Place } from '../../protocol/formats/record.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
+import type { SegmentRange } from '../segments/exchanges.ts';
 import type { Bounds } from '../segments/summary.ts';
 import type { IndexFiles } from './indexFiles.ts';
 import { type Located, type LookUp, search } from './search.ts';
 
-/** A segment that holds `streams` batches, the first of them at the Lamport time `from`. */
-interface Indexed {
+/** One version of a segment that holds `streams` or compacted batches, the first of them at the Lamport time `from`. */
+export interface Indexed {
   readonly segment: number;
   readonly from: Lamport;
   /** The index in memory, or the bounds that its file must name. */
@@ -24,7 +25,7 @@ interface Indexed {
 }
 
 /** Builds a segment's index by reading the segment. Yields null if it cannot be read. */
-export type Rebuild = (segment: number, done: (index: SegmentIndex | null) => void) => void;
+export type Rebuild = (indexed: Indexed, done: (index: SegmentIndex | null) => void) => void;
 
 export class StreamIndex {
   #segments: Indexed[] = [];
@@ -33,7 +34,7 @@ export class StreamIndex {
   /** Call this for every batch that is written. It replaces any batches from its index on. */
   append(batch: Batch, place: Place): void {
     while ((this.#uncommitted.at(-1)?.batch.endIndex ?? 0) >= batch.baseIndex) this.#uncommitted.pop();
-    if (batch.type === 'streams') this.#uncommitted.push({ batch, place });
+    if (batch.type === 'streams' || batch.type === 'compacted') this.#uncommitted.push({ batch, place });
   }
   commitTo(commit: Index): void {
     let count = 0;
@@ -60,12 +61,21 @@ export class StreamIndex {
   dropBefore(segment: number): void {
     this.#segments = this.#segments.filter((each) => each.segment >= segment);
   }
+  /** Puts a compacted file in the place of a run. A search that is under way keeps the old list. */
+  replace({ first, next }: SegmentRange, indexed: Indexed | undefined): void {
+    const earlier = this.#segments.filter(({ segment }) => segment < first);
+    const later = this.#segments.filter(({ segment }) => segment >= next);
+    this.#segments = earlier.concat(indexed ?? [], later);
+  }
 
+  get(segment: number): Indexed | undefined {
+    return this.#segments.find((each) => each.segment === segment);
+  }
   get segmentsInMemory(): number[] {
     return this.#segments.filter(({ source }) => source instanceof SegmentIndex).map(({ segment }) => segment);
   }
   inMemory(segment: number): SegmentIndex | undefined {
-    const source = this.#segments.find((each) => each.segment === segment)?.source;
+    const source = this.get(segment)?.source;
     return source instanceof SegmentIndex ? source : undefined;
   }
   /** The segment's index file has been written, so its index can leave memory. */
@@ -77,11 +87,12 @@ export class StreamIndex {
   locate(range: StreamRange, files: IndexFiles, rebuild: Rebuild, done: (found: Located[] | number) => void): void {
     const segments = this.#segments;
     const lookUp: LookUp = (at, id, take) => {
-      const { segment, source } = segments[at] as Indexed;
+      const indexed = segments[at] as Indexed;
+      const { segment, source } = indexed;
       if (source instanceof SegmentIndex) return take(segment, source.find(id));
       files.find(segment, source, id, (found) => {
         if (found !== 'malformed') return take(segment, found);
-        rebuild(segment, (index) => (index ? take(segment, index.find(id)) : done(segment)));
+        rebuild(indexed, (index) => (index ? take(segment, index.find(id)) : done(segment)));
       });
     };
     search(range, (time) => placeOf(segments, time), lookUp, done);

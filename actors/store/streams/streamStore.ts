@@ -5,11 +5,12 @@ import type { SegmentIndex } from '../../database/reading/segmentIndex.ts';
 import type { Disk } from '../../ports.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import type { Place } from '../../protocol/formats/record.ts';
+import type { Exchanges, SegmentRange } from '../segments/exchanges.ts';
 import type { SegmentReader } from '../segments/reader.ts';
 import type { Bounds } from '../segments/summary.ts';
 import { ChunkReader, type ChunksOutcome } from './chunkReader.ts';
 import { IndexFiles } from './indexFiles.ts';
-import { type Rebuild, StreamIndex } from './streamIndex.ts';
+import { type Indexed, type Rebuild, StreamIndex } from './streamIndex.ts';
 
 export interface BuiltIndex {
   readonly index: SegmentIndex;
@@ -17,6 +18,7 @@ export interface BuiltIndex {
 }
 export interface SegmentAccess {
   readonly reader: SegmentReader;
+  readonly exchanges: Exchanges;
   isTrimmed(segment: number): boolean;
   /** Reads a full segment. Yields null if that fails. */
   buildIndex(segment: number, done: (built: BuiltIndex | null) => void): void;
@@ -31,7 +33,7 @@ export class StreamStore {
   readonly #files: IndexFiles;
   readonly #segments: SegmentAccess;
   /** The searches that are waiting for each index that is being rebuilt. */
-  readonly #rebuilding = new Map<number, ((index: SegmentIndex | null) => void)[]>();
+  readonly #rebuilding = new Map<Indexed, ((index: SegmentIndex | null) => void)[]>();
   #searches = 0;
   #isStarting = false;
   readonly #waiting: (() => void)[] = [];
@@ -48,19 +50,30 @@ export class StreamStore {
     this.#chunks.written(batch, place);
   }
 
+  /** Call this when a compacted file has taken the place of these segments. */
+  replace(range: SegmentRange, indexed: Indexed | undefined): void {
+    this.index.replace(range, indexed);
+    this.#chunks.forgetBefore(range.next);
+  }
+
   /**
    * Yields the writes of the range that still exist. A trim may delete a segment while the search looks at it, even one that has
-   * nothing of the range. The index no longer lists that segment, so we search again.
+   * nothing of the range. The index no longer lists that segment, so we search again. The same goes for a search that the exchange
+   * of a file has overtaken (R140).
    */
   read(range: StreamRange, done: (outcome: ChunksOutcome) => void): void {
-    this.#waiting.push(() =>
+    const { exchanges, isTrimmed } = this.#segments;
+    const again = (): void => this.read(range, done);
+    this.#waiting.push(() => {
+      const since = exchanges.count;
       this.#read(range, (outcome) => {
         this.#searches--;
-        if (outcome.kind !== 'chunks' && this.#segments.isTrimmed(outcome.at.segment)) this.read(range, done);
+        if (exchanges.hasSpoiled(since, outcome.kind !== 'chunks')) exchanges.repeat(since, again);
+        else if (outcome.kind !== 'chunks' && isTrimmed(outcome.at.segment)) again();
         else done(outcome);
         this.#startSearches();
-      }),
-    );
+      });
+    });
     this.#startSearches();
   }
   /** A search may end at once and call this again, which must not make the stack grow with the queue. */
@@ -91,24 +104,29 @@ export class StreamStore {
     goOn();
   }
   #write(segment: number, bytes: Buffer, bounds: Bounds, done: () => void): void {
+    const indexed = this.index.get(segment);
     this.#files.write(segment, bytes, (isWritten) => {
-      if (this.#segments.isTrimmed(segment)) return this.#files.remove(segment, done);
+      if (this.#segments.isTrimmed(segment) || this.index.get(segment) !== indexed)
+        return this.#files.remove(segment, done);
       if (isWritten) this.index.filed(segment, bounds);
       done();
     });
   }
-  remove(segment: number): void {
-    this.#files.remove(segment, () => {});
+  remove(segment: number, done: () => void = () => {}): void {
+    this.#files.remove(segment, done);
   }
 
-  readonly #rebuild: Rebuild = (segment, done) => {
-    const waiting = this.#rebuilding.get(segment);
-    this.#rebuilding.set(segment, [...(waiting ?? []), done]);
+  readonly #rebuild: Rebuild = (indexed, done) => {
+    const { segment } = indexed;
+    // The segment has been trimmed or replaced since the search began.
+    if (this.index.get(segment) !== indexed) return done(null);
+    const waiting = this.#rebuilding.get(indexed);
+    this.#rebuilding.set(indexed, [...(waiting ?? []), done]);
     if (waiting) return;
     this.#segments.buildIndex(segment, (built) => {
       const finish = (): void => {
-        const all = this.#rebuilding.get(segment) ?? [];
-        this.#rebuilding.delete(segment);
+        const all = this.#rebuilding.get(indexed) ?? [];
+        this.#rebuilding.delete(indexed);
         for (const each of all) each(built?.index ?? null);
       };
       if (built) this.#write(segment, built.index.encode(built.bounds), built.bounds, finish);

@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SegmentIndex } from '../../../../actors/database/reading/segmentIndex.ts';
 import type { Disk } from '../../../../actors/ports.ts';
+import { Exchanges } from '../../../../actors/store/segments/exchanges.ts';
 import type { SegmentReader } from '../../../../actors/store/segments/reader.ts';
 import { IndexFiles } from '../../../../actors/store/streams/indexFiles.ts';
 import { search } from '../../../../actors/store/streams/search.ts';
@@ -45,7 +46,12 @@ Search('reads a backlog of 3,000 streams from a closed segment with a few calls 
     calls++;
     setImmediate(done, { ok: true, value: bytes.subarray(offset, offset + length) });
   };
-  const access = { reader: { readBytes } as SegmentReader, isTrimmed: () => false, buildIndex: assert.unreachable };
+  const access = {
+    reader: { readBytes } as SegmentReader,
+    exchanges: new Exchanges(),
+    isTrimmed: () => false,
+    buildIndex: assert.unreachable,
+  };
   const store = new StreamStore({ ...memory, open }, 0, access as never);
   store.index.adopt(0, index.from, bounds);
   const reads = streams.map(
@@ -65,6 +71,7 @@ Search('finds the messages if a trim deletes an earlier segment while the search
   let firstKept = 1;
   const store = new StreamStore(memoryDisk(), 2 ** 20, {
     reader: {} as SegmentReader,
+    exchanges: new Exchanges(),
     isTrimmed: (segment) => segment < firstKept,
     buildIndex: (_, done) => setImmediate(done, null),
   });
