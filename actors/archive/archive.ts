@@ -6,7 +6,7 @@
  *                inspector.ts  looks whether the chunks are still there, and allows trims
  *                cleaner.ts    deletes deltas and expired chunks
  *
- * No write waits for this actor. The only thing that does is a trim (R64).
+ * No write waits for this actor. Only trims (R64) and the horizon (R142) do.
  */
 
 import { errorKind, type RequestError } from '../facade.ts';
@@ -100,8 +100,8 @@ export class Archive {
       case 'leader.changed':
         return this.#lead(event.established ? event.epoch : 0);
       case 'chunk.wanted':
-        if (this.#term?.uploader) this.#term.uploader.wanted = event.target;
-        if (this.#term?.inspector) this.#term.inspector.wanted = event.target;
+        this.#term?.uploader?.wanted.set(event.purpose, event.target);
+        this.#term?.inspector?.wanted.set(event.purpose, event.target);
         return;
       case 'node.stopping':
         this.#last = this.#term?.uploader ?? null;

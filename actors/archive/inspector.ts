@@ -3,7 +3,8 @@
  * operator or a lifecycle rule may have deleted chunks, and the uploader would never notice.
  *
  * - Before a trim, it reads the head of each chunk that the trim relies on. While the log grows, it also looks now and then.
- * - A loss stops all trims until the chunks are back. Uploads go on.
+ * - It does the same before the horizon moves (R142), but only for the chunks since its last move. The log's start may never move.
+ * - A loss stops all trims and the horizon until the chunks are back. Uploads go on.
  * - An outage proves no loss, and must not fill the disks. The uploader reports it.
  */
 
@@ -11,6 +12,7 @@ import type { Boundary } from '../database/reading/archiveObject.ts';
 import { nameOfChunk } from '../protocol/archive/names.ts';
 import { covers, type TrimTarget } from '../protocol/archive/state.ts';
 import type { Index } from '../protocol/epoch.ts';
+import type { ChunkPurpose } from '../runtime/archiveEvents.ts';
 import { lastWhere } from './catalog.ts';
 import { ArchiveError, attempt, type Task } from './tasks.ts';
 import { type ArchiveParts, pollMs, type Uploader } from './uploader.ts';
@@ -22,8 +24,8 @@ const deltasPerRetry = 5;
 export class Inspector {
   readonly #parts: ArchiveParts;
   readonly #uploader: Pick<Uploader, 'chunksEnd' | 'uploaded' | 'timeline'>;
-  /** A trim that is waiting for a look. */
-  wanted: TrimTarget | null = null;
+  /** What is waiting for a look. */
+  readonly wanted = new Map<ChunkPurpose, TrimTarget>();
   loss: ArchiveError | null = null;
   /** When it last looked, and how far the uploads had come by then. */
   #looked = { at: Number.NEGATIVE_INFINITY, uploaded: 0 };
@@ -39,11 +41,11 @@ export class Inspector {
     for (;;) {
       const { chunksEnd, uploaded } = this.#uploader;
       if (chunksEnd && uploaded) {
-        const target = this.wanted && covers(chunksEnd, this.wanted) ? this.wanted : null;
+        const [purpose = 'trim', target = null] = [...this.wanted].find(([, each]) => covers(chunksEnd, each)) ?? [];
         const deltas = (local.clock.now() - this.#looked.at) / sizes.deltaEveryMs;
         const hasGrown = uploaded.index > this.#looked.uploaded;
         if (this.loss ? deltas >= deltasPerRetry : target || (hasGrown && deltas >= deltasPerLook)) {
-          yield* this.#look(chunksEnd, target);
+          yield* this.#look(chunksEnd, purpose, target);
           this.#looked = { at: local.clock.now(), uploaded: uploaded.index };
         }
       }
@@ -51,10 +53,10 @@ export class Inspector {
     }
   }
 
-  *#look(end: Boundary, target: TrimTarget | null): Task {
+  *#look(end: Boundary, purpose: ChunkPurpose, target: TrimTarget | null): Task {
     const { local, catalog } = this.#parts;
     const { name: timeline } = this.#uploader.timeline;
-    const found = yield* attempt(this.#findEnd(end, target));
+    const found = yield* attempt(this.#findEnd(end, this.loss ? 'trim' : purpose, target));
     if (!(found instanceof ArchiveError)) this.#noteLoss(null);
     else if (found.kind !== 'unavailable') {
       catalog.forget(timeline);
@@ -64,15 +66,16 @@ export class Inspector {
     }
     if (this.loss || !target) return;
     const { index, nextId } = found instanceof ArchiveError ? end : found;
-    if (this.wanted && covers({ index, nextId }, this.wanted)) this.wanted = null;
-    local.report({ type: 'archive.advanced', to: { timeline, index, nextId } });
+    if (covers({ index, nextId }, this.wanted.get(purpose) ?? target)) this.wanted.delete(purpose);
+    local.report({ type: 'archive.advanced', purpose, to: { timeline, index, nextId } });
   }
 
-  /** Follows the chunks from the local start to the target, and returns the end of the last of those. Checks the newest one too. */
-  *#findEnd(end: Boundary, target: TrimTarget | null): Task<Boundary> {
+  /** Follows the chunks from the local start or the horizon to the target, and returns the end of the last of those. Checks the newest one too. */
+  *#findEnd(end: Boundary, purpose: ChunkPurpose, target: TrimTarget | null): Task<Boundary> {
     const { local, catalog, bucket } = this.#parts;
     const { name, start } = this.#uploader.timeline;
-    const first = Math.max(start.index, (yield* local.facts()).configuration.start.index);
+    const { configuration } = yield* local.facts();
+    const first = Math.max(start.index, configuration.start.index, purpose === 'horizon' ? configuration.horizon : 0);
     if (first > end.index) return end;
     const chunks = yield* catalog.refresh(name);
     function* endOfChunkWith(index: Index): Task<Boundary> {

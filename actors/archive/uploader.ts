@@ -16,6 +16,7 @@ import type { ArchiveSizes } from '../protocol/archive/sizes.ts';
 import { covers, type Timeline, type TrimTarget } from '../protocol/archive/state.ts';
 import type { Index } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
+import type { ChunkPurpose } from '../runtime/archiveEvents.ts';
 import type { Bucket } from './bucket.ts';
 import type { Catalog } from './catalog.ts';
 import type { LocalLog } from './localLog.ts';
@@ -55,8 +56,8 @@ export class Uploader {
   /** Everything that was committed before this time is in the bucket. */
   completeAt: number;
   error: ArchiveError | null = null;
-  /** A trim that is waiting for a chunk (R64). */
-  wanted: TrimTarget | null = null;
+  /** What is waiting for a chunk (R64, R142). */
+  readonly wanted = new Map<ChunkPurpose, TrimTarget>();
   #retryMs = firstRetryMs;
   /** What was committed at which time, oldest first, as far as it is not uploaded yet. This tells the age of a backlog. */
   readonly #commits: { readonly commit: Index; readonly at: number }[] = [];
@@ -144,7 +145,7 @@ export class Uploader {
     let delta = new ObjectBuilder('delta', before, sizes.blockBytes);
     for (let deltas = 0; ; ) {
       const isFull = yield* this.#gather(chunk, delta);
-      const isWanted = this.wanted !== null && !covers(before, this.wanted);
+      const isWanted = [...this.wanted.values()].some((target) => !covers(before, target));
       if (chunk.bytes > 0 && (isFull || isFirst || isWanted || isOld(chunk) || deltas >= sizes.deltasPerChunk)) {
         const end = yield* this.writeChunk(chunk);
         this.#reached(end.index);

@@ -126,7 +126,9 @@ export class Ingress {
         this.#lastId = event.lastId;
         return this.#committed(event);
       case 'log.begun':
-        return this.#missed();
+        return this.#missed(this.#sends.all);
+      case 'streamWrites.missed':
+        return this.#missed(this.#sends.all.filter(({ request }) => request.isStreams));
       case 'leader.changed':
         if (event.leader !== this.#leader) this.#sends.leaderChanged();
         this.#leader = event.leader;
@@ -433,11 +435,11 @@ export class Ingress {
   }
 
   /**
-   * The log was replaced, and entries that this node never saw may hold the writes in flight (R36). Writes with an idempotency
-   * key can safely be resent anyway.
+   * Entries that this node will never see may hold these writes, because they were trimmed (R36) or compacted (R137). Writes with
+   * an idempotency key can safely be resent anyway.
    */
-  #missed(): void {
-    for (const pending of this.#sends.all) {
+  #missed(inFlight: readonly Pending[]): void {
+    for (const pending of inFlight) {
       if (pending.request.key || pending.run) {
         pending.isDoubtful = true;
         this.#hold(pending);

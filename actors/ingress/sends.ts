@@ -113,7 +113,7 @@ export class Sends {
     }
     return failed;
   }
-  /** After this node's log was replaced, only the leader can say what happened to the send (R36). */
+  /** After this node has missed entries, only the leader can say what happened to the send (R36). */
   noteMissed(pending: Pending): void {
     if (pending.send) pending.send.isMissed = true;
     this.#provable.delete(pending);

@@ -6,10 +6,12 @@
  * - A committed entry is never replaced (R7); `cutAfter` throws instead.
  * - Indexes are contiguous. So are ids, except where a configuration declares a gap (R42).
  * - The log may start at any index (R34, R35). Everything before its start was committed, so every leader agrees on it.
+ * - Where one log has a compacted batch, another may have several batches, or a part of a larger one (R136). All of those are
+ *   committed somewhere, so no leader replaces them.
  */
 
 import { type Epoch, type Index, type Lamport, type Position, samePosition, start } from './epoch.ts';
-import { type Batch, expectedFirstId } from './formats/batch.ts';
+import { type Batch, compactedAfter, expectedFirstId } from './formats/batch.ts';
 import type { Roster } from './membership/configuration.ts';
 import { Configurations, type Ids } from './membership/configurations.ts';
 
@@ -197,6 +199,21 @@ export class LogicalLog {
   /** Whether the log already contains this batch from a leader, or did before it was trimmed. */
   has(batch: Batch): boolean {
     return batch.endIndex <= this.#beginning.index || this.epochAt(batch.endIndex) === batch.epoch;
+  }
+
+  /**
+   * What to write for a batch that this log does not have, and which follows `previous`. This log may end inside a compacted batch,
+   * or differ from some point of it on. It then keeps its entries of that epoch, because it may have committed them (R136).
+   */
+  missingPartOf(previous: Position, batch: Batch): { readonly previous: Position; readonly batch: Batch } {
+    const common = batch.type === 'compacted' ? this.hintBelow(batch.end) : previous;
+    const overlaps = common.epoch === batch.epoch && common.index > previous.index;
+    return overlaps ? { previous: common, batch: compactedAfter(batch, common.index) } : { previous, batch };
+  }
+  /** The highest index up to `index` that this log can commit. A leader's batch may end inside a compacted one of this log (R136). */
+  batchEndUpTo(index: Index): Index {
+    const next = index > this.commit ? this.#tail[this.#tailPlace(index)] : undefined;
+    return next?.type === 'compacted' ? next.baseIndex - 1 : index;
   }
 
   /**

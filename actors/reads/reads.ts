@@ -110,6 +110,7 @@ export class Sessions {
         for (const waiting of this.#waiting.values()) this.#serveIfReady(waiting);
         for (const listener of this.#listeners) listener(this.#point, event.batches);
         if (event.streamWrites) this.#streamWatchers.committed(event.streamWrites, event.changedGroups);
+        if (event.hasNewTable) this.#streamWatchers.wakeAll();
         if (this.#tails.size > 0 || !this.#streamWatchers.isEmpty)
           tell(this.#scope, 'pipeline', { type: 'commit.awaited' });
         return;

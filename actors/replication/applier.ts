@@ -9,7 +9,7 @@
 import { OpenSnapshots } from '../database/compaction/openSnapshots.ts';
 import { closingSeconds } from '../database/schema/erasures.ts';
 import type { StreamLimits, StreamSizes } from '../database/schema/limits.ts';
-import { CommittedStreams, hasClockReading } from '../database/table/committed.ts';
+import { CommittedStreams, hasClockReading, type LoggedWrite } from '../database/table/committed.ts';
 import { LeaseAges } from '../database/table/groups/leaseAges.ts';
 import type { StreamTable } from '../database/table/table.ts';
 import type { Clock, LeaseHolders } from '../ports.ts';
@@ -40,7 +40,7 @@ interface Node {
   readonly room: { readonly reserve: number };
 }
 
-type Applied = Pick<CommitAdvanced, 'streamWrites' | 'changedGroups'>;
+type Applied = Pick<CommitAdvanced, 'streamWrites' | 'changedGroups' | 'hasNewTable'>;
 
 export class Applier {
   streams: CommittedStreams;
@@ -52,6 +52,8 @@ export class Applier {
   readonly streamSizes: StreamSizes;
   readonly streamLimits: StreamLimits;
   readonly #node: Node;
+  /** Whether live readers have yet to learn that the table is complete. */
+  #isRebuilding: boolean;
   #closedAt = Number.NEGATIVE_INFINITY;
   #tableReportedAt = Number.NEGATIVE_INFINITY;
 
@@ -62,6 +64,7 @@ export class Applier {
     this.streamClockSeenAt = node.clock.now();
     this.streamSizes = input.streamSizes;
     this.streamLimits = input.streamLimits;
+    this.#isRebuilding = !this.hasAllStreams;
   }
 
   get table(): StreamTable {
@@ -69,27 +72,46 @@ export class Applier {
   }
   /**
    * Whether the stream table is complete. It is not while this node's files begin after the start that it has committed (R50),
-   * or while it lacks the checkpoint that its table must start from (R49).
+   * while it lacks the checkpoint that its table must start from (R49), or while it has rows whose messages are compacted away (R135).
    */
   get hasAllStreams(): boolean {
     const { commit, configurations, beginning } = this.#node.log;
     const { start, tableFrom } = configurations.committedAt(commit);
-    return beginning.index < start.index && tableFrom >= this.streams.knownFrom;
+    const { knownFrom, completeAt } = this.streams;
+    return beginning.index < start.index && tableFrom >= knownFrom && commit >= completeAt;
   }
 
-  /** Applies the newly committed batches in order. Returns what they changed, or null if they hold no stream writes. */
+  /** Applies the newly committed batches in order. Returns what they changed, or null if they changed no stream. */
   apply(batches: readonly Batch[]): Applied | null {
+    const reading = this.table.clock;
+    const streamWrites = batches.flatMap((batch) => this.#commit(batch));
     const { table } = this;
-    const reading = table.clock;
-    const streamWrites = batches.flatMap((batch) => this.streams.commit(batch));
     // A leader that has only just learned the newest reading logs the same one again, however old it is.
     if (table.clock > reading || streamWrites.some(hasClockReading)) this.streamClockSeenAt = this.#node.clock.now();
-    return streamWrites.length > 0 ? { streamWrites, changedGroups: table.groups.shortlists.takeChanged() } : null;
+    const applied =
+      streamWrites.length > 0 ? { streamWrites, changedGroups: table.groups.shortlists.takeChanged() } : null;
+    if (!this.#isRebuilding || !this.hasAllStreams) return applied;
+    this.#isRebuilding = false;
+    // A checkpoint does not say how old its reading of the stream clock is.
+    this.streamClockSeenAt = this.#node.clock.now();
+    return { ...applied, hasNewTable: true };
+  }
+  #commit(batch: Batch): readonly LoggedWrite[] {
+    if (batch.type !== 'compacted') return this.streams.commit(batch);
+    this.#rebuild(this.streams.after(batch));
+    return [];
   }
 
   /** Starts again with an empty table, because the whole log has been replaced (R34). */
   reset(): void {
-    this.streams = new CommittedStreams(this.streamSizes);
+    this.#rebuild(new CommittedStreams(this.streamSizes));
+  }
+  /** The store must hear of this at once, because it may be saving the old table, or compacting by it. */
+  #rebuild(empty: CommittedStreams): void {
+    const wasComplete = !this.#isRebuilding;
+    this.streams = empty;
+    this.#isRebuilding = true;
+    if (wasComplete) this.#reportTable();
   }
 
   /** The cluster has been able to commit for another `intervalMs`. Leases age only by such time (R58). */
@@ -104,7 +126,8 @@ export class Applier {
   /** Runs on each heartbeat, and sends the writer what it needs to know about the table. */
   report(): void {
     this.#closeErased();
-    this.#reportTable();
+    const isDue = this.#node.clock.now() >= this.#tableReportedAt + reportTableEveryMs;
+    if (isDue && this.streams.lastBatch) this.#reportTable();
   }
 
   /** Retention deletes only whole segments, and a quiet log might never fill the one that holds an erasure (R78). */
@@ -120,22 +143,21 @@ export class Applier {
   }
 
   #reportTable(): void {
-    const { streams } = this;
+    const { streams, snapshots } = this;
     const node = this.#node;
-    const now = node.clock.now();
-    if (!streams.lastBatch || now < this.#tableReportedAt + reportTableEveryMs) return;
-    this.#tableReportedAt = now;
+    this.#tableReportedAt = node.clock.now();
     const { commit, configurations } = node.log;
     const { start, horizon, keep } = configurations.committedAt(commit);
     tell(node.scope, 'writer', {
       type: 'table.reported',
       streams,
-      isComplete: this.hasAllStreams,
+      isComplete: !this.#isRebuilding && this.hasAllStreams,
       start: start.index,
       commit: () => node.log.commit,
       keys: node.keys,
       horizon,
       keepSeconds: keep.seconds,
+      snapshots,
     });
   }
 }

@@ -26,6 +26,7 @@ import { type Scope, tell } from '../runtime/system.ts';
 import type { BlockedTrim } from '../status.ts';
 import { Applier, type ApplierInput } from './applier.ts';
 import { ClusterRoom } from './clusterRoom.ts';
+import { PeerCommits } from './peerCommits.ts';
 
 /** How much trimmed log is spared for a follower that is catching up, as a share of the retained entries. */
 const sparedShare = 1 / 4;
@@ -36,6 +37,8 @@ export interface CoreInput extends ApplierInput {
   readonly clock: Clock;
   readonly wallClock: AgreedClock;
   readonly failpoints: Failpoints;
+  /** Whether this node moves the horizon while it leads (R131). */
+  readonly compacts: boolean;
   /** Names new timelines. Only a node with an archive has it. */
   readonly archiveRandom?: RandomSource | undefined;
 }
@@ -52,6 +55,8 @@ export class Core {
   readonly keyRoom: KeyRateLimiter;
   readonly keyAge: KeyAge;
   readonly applier: Applier;
+  readonly compacts: boolean;
+  readonly peerCommits = new PeerCommits();
   readonly archiveRandom: RandomSource | undefined;
   clusterId: string | null;
   readonly scope: Scope;
@@ -79,6 +84,8 @@ export class Core {
   #fsyncMsMax: number | null = null;
   #droppedBefore: Index = 1;
   #knownStart: Index = 1;
+  /** The ingress knows that it may have missed its writes up to this index. */
+  #missedTo: Index = 0;
   /** When this node learned that the newest committed configuration was committed. */
   #datedAt: number;
   #reported: Position | null = null;
@@ -98,6 +105,7 @@ export class Core {
     keys.forgetShortLived(log.configurations.committedAt(log.commit).shortKeyFloor);
     this.applier = new Applier(this, input, streams);
     this.wallClock = input.wallClock;
+    this.compacts = input.compacts;
     this.archiveRandom = input.archiveRandom;
     this.clusterId = identity.clusterId;
     this.keyRoom = new KeyRateLimiter(keys.memory, keys.count, this.clock.now());
@@ -207,10 +215,18 @@ export class Core {
     send(this.scope, peer, frame);
   }
 
-  /** Writes a batch after `previous`, which must be in the log, and replaces any later entries. Its ticket is `lastTicket`. */
-  write(epoch: Epoch, previous: Position, batch: Batch): void {
+  /** Writes a peer's batch after `after`, which must be in the log, and replaces any entries that differ. Its ticket is `lastTicket`. */
+  write(epoch: Epoch, after: Position, received: Batch): void {
+    const { previous, batch } = this.log.missingPartOf(after, received);
     this.append(previous, batch);
     this.persist(epoch, previous, batch, 'received');
+    if (batch.type === 'compacted') this.#tellMissed(batch);
+  }
+  /** The batch may stand for writes that this node has forwarded (R137). Whatever it sends from now on lands after `asOf`. */
+  #tellMissed({ endIndex, asOf }: Batch): void {
+    if (endIndex <= this.#missedTo) return;
+    this.#missedTo = asOf;
+    tell(this.scope, 'ingress', { type: 'streamWrites.missed' });
   }
   /**
    * Replaces the whole log with this batch (R34). Returns false while a write is in progress, because that write could be

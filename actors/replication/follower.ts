@@ -191,7 +191,8 @@ export class Follower extends Role {
   #advance(): void {
     const { log } = this.core;
     const commit = Math.min(this.#leaderCommit, this.#acknowledged);
-    if (commit > log.commit) this.core.commitTo(commit);
+    const end = log.batchEndUpTo(commit);
+    if (end > log.commit) this.core.commitTo(end);
     this.#heal(commit);
   }
 

@@ -73,6 +73,7 @@ export class Pipeline {
       case 'ping.noted':
         core.noteStart(event.ping.start);
         core.room.note(event.peer, event.ping.space);
+        core.peerCommits.note(event.peer, event.ping.commit, core.log.commit, core.clock.now());
         break;
       case 'peer.connected':
         this.#connected.add(event.peer);

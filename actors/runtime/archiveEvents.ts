@@ -21,6 +21,9 @@ export type HistoryRead =
   | { readonly type: 'log.read'; readonly after: Index; readonly maxBytes: number; readonly reply: Reply<Batch> }
   | { readonly type: 'stream.read'; readonly range: StreamRange; readonly reply: Reply<StreamChunk> };
 
+/** What must wait for the archive's chunks: a trim (R64), or the horizon (R142). */
+export type ChunkPurpose = 'trim' | 'horizon';
+
 export type ArchiveEvent =
   | HistoryRead
   /** Something that a task was waiting for has happened (archive/tasks.ts). */
@@ -32,8 +35,8 @@ export type ArchiveEvent =
       readonly epoch: Epoch;
       readonly established: boolean;
     }
-  /** A trim is waiting until the chunks reach this place (R64). */
-  | { readonly type: 'chunk.wanted'; readonly target: TrimTarget }
+  /** The leader is waiting until the chunks reach this place. */
+  | { readonly type: 'chunk.wanted'; readonly purpose: ChunkPurpose; readonly target: TrimTarget }
   | { readonly type: 'node.stopping' }
   | { readonly type: 'archive.finish'; readonly finished: () => void };
 
@@ -52,7 +55,7 @@ export interface LogFacts {
 }
 
 export type ArchiveReport =
-  | { readonly type: 'archive.advanced'; readonly to: ArchivedTo }
+  | { readonly type: 'archive.advanced'; readonly purpose: ChunkPurpose; readonly to: ArchivedTo }
   /** The archive may start here, unless an operator has changed the settings since `revision` (R68). */
   | { readonly type: 'archive.expired'; readonly timeline: string; readonly start: Start; readonly revision: Index };
 

@@ -4,6 +4,7 @@
  * A frame from a peer reaches its actor as `<kind>.received`. See `deliveredTo` in post.ts.
  */
 
+import type { OpenSnapshots } from '../database/compaction/openSnapshots.ts';
 import type { StreamRange } from '../database/reading/reading.ts';
 import type { StreamChunk } from '../database/schema/chunks.ts';
 import type { StreamId } from '../database/schema/rows.ts';
@@ -326,6 +327,8 @@ export type CommitAdvanced = {
   readonly streamWrites?: readonly LoggedWrite[];
   /** The ids of the consumer groups that those writes have changed or deleted. */
   readonly changedGroups?: readonly Lamport[];
+  /** The stream table has just become complete, so any stream may have changed unnoticed (R135). */
+  readonly hasNewTable?: true;
 };
 
 // -------------------------------------------------------------------------------------------------- store, writer
@@ -358,6 +361,8 @@ export interface TableReport {
   readonly horizon: Index;
   /** Retention's age limit, or 0 if there is none. */
   readonly keepSeconds: number;
+  /** Ask these at the moment of an exchange (R141). */
+  readonly snapshots: OpenSnapshots;
 }
 
 /** The first batch of a segment, and the size of the files that a trim to it would free. */
@@ -472,6 +477,8 @@ export type IngressEvent =
   | FrameReceived<'forwardOk' | 'forwardNo'>
   /** This node's log was replaced by one with a later start (R34). */
   | { readonly type: 'log.begun' }
+  /** This node has received a compacted batch, which does not say whose writes it stands for (R137). */
+  | { readonly type: 'streamWrites.missed' }
   /** The local equivalents of FORWARD_OK and FORWARD_NO, sent when this node is the leader. */
   | { readonly type: 'write.done'; readonly answer: ForwardOk }
   | { readonly type: 'write.refused'; readonly answer: ForwardNo }

@@ -227,6 +227,7 @@ function recoverLog(
       extent: input.memory || outcome.verdict.kind === 'damaged' ? undefined : segments.extent,
     };
     const { streams } = table;
+    streams.completeAt = Math.max(streams.completeAt, outcome.log.asOf ?? 0);
     const recovered = {
       identity: saved,
       log: outcome.log,

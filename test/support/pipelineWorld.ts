@@ -107,6 +107,7 @@ export class PipelineWorld {
         tailBytes: options.tailBytes ?? 1024 * 1024,
         streamSizes,
         streamLimits,
+        compacts: true,
         recovered: {
           identity,
           log: { runs: runsOf(batches), floor: logStart, messageLamport: 0, tail: batches, commit, configurations: [] },

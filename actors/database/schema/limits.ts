@@ -49,6 +49,10 @@ export interface StreamSizes {
   readonly imageGapBytes: number;
   /** A quiet log gets checkpoints once it holds this much garbage, so that compaction can reach it. */
   readonly quietGarbageBytes: number;
+  /** The period over which the leader judges whether the log is quiet (R151). */
+  readonly quietMs: number;
+  /** How long the horizon waits for a follower that is down or stuck (R131). */
+  readonly followerPatienceMs: number;
   /** The target size of one compacted batch. */
   readonly compactedBatchBytes: number;
   /** What a segment costs besides its contents, with its summary and its index. No rewrite is made to gain less. */
@@ -72,6 +76,8 @@ export const streamSizes: StreamSizes = {
   checkpointGapBytes: 64 * 1024 * 1024,
   imageGapBytes: 32 * 1024 * 1024,
   quietGarbageBytes: 4 * 1024 * 1024,
+  quietMs: 5_000,
+  followerPatienceMs: 10 * 60_000,
   compactedBatchBytes: 256 * 1024,
   fileOverheadBytes: 16 * 1024,
   recentBytes: 32 * 1024 * 1024,

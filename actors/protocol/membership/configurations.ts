@@ -2,7 +2,7 @@
  * The configurations in a log. The newest one applies, whether or not it is committed. If its entry is truncated, the previous
  * one applies again (R26).
  *
- * - Every `config` entry in the log is kept in memory, since there are few.
+ * - Every `config` entry in the log is kept in memory. Each checkpoint adds one, so nothing that runs often may go through all.
  * - Message ids are contiguous, except where the log says otherwise: before its start, and where a rescue skipped some (R42).
  */
 
@@ -24,6 +24,8 @@ export interface Ids {
 interface Entry {
   readonly index: Index;
   readonly configuration: Configuration;
+  /** Where the checkpoint before that of this entry begins, or 0 if that is not known. */
+  readonly previousTableFrom: Index;
 }
 
 function idsAmong(id: number, firstId: number, gaps: readonly IdGap[]): Ids {
@@ -41,6 +43,8 @@ function idsAmong(id: number, firstId: number, gaps: readonly IdGap[]): Ids {
 export class Configurations {
   #first: Configuration;
   readonly #entries: Entry[] = [];
+  /** The first entry that names each id gap. */
+  #gapEntries: Entry[] = [];
 
   /** `batches` are the log's `config` entries, in log order. */
   constructor(roster: Roster | null, batches: readonly Batch[] = []) {
@@ -60,6 +64,10 @@ export class Configurations {
   get newestIndex(): Index {
     return this.#entries.at(-1)?.index ?? 0;
   }
+  /** Where the checkpoint before the newest one begins, or 0 if the log names none (R131). */
+  get previousTableFrom(): Index {
+    return this.#entries.at(-1)?.previousTableFrom ?? 0;
+  }
   /** The newest committed configuration. */
   committedAt(commit: Index): Configuration {
     return this.#entries.findLast(({ index }) => index <= commit)?.configuration ?? this.#first;
@@ -76,17 +84,20 @@ export class Configurations {
   forgetBefore(index: Index): void {
     const gone = this.#entries.filter((entry) => entry.index < index).length;
     this.#entries.splice(0, Math.max(0, gone - 1));
+    this.#gapEntries = [];
+    for (const entry of this.#entries) this.#noteGap(entry);
   }
 
   /** Called when the whole log is replaced (R34). The voters are unknown until the next `config` entry arrives (R26). */
   forget(): void {
     this.#first = emptyConfiguration;
     this.#entries.length = 0;
+    this.#gapEntries = [];
   }
 
   /** Whether one of the entries up to this index names a rescue, and has a format of release 0.7.1. */
   hasOldRescue(index: Index): boolean {
-    return this.#entries.some(
+    return this.#gapEntries.some(
       (entry) =>
         entry.index <= index && entry.configuration.gap.wallTime > 0 && entry.configuration.format < formatOfArchives,
     );
@@ -94,12 +105,7 @@ export class Configurations {
 
   /** The id gaps that the entries up to this index declare, in order. */
   gapsUpTo(index: Index): readonly IdGap[] {
-    const gaps: IdGap[] = [];
-    for (const entry of this.#entries) {
-      const { gap } = entry.configuration;
-      if (entry.index <= index && gap.nextId > (gaps.at(-1)?.nextId ?? 0)) gaps.push(gap);
-    }
-    return gaps;
+    return this.#gapEntries.filter((entry) => entry.index <= index).map(({ configuration }) => configuration.gap);
   }
 
   /** The next range of ids after `id`, according to the committed log. `lowest` is the first id that this node still has. */
@@ -115,9 +121,18 @@ export class Configurations {
   append({ type, baseIndex: index, configuration }: Batch): void {
     if (type !== 'config') return;
     const agreed = configuration ?? new Configuration({ ...this.newest, format: 2 });
-    this.#entries.push({ index, configuration: agreed });
+    const { tableFrom } = this.newest;
+    const previousTableFrom = agreed.tableFrom > tableFrom ? tableFrom : this.previousTableFrom;
+    const entry = { index, configuration: agreed, previousTableFrom };
+    this.#entries.push(entry);
+    this.#noteGap(entry);
+  }
+  #noteGap(entry: Entry): void {
+    const known = this.#gapEntries.at(-1)?.configuration.gap.nextId ?? 0;
+    if (entry.configuration.gap.nextId > known) this.#gapEntries.push(entry);
   }
   cutAfter(index: Index): void {
     while (this.newestIndex > index) this.#entries.pop();
+    this.#gapEntries = this.#gapEntries.filter((entry) => entry.index <= index);
   }
 }

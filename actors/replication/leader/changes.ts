@@ -30,6 +30,7 @@ import type { InternalEntry } from './internalEntry.ts';
 import type { Decider } from './streams/decider.ts';
 import { Archiving } from './trimming/archiving.ts';
 import { Checkpointer } from './trimming/checkpointer.ts';
+import { Horizon } from './trimming/horizon.ts';
 import { Retention } from './trimming/retention.ts';
 import { Trimmer } from './trimming/trimmer.ts';
 
@@ -62,6 +63,7 @@ export class Changes {
   readonly retention: Retention;
   readonly checkpointer: Checkpointer;
   readonly archiving: Archiving;
+  readonly #horizon: Horizon;
   #asks: readonly QueuedAsk[] = [];
   /** The requests that were fulfilled already and wait for their read round, each with the revision that fulfilled it. */
   readonly #unconfirmed: (Ask & { readonly revision: Index })[] = [];
@@ -72,8 +74,9 @@ export class Changes {
     this.#core = core;
     this.trimmer = new Trimmer(core, epoch, writer);
     this.retention = new Retention(core, writer.garbage);
-    this.checkpointer = new Checkpointer(core, writer);
     this.archiving = new Archiving(core);
+    this.#horizon = new Horizon(core, this.trimmer, this.archiving);
+    this.checkpointer = new Checkpointer(core, writer, this.#horizon);
     this.#leadership = leadership;
   }
 
@@ -88,8 +91,14 @@ export class Changes {
     return [...this.#unconfirmed, ...this.#asks];
   }
 
-  /** Whether a retention check is due, or a request has waited too long. */
+  /** Looks whether compaction needs an entry. Call this on each heartbeat, once the barrier is committed. */
+  look(): void {
+    this.checkpointer.look();
+    this.#horizon.look();
+  }
+  /** Whether compaction needs an entry, a retention check is due, or a request has waited too long. */
   isDue(now: number): boolean {
+    if (this.checkpointer.isWanted || this.#horizon.isDue) return true;
     return this.retention.isDue(now) || (this.#waiting !== null && now >= this.#waiting.until);
   }
 
@@ -120,6 +129,8 @@ export class Changes {
     const archive = this.archiving.next();
     if (archive) return this.#entry(() => new Configuration({ ...newest, archive }));
     if (this.checkpointer.isDue) return this.#dated(this.checkpointer.next());
+    const move = this.#horizon.next();
+    if (move) return this.#dated(move);
     for (const ask of this.#asks) {
       const verdict = this.#judge(ask.order);
       if (verdict.kind === 'append') return this.#entry(verdict.configuration);

@@ -10,7 +10,7 @@
  */
 
 import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
+import { type Batch, compactedAfter } from '../../protocol/formats/batch.ts';
 import type { Ack, Reject } from '../../protocol/formats/frames.ts';
 import type { Voter } from '../../protocol/membership/configuration.ts';
 import { Progress, windowBytes } from '../../protocol/progress.ts';
@@ -176,8 +176,11 @@ export class Followers {
   }
 
   #sendBatches(peer: NodeId, progress: Progress, batches: readonly Batch[], holdMs = 0): void {
-    for (const batch of batches) {
+    for (const stored of batches) {
       if (progress.room === 0) return;
+      // The log's start may lie inside a compacted batch, and only a batch that begins there can replace a log (R34, R136).
+      const isAfterStart = stored.type === 'compacted' && progress.next > this.#startBefore;
+      const batch = isAfterStart ? compactedAfter(stored, this.#startBefore) : stored;
       this.#append(peer, progress, batch.baseIndex - 1, batch, false, holdMs);
     }
   }

@@ -92,9 +92,10 @@ export class Leader {
   readonly #keys: Deduplicator;
   readonly #recall: DuplicateLookup;
   /**
-   * The uncommitted log holds a key checkpoint. The key table may lack those keys until it is committed, so writes wait (R33).
+   * The uncommitted log holds a key checkpoint or a compacted batch. The key table may lack their keys until they are committed, so
+   * writes wait (R33, R138).
    */
-  readonly #hasUncommittedCheckpoint: boolean;
+  readonly #mayLackKeys: boolean;
   readonly changes: Changes;
   /** The highest send number appended in this epoch, for each origin and its boot (R24). */
   readonly #appended = new Map<NodeId, { readonly boot: number; readonly n: number }>();
@@ -114,7 +115,8 @@ export class Leader {
     for (const peer of connected) this.followers.connected(peer);
     const uncommitted = core.log.batchesAfter(core.log.commit, Number.POSITIVE_INFINITY);
     this.#keys = new Deduplicator(core, uncommitted === 'cold' ? [] : uncommitted);
-    this.#hasUncommittedCheckpoint = uncommitted !== 'cold' && uncommitted.some(({ type }) => type === 'keys');
+    this.#mayLackKeys =
+      uncommitted !== 'cold' && uncommitted.some(({ type }) => type === 'keys' || type === 'compacted');
     this.#recall = new DuplicateLookup(core, epoch, (submission, earlier) =>
       this.#answers.repeated(submission, earlier),
     );
@@ -177,7 +179,7 @@ export class Leader {
     const decidesStreams = this.established && hasTable; // Stream writes need the table at the end of the log (R43).
     while (this.#submissions.hasWrites(decidesStreams)) {
       if (isBlocked() || this.#nextTurn.isSet || this.changes.trimmer.isClosing) return;
-      if (this.#hasUncommittedCheckpoint && !this.established) return;
+      if (this.#mayLackKeys && !this.established) return;
       if (this.#barrierIndex === 0 || this.#uncommitted.isFull) return;
       const writes = this.#newOf(this.#submissions.take(batchLimits, decidesStreams));
       const decidesHeld = writes[0]?.write.isStreams === true;

@@ -121,6 +121,7 @@ export class Leading extends Role {
     const now = this.core.clock.now();
     const { suspectMs, patienceMs } = timing;
     leader.followers.tick(unansweredSuspicions * suspectMs + patienceMs);
+    if (leader.established) leader.changes.look();
     if (leader.changes.isDue(now) || leader.decider.isDue) leader.flush();
     const ends = this.#ends;
     if (now - (ends.at(-1)?.at ?? now) > intervalMs + suspectMs) this.#wokeAt = now;

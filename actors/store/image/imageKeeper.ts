@@ -7,7 +7,8 @@
  * - It has at most one finished image, and one that is being written.
  * - An image is deleted when the log's start passes its batch. Whatever it holds was deleted after that batch, if at all, so nothing
  *   stays in it for longer than in the log (R78).
- * - It is also deleted when the log is replaced, and when the disk runs short of space.
+ * - It is also deleted when the horizon passes its batch, because the log can no longer confirm it once that is compacted.
+ * - It is also deleted when the table is discarded (R34, R134), and when the disk runs short of space.
  * - Nothing here can stop the node. After a disk error there is just no new image.
  */
 
@@ -75,15 +76,16 @@ export class ImageKeeper {
 
   /** `owner` is null while this node must not write an image. */
   report(
-    { streams, isComplete, start }: Pick<TableReport, 'streams' | 'isComplete' | 'start'>,
+    { streams, isComplete, start, horizon }: Pick<TableReport, 'streams' | 'isComplete' | 'start' | 'horizon'>,
     owner: Owner | null,
   ): void {
     for (const name of this.#undeleted.splice(0)) this.#remove(name);
-    this.dropBefore(start);
+    const oldest = Math.max(start, horizon, streams.knownFrom);
+    this.dropBefore(oldest);
     const { lastBatch: batch, bytesSinceImage, bytesSinceCheckpoint } = streams;
     const growth = bytesSinceImage - this.#reportedBytes;
     this.#reportedBytes = bytesSinceImage;
-    if (!owner || !isComplete || !batch || batch.index < start) return;
+    if (!owner || !isComplete || !batch || batch.index < oldest) return;
     if (this.#attempt || this.#input.clock.now() < this.#restsUntil) return;
     if (!isImageDue(streams, growth, this.#input.sizes.imageGapBytes)) return;
     this.#attempt = { header: { ...owner, batch, bytesSinceCheckpoint }, isCancelled: false };

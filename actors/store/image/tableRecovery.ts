@@ -9,6 +9,7 @@
  * - The log confirms an image if it is undamaged, and has committed the very batch that the image names. Logs that share a batch are
  *   equal up to it, so the image is then what this log would have given.
  * - Every other image is deleted.
+ * - A compacted batch discards the image and the table that precede it (R134). The table then comes from a later checkpoint.
  */
 
 import type { StreamSizes } from '../../database/schema/limits.ts';
@@ -81,10 +82,20 @@ export class TableRecovery {
   }
   add(batch: Batch): void {
     const named = this.#image?.batch;
-    if (named && !this.#isFound)
+    if (batch.type === 'compacted') this.#passCompacted(batch);
+    else if (named && !this.#isFound)
       this.#isFound = batch.endIndex === named.index && batch.epoch === named.epoch && batch.crc === named.crc;
-    else if (batch.type === 'streams' && batch.baseIndex >= this.streams.knownFrom) this.#uncommitted.push(batch);
+    else if ((batch.type === 'streams' || batch.type === 'config') && batch.baseIndex >= this.streams.knownFrom)
+      this.#uncommitted.push(batch);
     else this.streams.bytesSinceCheckpoint += batch.bytes.length;
+  }
+  /** This need not wait for the commit. The batch is committed elsewhere, so nothing will replace it. */
+  #passCompacted(batch: Batch): void {
+    if (batch.endIndex < (this.#image?.batch.index ?? this.streams.knownFrom)) return;
+    if (this.#image) this.#logDropped(imageName(this.#image.batch.index), 'the log has been compacted beyond it');
+    this.#image = null;
+    this.#uncommitted.length = 0;
+    this.streams = this.streams.after(batch);
   }
   cutAfter(index: Index): void {
     while ((this.#uncommitted.at(-1)?.endIndex ?? 0) > index) this.#uncommitted.pop();

@@ -69,7 +69,7 @@ class Node {
   }
   report({ start = 1, isComplete = true, ms = 5000, ...owner }: Partial<Owner & Report> = {}): void {
     const { incarnation, boot } = this.started.queue.identity;
-    const report = { type: 'table.reported', streams: this.started.recovered.streams, isComplete, start } as const;
+    const report = { streams: this.started.recovered.streams, isComplete, start, horizon: 0 };
     this.keeper.report(report, { clusterId: 'ours', incarnation, boot, ...owner });
     this.world.clock.advance(ms);
   }

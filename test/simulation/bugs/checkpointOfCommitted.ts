@@ -6,11 +6,12 @@
 import type { Core } from '../../../actors/replication/core.ts';
 import type { StreamWriter } from '../../../actors/replication/leader/streams/streamWriter.ts';
 import * as real from '../../../actors/replication/leader/trimming/checkpointer.ts';
+import type { Horizon } from '../../../actors/replication/leader/trimming/horizon.ts';
 
 export * from '../../../actors/replication/leader/trimming/checkpointer.ts';
 
 export class Checkpointer extends real.Checkpointer {
-  constructor(core: Core, writer: StreamWriter) {
+  constructor(core: Core, writer: StreamWriter, horizon: Horizon) {
     const committed: Pick<StreamWriter, 'table' | 'version' | 'entryOf'> = {
       table: core.applier.table,
       get version() {
@@ -18,6 +19,6 @@ export class Checkpointer extends real.Checkpointer {
       },
       entryOf: (own) => writer.entryOf(own),
     };
-    super(core, committed as StreamWriter);
+    super(core, committed as StreamWriter, horizon);
   }
 }

@@ -9,7 +9,11 @@ export class Uploader extends real.Uploader {
     super(parts, timeline);
     const report = (): void => {
       if (this.uploaded)
-        parts.local.report({ type: 'archive.advanced', to: { ...this.uploaded, timeline: timeline.name } });
+        parts.local.report({
+          type: 'archive.advanced',
+          purpose: 'trim',
+          to: { ...this.uploaded, timeline: timeline.name },
+        });
       parts.local.clock.setTimeout(report, 50);
     };
     report();

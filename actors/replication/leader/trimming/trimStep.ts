@@ -46,6 +46,8 @@ export interface Plan {
 export class TrimStep {
   /** It is set once all copies are committed, or the trim cannot go on. */
   outcome: Plan | BlockedTrim | undefined;
+  /** None of its copies lies before this index. */
+  readonly firstIndex: Index;
   readonly #core: Core;
   readonly #goal: Start;
   readonly #task: AppendTask;
@@ -57,6 +59,7 @@ export class TrimStep {
   constructor(core: Core, writer: StreamWriter, goal: Start, isOptional: boolean) {
     this.#core = core;
     this.#goal = goal;
+    this.firstIndex = core.log.last.index + 1;
     this.#garbage = writer.garbage;
     // An append task first waits for the log's end, where a stream may just have become a kept one.
     this.#task = new AppendTask(core, () => this.#run(isOptional));

@@ -89,6 +89,11 @@ export class Trimmer {
     const { tableFrom } = this.#core.configuration;
     return tableFrom > 0 && tableFrom < (this.#trim?.keys?.start.index ?? 0);
   }
+  /** The entries from this index on may be parts of a copy that no row names yet. It is infinite unless a step is copying. */
+  get copyingFrom(): Index {
+    const step = this.#trim?.step;
+    return step && !step.outcome ? step.firstIndex : Number.POSITIVE_INFINITY;
+  }
   /** Whether a trim to this target has made some of its steps, but not all. */
   isHalfwayTo(target: TrimTarget): boolean {
     return this.#trim?.hasMoved === true && isSameTarget(this.#trim.target, target);
