@@ -1,6 +1,6 @@
 /** What stands between a disk and its folder, so that a process that has lost the folder cannot harm the log (R106). */
 import { randomBytes } from 'node:crypto';
-import { rename, truncate, unlink } from 'node:fs';
+import { link, rename, truncate, unlink } from 'node:fs';
 import { join } from 'node:path';
 
 export type Done = (error: NodeJS.ErrnoException | null) => void;
@@ -12,8 +12,9 @@ export interface Fence {
   check(fd?: number): Error | null;
   /** Runs a write to an open file. It succeeds only if the folder is still ours when it has finished. */
   write(act: (done: Done) => void, done: Done): void;
-  /** These three have no effect once the folder is lost, however late they reach the disk. */
+  /** These four have no effect once the folder is lost, however late they reach the disk. */
   rename(from: string, to: string, done: Done): void;
+  link(from: string, to: string, done: Done): void;
   unlink(name: string, done: Done): void;
   truncate(name: string, bytes: number, done: Done): void;
   /** Replaces the file with a copy, so that writes to it no longer reach its other names. */
@@ -35,6 +36,7 @@ export const noFence = (path: string): Fence => ({
   check: () => null,
   write: (act, done) => act(done),
   rename: (from, to, done) => rename(join(path, from), join(path, to), done),
+  link: (from, to, done) => link(join(path, from), join(path, to), done),
   unlink: (name, done) => unlink(join(path, name), done),
   truncate: (name, bytes, done) => truncate(join(path, name), bytes, done),
   unshare: (_, done) => done(null),

@@ -36,6 +36,7 @@ import type { Disk, DiskCallback, DiskFile } from '../actors/ports.ts';
 import { type Failure, failure, report, success } from './diskOutcomes.ts';
 import { type Done, type Fence, noFence, unfinishedName } from './fence.ts';
 import { cannotSync, type FileSystem, fileSystemAt, spaceOf, syncNames } from './fileSystem.ts';
+import { FileUses } from './fileUses.ts';
 import { OpenFile } from './openFile.ts';
 import { open } from './retryingOpen.ts';
 import { SpareFiles } from './spareFiles.ts';
@@ -86,14 +87,13 @@ export interface FileDiskOptions {
 export function fileDisk(
   folder: string,
   fileSystem: FileSystem = fileSystemAt(folder),
-  { fence = noFence(folder), isSparse = false, spareMs = 600_000, onShortage = () => {} }: FileDiskOptions = {},
+  { fence = noFence(folder), isSparse = false, spareMs = 15_000, onShortage = () => {} }: FileDiskOptions = {},
 ): Disk {
   const { hasSyncFlag, folderFlags } = fileSystem;
   const fileFlags = hasSyncFlag ? constants.O_RDWR | constants.O_DSYNC : constants.O_RDWR;
   const path = (name: string): string => join(fence.path, name);
   const spares = new SpareFiles(fence, spareMs);
-  /** The files whose descriptor is still open, including closed files with operations in flight. */
-  const inUse = new Set<DiskFile>();
+  const uses = new FileUses();
 
   /** For a call that has a path. If the folder is lost, that is the real cause of its error. */
   const failureAt = (error: NodeJS.ErrnoException): Failure =>
@@ -121,9 +121,13 @@ export function fileDisk(
       });
     });
   };
-  const openFile = (name: string, done: DiskCallback<DiskFile>): void =>
+  const openFile = (name: string, done: DiskCallback<DiskFile>): void => {
+    const endUse = uses.begin(name);
     openDescriptor(name, (opened) => {
-      if (!opened.ok) return done(opened);
+      if (!opened.ok) {
+        endUse();
+        return done(opened);
+      }
       const { fd, stats } = opened.value;
       const openCopy = (copied: DiskCallback<{ fd: number }>): void =>
         fence.unshare(name, (error) => (error ? copied(failure(error, name)) : openDescriptor(name, copied)));
@@ -131,10 +135,23 @@ export function fileDisk(
         hasSyncFlag,
         fence,
         openCopy: stats.nlink > 1 ? openCopy : undefined,
-        closed: () => inUse.delete(file),
+        closed: endUse,
       });
-      inUse.add(file);
       done({ ok: true, value: file });
+    });
+  };
+
+  /** The replaced file is recycled only once the rename is durable, and its last reader has closed it. */
+  const rename = (from: string, to: string, done: DiskCallback): void =>
+    spares.hold(to, (held) => {
+      const finish: DiskCallback = (renamed) => {
+        if (held === null) return done(renamed);
+        const free = (): void => fence.unlink(held, () => {});
+        if (renamed.ok) uses.whenEnded(to, () => spares.put(held, (isPut) => isPut || free()));
+        else free();
+        done(renamed);
+      };
+      fence.rename(from, to, thenSyncFolder(finish));
     });
 
   /** Fills the file with zeros from `at` up to `bytes`, syncing after each piece. */
@@ -190,10 +207,10 @@ export function fileDisk(
       });
     },
     open: openFile,
-    rename: (from, to, done) => fence.rename(from, to, thenSyncFolder(done)),
+    rename,
     remove(name, done) {
       // Do not recycle a file that is still open, or its reader would see the next segment's data.
-      if ([...inUse].some((file) => file.name === name)) return fence.unlink(name, thenSyncFolder(done));
+      if (uses.has(name)) return fence.unlink(name, thenSyncFolder(done));
       spares.put(name, (isPut) => (isPut ? syncFolder(done) : fence.unlink(name, thenSyncFolder(done))));
     },
     shorten: (name, bytes, done) => fence.truncate(name, bytes, report(done, name)),

@@ -1,14 +1,14 @@
 /**
  * Recycles large files: a deleted file becomes the next one that is created. A file system that reports freed blocks to the disk
- * (ext4 with `discard`) stalls every write while it does so, and a log with retention deletes one file for each that it creates.
+ * (ext4 with `discard`) stalls every write while it does so, and a busy log deletes or replaces one file for each that it creates.
  *
  * - Up to `sparesMax` files are kept. Any more are freed within about ten minutes, in small pieces so that no write stalls long.
- * - A spare still holds its old messages, so one that is not needed soon is freed too (R78).
+ * - A spare takes space and still holds its old messages, so one that is not needed soon is freed too (R78).
  * - When the disk is nearly full, no new spares are kept and surplus ones are deleted at once, because the space is needed.
  * - Spares are named like unfinished files, so `list` hides them and every release ignores them.
  * - Recycling is best effort. If it fails, the file is deleted or created normally.
  */
-import { close, fstat, fsync, open, type Stats, stat, statfs } from 'node:fs';
+import { close, fstat, fsync, lstat, open, type Stats, stat, statfs } from 'node:fs';
 import { join } from 'node:path';
 import { type Fence, unfinishedName, unfinishedPrefix } from './fence.ts';
 
@@ -69,10 +69,25 @@ export class SpareFiles {
     });
   }
 
+  /**
+   * Gives a second name to a large file that a rename is about to replace, so that its blocks are not freed at once. Reports that name,
+   * or null. It is not yet the name of a spare, so the next process deletes it if this one ends.
+   */
+  hold(name: string, done: (held: string | null) => void): void {
+    lstat(this.#path(name), (missing, file) => {
+      if (missing || file.size < leastBytes) return done(null);
+      const held = unfinishedName('replaced');
+      this.#fence.link(name, held, (error) => done(error ? null : held));
+    });
+  }
+
   /** Tries to resize a spare to `bytes` and to give it this name. Reports whether it did. The content is arbitrary. */
   take(bytes: number, name: string, done: (isTaken: boolean) => void): void {
-    const spare = bytes < leastBytes ? undefined : this.#names.pop();
+    // A much smaller file would free most of the spare's blocks at once.
+    const fits = (spare: string): boolean => (this.#sizes.get(spare) ?? 0) <= 2 * bytes;
+    const spare = bytes < leastBytes ? undefined : this.#names.findLast(fits);
     if (spare === undefined) return done(false);
+    this.#names.splice(this.#names.indexOf(spare), 1);
     this.#expired.delete(spare);
     this.#sizes.delete(spare);
     const giveUp = (): void => this.#fence.unlink(spare, () => done(false));

@@ -8,7 +8,7 @@
  *   the anchor, and then deletes all tickets. So either the check fails, or the path does, or the change precedes that holder's start.
  */
 import { fstatSync, lstatSync, readdirSync, renameSync, statSync } from 'node:fs';
-import { mkdir, rename, rm, rmdir, truncate, unlink } from 'node:fs/promises';
+import { link, mkdir, rename, rm, rmdir, truncate, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identityName, stagedIdentityName } from '../../actors/protocol/formats/fileNames.ts';
 import { type Done, type Fence, unfinishedName, unfinishedPrefix } from '../fence.ts';
@@ -175,6 +175,12 @@ export class Tenure implements Fence {
 
   rename(from: string, to: string, done: Done): void {
     this.#settle(this.#replace(from, to), done);
+  }
+  link(from: string, to: string, done: Done): void {
+    this.#settle(
+      this.#withTicket((folder) => link(`${folder}/${from}`, `${folder}/${to}`)),
+      done,
+    );
   }
   unlink(name: string, done: Done): void {
     this.#settle(

@@ -124,6 +124,35 @@ Real('a deleted segment is zeroed and recycled, even across processes, but never
   }
 });
 
+Real('a replaced segment is recycled once its reader has closed it, but not for a much smaller file', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'log-'));
+  const bytes = 4 * 1024 * 1024;
+  const inodeOf = (name: string): number => statSync(join(folder, name)).ino;
+  try {
+    const disk = fileDisk(folder);
+    const create = async (name: string, size: number): Promise<number> => {
+      (await ask<DiskFile>((done) => disk.create(name, size, done))).close();
+      return inodeOf(name);
+    };
+    const old = await ask<DiskFile>((done) => disk.create('segment-1', bytes, done));
+    await ask<void>((done) => old.write(0, [Buffer.from('still read')], done));
+    const inode = inodeOf('segment-1');
+    const rewritten = await create('rewritten', 100);
+    await ask<void>((done) => disk.rename('rewritten', 'segment-1', done));
+    assert.is(inodeOf('segment-1'), rewritten);
+    assert.is.not(await create('segment-2', bytes), inode);
+    assert.is(`${await ask<Buffer>((done) => old.read(0, 10, done))}`, 'still read');
+
+    old.close();
+    await until(() => readdirSync(folder).some((name) => name.startsWith('.new-spare-')), 'a spare');
+    await create('segment-3', 100);
+    assert.is.not(await create('segment-4', bytes / 4), inode);
+    assert.is(await create('segment-5', bytes), inode);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});
+
 Real('when many segments are deleted, a few are kept as spares and the rest are freed', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
