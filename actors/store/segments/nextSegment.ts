@@ -24,11 +24,19 @@ export class NextSegment {
     this.#sizes = sizes;
   }
 
-  /** Calls back once the file exists and holds `neededBytes`. One that is too small is still blank, so it is replaced. */
+  /** Calls back once the file exists and holds `neededBytes`. */
   makeToHold(neededBytes: number, segment: number, bytes: number, done: Done): void {
+    this.#makeSuitable((file) => file.bytes >= neededBytes, segment, bytes, done);
+  }
+  /** Calls back once the file exists and has this size, unless the disk has too little space for a small one. */
+  makeExactly(segment: number, bytes: number, done: Done): void {
+    this.#makeSuitable((file) => file.bytes === bytes, segment, bytes, done);
+  }
+  /** A file of the wrong size is still blank, so it is replaced. */
+  #makeSuitable(suits: (file: DiskFile) => boolean, segment: number, bytes: number, done: Done): void {
     this.make(segment, bytes, (error) => {
       const { file } = this;
-      if (!file || file.bytes >= neededBytes) return done(error);
+      if (!file || suits(file)) return done(error);
       file.close();
       this.file = null;
       this.isUnderWay = true;

@@ -11,7 +11,7 @@ import {
   segmentsAmong,
   summaryName,
 } from './segmentFiles.ts';
-import { createSegment, type SegmentSizes, segmentSizeFor } from './segmentSizes.ts';
+import { createSegment, firstSegmentSize, type SegmentSizes } from './segmentSizes.ts';
 
 export class OpenSegments {
   readonly #disk: Disk;
@@ -72,7 +72,7 @@ export class OpenSegments {
     createSegment(
       this.#disk,
       segment,
-      segment === 1 ? segmentSizeFor(0, this.#sizes) : this.#sizes.segmentBytes,
+      segment === 1 ? firstSegmentSize(this.#sizes) : this.#sizes.segmentBytes,
       this.#sizes,
       this.or((file) => {
         this.numbers = [...this.numbers, segment].sort((a, b) => a - b);

@@ -49,7 +49,7 @@ import { Recovery, type ScanOutcome, type Verdict, type WriterState } from './re
 import { Removals } from './removals.ts';
 import { type RecoveryReader, Replay } from './replay.ts';
 import { type RewriteOutcome, type RewritePace, rewrite } from './rewriting.ts';
-import { type SegmentSizes, segmentSizeFor } from './segmentSizes.ts';
+import { allowsSmallSegments, type SegmentSizes, segmentSizeFor } from './segmentSizes.ts';
 import { Summaries } from './summaries.ts';
 import { type FullSegment, type Pace, survey } from './survey.ts';
 import { Surveys } from './surveys.ts';
@@ -542,6 +542,18 @@ export class SegmentedLog {
     this.#closing = this.#segment;
     // This segment has not filled up, so the next one need not be larger.
     this.#next.make(this.#segment + 1, segmentSizeFor(this.#currentFile().bytes, this.#options));
+  }
+
+  /**
+   * Prepares a small segment, which the write of these items will begin. No write may start before `done`. It does nothing if the
+   * current segment is that small already, or if the disk has little free space.
+   */
+  closeBefore(items: readonly LogItem[], freeBytes: number, done: () => void): void {
+    const bytes = segmentSizeFor(bytesToHold(items), this.#options);
+    const isSmall = this.#currentFile().bytes <= segmentSizeFor(0, this.#options);
+    if (isSmall || this.#fileEnd === 0 || !allowsSmallSegments(freeBytes, this.#options)) return done();
+    this.#closing = this.#segment;
+    this.#next.makeExactly(this.#segment + 1, bytes, done);
   }
 
   /** Retries creating the next segment after the disk was full. */

@@ -43,6 +43,23 @@ Sizes('do not grow when one is closed early', () => {
   assert.is(log.segments, 2);
 });
 
+Sizes('become small again on request, also if a large one was ready, but not on a disk with little free space', () => {
+  const { platter, author, open, log, write, kibibytes } = aSmallLog();
+  while (log.segments < 5) write(100);
+  write(9_000);
+  assert.equal(kibibytes().slice(4), [16, 16]);
+  for (const [freeBytes, sizes] of [
+    [100_000, [16, 16]],
+    [1e9, [12, 1]],
+  ] as const) {
+    const items = author.group(1, 10);
+    log.closeBefore(items, freeBytes, () => log.write(items, 0, () => {}));
+    assert.equal(kibibytes().slice(4), sizes);
+  }
+  platter.crash('power');
+  assert.equal(namesOf(open().reported), namesOf(author.batches));
+});
+
 Sizes('have the full size on a disk with little free space', () => {
   const { platter, write, kibibytes } = aSmallLog(1, { totalBytes: 1e6 });
   platter.faults.freeBytes = 100_000;
