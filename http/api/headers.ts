@@ -21,7 +21,8 @@ const idempotencyKey = header(
   'Idempotency-Key',
   { type: 'string', pattern: `^[\\x20-\\x7e]{1,${maxKeyBytes}}$` },
   'Repeating a key returns the same response and never appends twice, on any node. Keys are remembered for at least ten minutes. ' +
-    'Keys are compared byte for byte, so `"k"` with quotes and `k` without are two different keys.',
+    'Keys are compared byte for byte, so `"k"` with quotes and `k` without are two different keys. ' +
+    'One of the shape `~1~NAME:NUMBER` is forgotten soon after those ten minutes, so always send `Key-Since` with it.',
 );
 export const logId = header(
   'Log-Id',

@@ -18,7 +18,6 @@
 import type { Epoch, Index } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
 import { type FirstTry, isTriedBefore } from '../formats/frames.ts';
-import { keyRecordsOf } from './keyCheckpoint.ts';
 import { type CheckpointedBatch, type KeysMemory, keysOf, type LogPlace } from './keyedWrites.ts';
 import { type HashSeed, KeyHash } from './keyHash.ts';
 import {
@@ -258,7 +257,7 @@ export class KeyTable {
       return { ...this.#marksOfKeys(batch, []), told: { memory: told.memory, batches } };
     }
     if (!floors) return this.#marksOfKeys(batch, batch.keys());
-    const records = keyRecordsOf(batch).map((record) => this.#marksOfKeys(record, keysOf(record.writes)));
+    const records = batch.keyRecords.map((record) => this.#marksOfKeys(record, keysOf(record.writes)));
     const count = records.reduce((sum, record) => sum + record.count, 0);
     return { ...this.#marksOfKeys(batch, []), count, compacted: { floors, records } };
   }
