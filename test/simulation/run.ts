@@ -237,7 +237,7 @@ class Run implements FaultContext {
     const reader = new TwinReader(cluster, this.random.fork('twin'));
     reader.backupPauseMs = 0;
     reader.readEveryKind(this.#healed.whole).then(end, failed);
-    await runSteps(cluster.clock, () => isOver, failed);
+    await runSteps(cluster.clock, () => isOver, failed, reader.host);
     return this.#result(cluster.invariants.broken);
   }
 

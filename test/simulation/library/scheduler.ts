@@ -151,15 +151,19 @@ function stackOfFixedLength(error: Error, sites: NodeJS.CallSite[]): string {
   return `${error}\n    at ${frames.join(', ').slice(0, stackLength).padEnd(stackLength)}`;
 }
 
-/** Takes steps until `isOver`. What a step or one of its promises throws goes to `failed`. */
+/**
+ * Takes steps until `isOver`. What a step or one of its promises throws goes to `failed`. Steps of processes without a host count as
+ * those of `defaultHost`.
+ */
 export async function runSteps(
   clock: VirtualClock,
   isOver: () => boolean,
   failed: (error: unknown) => void,
+  defaultHost?: Host,
 ): Promise<void> {
   const step = (): void => {
     isStepping = true;
-    current = undefined;
+    current = defaultHost;
     if (!isOver() && !clock.runNext()) failed(new Error('nothing is left to happen'));
   };
   const putTimersBack = replaceTimers();
