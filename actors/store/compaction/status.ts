@@ -16,7 +16,7 @@ export type CompactionObstacle =
 export interface CompactionStatus {
   /** An estimate of how much of the log can still be read. Files that have not been sampled count as live. */
   readonly liveBytes: number;
-  /** An estimate of the rest of the log. It includes garbage that the horizon has not passed yet. */
+  /** An estimate of the garbage in the files that are at least half dead, whether or not the horizon has passed them yet. */
   readonly reclaimableBytes: number;
   /** The space that rewrites have freed since this process started. */
   readonly freedBytes: number;
