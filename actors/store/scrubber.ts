@@ -69,7 +69,7 @@ export class Scrubber implements Pace {
     const next = surveys.next();
     if (!next) return this.#after(msUntilPulse(this.#clock.now()), () => this.#scrubNext());
     surveys.run(next, this.#keys, this, (why) => {
-      if (why !== null) this.#report(next.segment, why);
+      if (why !== null) reportDamage(this.#log, next.segment, why);
       this.rest(() => this.#scrubNext());
     });
   }
@@ -78,14 +78,14 @@ export class Scrubber implements Pace {
     this.#patrolAt = this.#clock.now() + patrolEveryMs;
     this.#segments.patrol.round((found) => {
       if (!found || this.isStopped) return this.#scrubNext();
-      this.#report(found.segment, found.why);
+      reportDamage(this.#log, found.segment, found.why);
       this.#segments.surveys.distrust(found.segment, () => this.#scrubNext());
     });
   }
+}
 
-  #report(segment: number, why: string): void {
-    const remedy =
-      'Restart this node, and it will fetch that part from its peers. A node without peers needs a backup or "rescue"';
-    this.#log.write('error', 'log_damaged', `the log is damaged: ${why}. ${remedy}`, { segment });
-  }
+export function reportDamage(log: LogLines, segment: number, why: string): void {
+  const remedy =
+    'Restart this node, and it will fetch that part from its peers. A node without peers needs a backup or "rescue"';
+  log.write('error', 'log_damaged', `the log is damaged: ${why}. ${remedy}`, { segment });
 }

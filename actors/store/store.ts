@@ -19,6 +19,8 @@ import { msUntilPulse } from '../protocol/pulse.ts';
 import type { NodeEvent, Recovered, StoreEvent } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import { Compactor } from './compaction/compactor.ts';
+import { QuietClosing } from './compaction/quietClosing.ts';
 import { ImageKeeper } from './image/imageKeeper.ts';
 import { Scrubber } from './scrubber.ts';
 import type { SegmentedLog } from './segments/segments.ts';
@@ -95,14 +97,16 @@ export const store = setup({
   actions: {
     spawnWriter: enqueueActions(
       ({ context, enqueue }, { queue, image, recovered }: Extract<Events, { type: 'recovery.done' }>) => {
-        const { disk, clock, failpoints, log, segmentBytes, streamSizes: sizes = streamSizes } = context;
+        const { disk, clock, failpoints, log, segmentBytes, compacts, streamSizes: sizes = streamSizes } = context;
         const images = context.memory
           ? null
           : new ImageKeeper({ disk, clock, log, segmentBytes, sizes, stored: image });
+        const compactor = new Compactor({ segments: queue.segments, disk, clock, log, failpoints, sizes, compacts });
+        const quietClosing = compacts ? new QuietClosing(sizes.quietGarbageBytes) : null;
         enqueue.spawnChild('writer', {
           id: 'writer',
           systemId: 'writer',
-          input: { queue, images, table: recovered.streams.table, clock, failpoints, log },
+          input: { queue, images, compactor, quietClosing, table: recovered.streams.table, clock, failpoints, log },
         });
       },
     ),

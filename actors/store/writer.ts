@@ -18,15 +18,19 @@
  * - Files before the agreed start are deleted as soon as the log says so. A full disk may have no space for the entries that say
  *   so. It then trusts the start in the leader's pings, up to its own commit index (R35). That frees space to continue the log or
  *   to replace it.
+ * - It passes the reports of the stream table on to the image keeper and the compactor, which work beside it.
  */
 
 import type { TableSize } from '../database/table/space.ts';
 import type { Clock, Failpoints, LogLines } from '../ports.ts';
 import type { Index, Lamport } from '../protocol/epoch.ts';
-import { formatOfTrims } from '../protocol/formats/logFormats.ts';
+import type { Batch } from '../protocol/formats/batch.ts';
+import { formatOfCompaction, formatOfTrims } from '../protocol/formats/logFormats.ts';
 import type { ReadReply, TableReport, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import type { Compactor } from './compaction/compactor.ts';
+import type { QuietClosing } from './compaction/quietClosing.ts';
 import type { CompactionStatus } from './compaction/status.ts';
 import { ExtentSaver } from './extentSaver.ts';
 import type { ImageKeeper } from './image/imageKeeper.ts';
@@ -39,6 +43,9 @@ export interface WriterInput {
   readonly queue: WriteQueue;
   /** Null if the log is kept in memory. */
   readonly images: ImageKeeper | null;
+  readonly compactor: Compactor;
+  /** Null if this node does not compact. */
+  readonly quietClosing: QuietClosing | null;
   /** The stream table as it was recovered. */
   readonly table: TableSize;
   readonly clock: Clock;
@@ -66,6 +73,10 @@ export class Writer {
   #isRefused = false;
   #isFull = false;
   #isFinishing = false;
+  /** The free space at the last measurement. */
+  #freeBytes = 0;
+  /** A queued batch that is to begin a new segment (R150). */
+  #opening: Batch | null = null;
   /** Whether the store has been notified of a need for space since its last measurement. */
   #hasReportedNeed = false;
   /** The files before this index are waiting to be deleted (R35). 0 if there are none. */
@@ -105,8 +116,7 @@ export class Writer {
     return this.#input.queue.segments.surveys.damageFound;
   }
   get compaction(): CompactionStatus {
-    const nothing = { reclaimableBytes: 0, freedBytes: 0, writtenBytes: 0, heldBackBy: null, failure: null };
-    return { liveBytes: this.bytes, ...nothing };
+    return this.#input.compactor.status;
   }
   get metrics() {
     const { queue } = this.#input;
@@ -118,6 +128,7 @@ export class Writer {
     switch (event.type) {
       case 'log.write':
         if (event.begins) images?.dropAll();
+        this.#noteBatch(event.batch);
         queue.addBatch(event.ticket, event.epoch, {
           previous: event.previous,
           batch: event.batch,
@@ -167,6 +178,7 @@ export class Writer {
       case 'writer.finish':
         this.#isFinishing = true;
         images?.stop();
+        this.#input.compactor.stop();
         return this.#state === 'refusing' ? this.#giveUp() : this.#next();
       default:
         this.#progress(event);
@@ -207,7 +219,7 @@ export class Writer {
         return this.#checkFullness();
       case 'retry.due':
         this.#dropToAnnouncedStart();
-        if (this.#state === 'refusing') this.#write();
+        if (this.#state === 'refusing') this.#writeAgain();
         else queue.segments.seekRoom();
         return this.#checkFullness();
       case 'group.due':
@@ -219,6 +231,7 @@ export class Writer {
 
   #noteSpace(free: number): void {
     this.#hasReportedNeed = false;
+    this.#freeBytes = free;
     this.#gauge?.measured(free);
     const room = this.#gauge?.room;
     this.#input.images?.noteSpace(free, room?.reserve ?? 0);
@@ -236,6 +249,13 @@ export class Writer {
     const { clusterId, incarnation, boot, damaged } = this.#input.queue.identity;
     const mayWrite = clusterId !== null && !damaged && !this.#isFull;
     this.#input.images?.report(report, mayWrite ? { clusterId, incarnation, boot } : null);
+    this.#input.compactor.report(report, { isDamaged: damaged, isSpaceShort: this.#isFull || !!this.#gauge?.isLow });
+  }
+
+  #noteBatch(batch: Batch): void {
+    const { quietClosing, queue, clock } = this.#input;
+    const compacts = (queue.identity.format ?? 1) >= formatOfCompaction;
+    if (compacts && quietClosing?.note(batch, this.bytes, clock.now())) this.#opening = batch;
   }
 
   /** Notifies the store when the disk becomes full or has space again. Keeps retrying while it is full. */
@@ -302,6 +322,10 @@ export class Writer {
     this.#state = 'busy';
     const { queue, clock } = this.#input;
     const { items, ticket } = queue.group();
+    if (this.#opening && items.some(({ batch }) => batch === this.#opening)) {
+      this.#opening = null;
+      return queue.segments.closeBefore(items, this.#freeBytes - (this.#gauge?.room.reserve ?? 0), () => this.#write());
+    }
     const { commit } = queue;
     const begunAt = clock.now();
     queue.segments.write(items, commit, (outcome) => {
@@ -309,6 +333,17 @@ export class Writer {
       if (outcome.kind === 'full') return this.#tellSelf({ type: 'group.refused' });
       this.#tellSelf({ type: 'group.written', count: items.length, ticket, commit, ms: clock.now() - begunAt });
     });
+  }
+
+  /** A refused write cannot record the commit index that a rewrite waits for. But a marker may still fit. */
+  #writeAgain(): void {
+    const { queue, compactor } = this.#input;
+    const { segments, commit } = queue;
+    const { awaitedCommit } = compactor;
+    if (awaitedCommit <= segments.recordedCommit || awaitedCommit > Math.min(commit, segments.last.index))
+      return this.#write();
+    this.#state = 'busy';
+    segments.mark(commit, (outcome) => (outcome.kind === 'failed' ? this.#fail(outcome.error.message) : this.#write()));
   }
 
   #mark(): void {

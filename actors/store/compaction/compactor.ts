@@ -17,7 +17,8 @@ import type { Batch } from '../../protocol/formats/batch.ts';
 import { run, type Task, wait } from '../../protocol/task.ts';
 import type { TableReport } from '../../runtime/events.ts';
 import { reportDamage } from '../scrubber.ts';
-import { compactedFileBytes, type FullFile } from '../segments/rewriting.ts';
+import { compactedFileBytes } from '../segments/compactedFile.ts';
+import type { FullFile } from '../segments/fullFiles.ts';
 import type { ReadOutcome, SegmentedLog } from '../segments/segments.ts';
 import { Estimates } from './estimates.ts';
 import { compactRun, type Judging, sampleLiveBytes } from './judging.ts';
@@ -167,7 +168,10 @@ export class Compactor {
     estimates.keepOnly(files);
     const deadBytesOf = (file: FullFile): number => Math.max(0, file.usedBytes - estimates.liveBytesOf(file));
     const worthwhile = files.filter((file) =>
-      isWorthRewriting({ files: 1, bytes: file.bytes, liveBytes: estimates.liveBytesOf(file) }, sizes.fileOverheadBytes),
+      isWorthRewriting(
+        { files: 1, bytes: file.bytes, liveBytes: estimates.liveBytesOf(file) },
+        sizes.fileOverheadBytes,
+      ),
     );
     // A sample counts every checkpoint as dead, but the log always keeps some.
     const { checkpointBytes } = report.streams.table;

@@ -5,7 +5,7 @@ import type { Index } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import { frameBytes } from '../../protocol/formats/record.ts';
 import type { Task } from '../../protocol/task.ts';
-import type { FullFile } from '../segments/rewriting.ts';
+import type { FullFile } from '../segments/fullFiles.ts';
 import type { Pacer } from './pacer.ts';
 
 export interface Judging {

@@ -1,7 +1,7 @@
 /**
  * Chooses the size of a new segment file (R-D1).
  *
- * A log may start with a small segment, and a quiet one goes back to a small one (compaction/quietLog.ts). Each later one is then twice
+ * A log may start with a small segment, and a quiet one goes back to a small one (compaction/quietClosing.ts). Each later one is then twice
  * as large as its predecessor, and large enough for the write that waits for it, until the full size is reached.
  *
  * On a disk with little free space, every new segment has the full size. The reserve (R38) is counted in whole segments, and a small

@@ -16,7 +16,7 @@ function beginsCheckpoint(batch: Batch): boolean {
   return head?.kind === 'checkpoint' && head.summary !== null;
 }
 
-export class QuietLog {
+export class QuietClosing {
   readonly #quietGarbageBytes: number;
   #window = 0;
   #bytes = 0;
