@@ -5,7 +5,14 @@ import { noCleanup } from '../../actors/database/decide/jobs/lifecycle.ts';
 import { routingOf } from '../../actors/database/decide/jobs/lines.ts';
 import { isWake, textOf } from '../../actors/database/reading/jobMessages.ts';
 import { asOpenJob, isActive, jobAt } from '../../actors/database/reading/jobState.ts';
-import { messagesIn, rangeFor, type StreamMessage, type StreamRange } from '../../actors/database/reading/reading.ts';
+import {
+  hasGapBefore,
+  isOutdated,
+  messagesIn,
+  rangeFor,
+  type StreamMessage,
+  type StreamRange,
+} from '../../actors/database/reading/reading.ts';
 import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
 import type { Position } from '../../actors/database/schema/groupRows.ts';
 import { folderOf, streamOf } from '../../actors/database/schema/jobNames.ts';
@@ -24,6 +31,8 @@ export type LeasedJob =
   | { readonly kind: 'job'; readonly first: StreamMessage }
   /** No worker needs this message, so the node acknowledges it with these appends. Without any, it fails for good. */
   | { readonly kind: 'noJob'; readonly appends: readonly Step<StreamRequest>[] | null }
+  /** The record has changed during the read, and compaction may have removed its message (R144). */
+  | { readonly kind: 'outdated' }
   | { readonly kind: 'unreadable' };
 
 /** Every field is named, because spreading the message takes several times as long. */
@@ -50,6 +59,9 @@ export function* jobOfLease(
 
   const range = rangeFor(row, row.cut.offset, start, 1);
   const chunks = range.after < range.tail ? yield range : [];
+  const now = streams.view();
+  if (hasGapBefore(chunks[0], row.cut.offset) && !isError(now) && isOutdated(row, now.table.get(row.id)))
+    return { kind: 'outdated' };
   const [first] = messagesIn(row, chunks, row.cut.offset, row.tail);
   // A trim may overtake a read. But if the record was truncated or not kept, its copy is all that is left.
   if (!first)

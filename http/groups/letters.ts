@@ -10,7 +10,7 @@ import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { lettersInWrite } from '../api/deadLetters.ts';
 import { HttpError } from '../errors.ts';
-import { type Reading, StreamReader } from '../streams/reader.ts';
+import { type Reading, SkippingReader } from '../streams/reader.ts';
 
 /** Which letters a call is about. `letters` are offsets in `dead/GROUP`, and not empty. Without either, it is about all. */
 export interface Choice {
@@ -40,7 +40,7 @@ export const orphansOf = ({ letters }: Group): Lamport[] =>
 export class OpenLetters {
   readonly #group: Group;
   readonly #choice: Choice;
-  readonly #reader: StreamReader | undefined;
+  readonly #reader: SkippingReader | undefined;
 
   constructor(streams: StreamsFacade, view: StreamsView, group: Group, choice: Choice, after: Lamport = 0) {
     this.#group = group;
@@ -50,7 +50,7 @@ export class OpenLetters {
     const first = choice.letters?.reduce((a, b) => Math.min(a, b)) ?? 1;
     const last = choice.letters?.reduce((a, b) => Math.max(a, b)) ?? dead.tail;
     const from = Math.max(after, dead.id, dead.cut.offset, group.letters.passed.offset, first - 1);
-    this.#reader = new StreamReader(streams, view, { ...dead, tail: Math.min(dead.tail, last) }, from);
+    this.#reader = new SkippingReader(streams, view, { ...dead, tail: Math.min(dead.tail, last) }, from);
   }
 
   get isDone(): boolean {

@@ -24,7 +24,7 @@ import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { recordToFind } from '../api/jobs.ts';
 import { orThrow } from '../errors.ts';
 import { deadRowOf } from '../groups/letters.ts';
-import { StreamReader } from '../streams/reader.ts';
+import { SkippingReader } from '../streams/reader.ts';
 import type { Cursor, Filter } from './filter.ts';
 
 /** A step looks at this many rows for each job that it can take, so that it does not hold up the node (R76). */
@@ -144,7 +144,7 @@ async function chooseLetters(
   const row = deadRowOf(view, group);
   if (!row) return { letters: [], next: null };
   const from = Math.max(after, row.id, row.cut.offset, group.letters.passed.offset);
-  const read = orThrow(await new StreamReader(streams, view, row, from, bytesInStep).next());
+  const read = orThrow(await new SkippingReader(streams, view, row, from, bytesInStep).next());
   const messages = read.slice(0, jobsInStep(view.table.sizes));
   const ids = filter.ids && new Set(filter.ids);
   const replaysAll = filter.action === 'retry' && !ids && filter.tenant === null && trustsRecords;

@@ -20,7 +20,7 @@ import { waitForAllLetters } from '../groups/deaths.ts';
 import { deadRowOf, openCountOf } from '../groups/letters.ts';
 import type { AnswerTurn } from '../load/answerTurn.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
-import { pieceBytes, StreamReader } from '../streams/reader.ts';
+import { pieceBytes, SkippingReader } from '../streams/reader.ts';
 import { type Queue, readyQueue } from './calls.ts';
 import { deadJobJson, jobJson } from './jobJson.ts';
 import {
@@ -162,7 +162,7 @@ async function letterPage(
   const dead = deadRowOf(view, group);
   if (!dead) return { jobs, next: null };
   const from = Math.max(after, dead.id, dead.cut.offset, group.letters.passed.offset);
-  const reader = new StreamReader(streams, view, { ...dead, tail: Math.min(dead.tail, upTo) }, from, letterReadBytes);
+  const reader = new SkippingReader(streams, view, { ...dead, tail: Math.min(dead.tail, upTo) }, from, letterReadBytes);
   for (let bytes = 0; !reader.isUpToDate; ) {
     const letters = orThrow(await reader.next());
     for (const { offset, count, value } of letters) {

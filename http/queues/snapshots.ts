@@ -13,7 +13,7 @@ import {
   outcomeStateOf,
 } from '../../actors/database/reading/jobMessages.ts';
 import { asJob, type JobRow, type JobStatus, statusOf, tenantOf } from '../../actors/database/reading/jobState.ts';
-import type { StreamMessage } from '../../actors/database/reading/reading.ts';
+import { isOutdated, type StreamMessage } from '../../actors/database/reading/reading.ts';
 import { isOpen } from '../../actors/database/schema/jobMetadata.ts';
 import { siblingOf } from '../../actors/database/schema/jobNames.ts';
 import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
@@ -100,8 +100,14 @@ export async function readContents(streams: StreamsFacade, snapshot: Snapshot): 
   const oldest = own[0]?.offset === record.first ? own : await lastOf(streams, view, record, 1, record.first);
   const now = streams.view();
   if (isError(now)) throw refusalOf(now);
-  // Only a trim takes messages off the disk, even those of a deleted stream.
   if (now.localStart > view.localStart || now.start > view.start) return 'outdated';
+  // Besides a trim, compaction takes messages off the disk, but only those that have been deleted or truncated (R144).
+  const hasLost = (row: StreamRow | undefined, found: readonly StreamMessage[], wanted: number): boolean =>
+    row !== undefined &&
+    found.length < Math.min(wanted, row.count - row.cut.count) &&
+    isOutdated(row, now.table.get(row.id));
+  if (hasLost(record, own, maxRecordMessages) || hasLost(record, oldest, 1)) return 'outdated';
+  if (hasLost(snapshot.progress, progress, 1) || hasLost(snapshot.attempts, failed, maxAttempts)) return 'outdated';
   const outcome = outcomeAmong(own, record);
   return {
     first: oldest[0],

@@ -1,6 +1,6 @@
 /**
  * The messages that `messages_after` adds to a listing. They are chosen by the listing's snapshot, so a backup gets them even if their streams
- * are deleted or truncated a moment later. Messages that the node cannot read from its disk are left out, so a client must count what it gets.
+ * are deleted or truncated a moment later (R141). Messages that the node cannot read from its disk are left out, so a client must count what it gets.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamMessage } from '../../actors/database/reading/reading.ts';
@@ -22,11 +22,12 @@ export async function* messageLinesOf(
   after: Lamport,
 ): AsyncGenerator<Buffer> {
   const table = { named: (name: string) => snapshot.streams.named(name)?.row };
-  let index = await indexAt(streams, view, Math.max(after, view.localStart - 1));
+  const from = Math.max(after, view.localStart - 1);
+  let index = await indexAt(streams, view, from);
   while (!(index instanceof HttpError) && index < view.commitIndex) {
     const batches = await streams.scan(index, pieceBytes);
     if ('kind' in batches) return;
-    yield Buffer.from(messagesBelow({ table }, prefix, batches, after, view.commit).map(lineOf).join(''));
+    yield Buffer.from(messagesBelow({ table }, prefix, batches, from, view.commit).map(lineOf).join(''));
     index = batches.at(-1)?.endIndex ?? view.commitIndex;
     await nextTurn();
   }

@@ -5,7 +5,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { readableWritesOf } from '../../actors/database/reading/readableWrites.ts';
-import { hasGapBefore, messagesIn, type StreamMessage } from '../../actors/database/reading/reading.ts';
+import { hasGapBefore, isOutdated, messagesIn, type StreamMessage } from '../../actors/database/reading/reading.ts';
 import { streamSizes } from '../../actors/database/schema/limits.ts';
 import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import { type NameRange, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
@@ -75,7 +75,10 @@ export class PrefixReader implements Reader {
       if ('kind' in batches) return refusalOf(batches);
       const last = batches.at(-1);
       if (!last) return this.refresh() ?? (this.offset + 1 < this.#view.start ? this.next() : unreadable);
-      const all = messagesBelow(this.#view, this.#prefix, batches, this.offset, this.#upTo);
+      // If the node has discarded its table meanwhile (R134), the old one lacks the streams of these batches.
+      const view = this.#streams.view();
+      if (isError(view)) return refusalOf(view);
+      const all = messagesBelow(view, this.#prefix, batches, this.offset, this.#upTo);
       const messages = firstPiece(all);
       this.offset =
         messages.length < all.length ? (messages.at(-1)?.offset ?? 0) : Math.min(last.endLamport, this.#upTo);
@@ -115,13 +118,17 @@ export class PrefixReader implements Reader {
     const gone = offsetGone(`${this.#prefix}*`, this.offset);
     for await (const changed of this.#changedBefore(start)) {
       if (changed.some(({ tail }) => tail < start)) return gone;
-      for (const { id, tail, cut } of changed) {
+      for (const row of changed) {
+        const { id, tail, cut } = row;
         const chunks = await this.#streams.read({ id, after: start - 1, tail, maxBytes: 1 });
         if ('kind' in chunks) return refusalOf(chunks);
         const [first] = chunks;
         if (!hasGapBefore(first, Math.max(this.offset, cut.offset))) continue;
-        // Another trim may have overtaken this read.
-        return this.refresh() ?? (this.#view.start > start ? this.#skipToStart() : first ? gone : unreadable);
+        // Another trim may have overtaken this read, and so may compaction (R144).
+        const refusal = this.refresh();
+        if (refusal) return refusal;
+        if (this.#view.start > start || isOutdated(row, this.#view.table.get(id))) return this.#skipToStart();
+        return first ? gone : unreadable;
       }
     }
     this.offset = start - 1;

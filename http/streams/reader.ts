@@ -2,12 +2,14 @@
 
 import {
   hasGapBefore,
+  isOutdated,
   messagesIn,
   type Part,
   partsOf,
   rangeFor,
   type StreamMessage,
   type StreamRange,
+  upToGap,
 } from '../../actors/database/reading/reading.ts';
 import { lastOffsetOf, type StreamChunk } from '../../actors/database/schema/chunks.ts';
 import { offsetText } from '../../actors/database/schema/envelopes.ts';
@@ -57,7 +59,7 @@ export async function readWith<Result>(streams: StreamsFacade, reading: Reading<
 }
 
 export class StreamReader implements Reader {
-  readonly #streams: StreamsFacade;
+  protected readonly streams: StreamsFacade;
   readonly #readBytes: number;
   row: StreamRow;
   #parts: readonly Part[];
@@ -68,7 +70,7 @@ export class StreamReader implements Reader {
 
   constructor(streams: StreamsFacade, view: StreamsView, row: StreamRow, after: Lamport, readBytes = pieceBytes) {
     this.#readBytes = readBytes;
-    this.#streams = streams;
+    this.streams = streams;
     this.row = row;
     this.#parts = partsOf(view.table, row);
     this.offset = Math.min(after, row.tail);
@@ -81,14 +83,14 @@ export class StreamReader implements Reader {
     return this.isUpToDate && this.row.isClosed;
   }
   get mayNeedArchive(): boolean {
-    const view = this.#streams.view();
+    const view = this.streams.view();
     if (isError(view) || this.offset + 1 >= view.localStart) return false;
     const row = this.#parts.find(({ upTo }) => upTo > this.offset)?.row;
     return row !== undefined && !this.#freshOf(row) && beginsInArchive(view, rangeFor(row, this.offset, view.start, 1));
   }
 
   watch(changed: () => void, isStalled?: () => boolean): () => void {
-    return this.#streams.watch(this.row.id, (chunk) => {
+    return this.streams.watch(this.row.id, (chunk) => {
       if (isStalled?.()) this.#dropFreshUpTo(Number.POSITIVE_INFINITY);
       else if (chunk && chunk.messages.length > 0 && this.#freshBytes < pieceBytes) {
         this.#fresh.push(chunk);
@@ -99,7 +101,7 @@ export class StreamReader implements Reader {
   }
 
   refresh(): HttpError | undefined {
-    const view = this.#streams.view();
+    const view = this.streams.view();
     if (isError(view)) return refusalOf(view);
     const row = this.#rowIn(view);
     if (row instanceof HttpError) return row;
@@ -114,7 +116,7 @@ export class StreamReader implements Reader {
 
   /** Returns the next messages. The list is empty only if the reader is up to date. */
   next(): Promise<readonly StreamMessage[] | HttpError> {
-    return readWith(this.#streams, this.reading());
+    return readWith(this.streams, this.reading());
   }
 
   /** `next` without promises, so that the simulator can run it in virtual time. */
@@ -153,19 +155,37 @@ export class StreamReader implements Reader {
 
   /** Loss is judged by the committed start, and never by which files this node happens to have. */
   *#read(row: StreamRow): Reading<readonly StreamChunk[]> {
-    const before = this.#streams.view();
+    const before = this.streams.view();
     if (isError(before)) return refusalOf(before);
-    const range = rangeFor(before.table.get(row.id) ?? row, this.offset, before.start, this.#readBytes);
+    const asked = before.table.get(row.id) ?? row;
+    const range = rangeFor(asked, this.offset, before.start, this.#readBytes);
     const chunks = range.after < range.tail ? yield range : [];
-    if (!hasGapBefore(chunks[0], this.offset)) return chunks;
-    const view = this.#streams.view();
+    if (!hasGapBefore(chunks[0], this.offset)) return upToGap(chunks);
+    const view = this.streams.view();
     if (isError(view)) return refusalOf(view);
-    // Once a stream is deleted, a trim removes its messages even if it was kept. The reader must be notified of the deletion.
+    // A trim or compaction may have removed what was deleted or truncated meanwhile. The reader must be told of that cause (R144).
     const current = this.#rowIn(view);
     if (current instanceof HttpError) return current;
     if (current.cut.offset > this.offset) return offsetGone(this.row.name, this.offset, 'truncated');
-    if (view.start > before.start) return yield* this.#read(row); // A kept stream has moved to a new copy during the read.
+    // A kept stream may have moved to a new copy during the read.
+    if (view.start > before.start || isOutdated(asked, view.table.get(row.id) ?? asked)) return yield* this.#read(row);
     return this.offset + 1 >= view.start ? unreadable : offsetGone(this.row.name, this.offset);
+  }
+}
+
+/** Reads what is left of a stream. It passes over the messages that are deleted or truncated before it gets them (R144). */
+export class SkippingReader extends StreamReader {
+  override *reading(): Reading<readonly StreamMessage[]> {
+    for (;;) {
+      const messages = yield* super.reading();
+      if (!(messages instanceof HttpError)) return messages;
+      const view = this.streams.view();
+      if (isError(view)) return messages;
+      const { id, tail } = this.row;
+      const removedTo = Math.min(tail, view.table.get(id)?.cut.offset ?? tail);
+      if (removedTo <= this.offset) return messages;
+      this.offset = removedTo;
+    }
   }
 }
 

@@ -1,9 +1,9 @@
 /** `GET` and `HEAD /v1/stream/NAME`, and `GET /v1/stream/PREFIX/*`. Live reads continue in live.ts. */
 
-import { cutOf, type StreamMessage } from '../../actors/database/reading/reading.ts';
+import { cutOf, isOutdated, type StreamMessage } from '../../actors/database/reading/reading.ts';
 import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import * as api from '../api/streamReads.ts';
@@ -72,12 +72,21 @@ async function answerRead(
   if (wanted.touches) edge.touches.read(row);
   if (wanted.last !== undefined) {
     const messages = orThrow(await messagesBefore(streams, view, row, wanted.before, wanted.last));
-    return sendLast(ctx, row, messages, Math.min(row.tail, wanted.before - 1));
+    // A read that had to begin again may have found newer messages.
+    return sendLast(ctx, row, messages, Math.max(messages.at(-1)?.offset ?? 0, Math.min(row.tail, wanted.before - 1)));
   }
   const after = await startOf(streams, view, row, start);
   const form = wanted.hasEnvelopes ? envelopes : { contentType: row.settings.contentType, hasEnvelopes: false };
   const part = upTo === undefined || upTo >= row.tail ? row : { ...row, tail: upTo, isClosed: false };
-  return read(edge, ctx, turn, new StreamReader(streams, view, part, after), form, wanted);
+  try {
+    await read(edge, ctx, turn, new StreamReader(streams, view, part, after), form, wanted);
+  } catch (error) {
+    // The client has named no offset, so a truncation that overtakes its read must not refuse it (R144).
+    const now = streams.view();
+    const isGone = error instanceof HttpError && error.code === 'OFFSET_GONE';
+    if (!isGone || typeof start === 'number' || isError(now) || !isOutdated(row, now.table.get(row.id))) throw error;
+    await answerRead(edge, ctx, turn, streams, now, name, wanted);
+  }
 }
 
 function sendLast(ctx: LiveExchange, row: StreamRow | null, messages: readonly StreamMessage[], next: Lamport): void {

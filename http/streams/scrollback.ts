@@ -1,6 +1,12 @@
 /** Reads a stream or a prefix backwards, for a client that wants its newest messages. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { messagesIn, partsOf, rangeOfPart, type StreamMessage } from '../../actors/database/reading/reading.ts';
+import {
+  isOutdated,
+  messagesIn,
+  partsOf,
+  rangeOfPart,
+  type StreamMessage,
+} from '../../actors/database/reading/reading.ts';
 import { streamSizes } from '../../actors/database/schema/limits.ts';
 import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
@@ -24,7 +30,9 @@ export async function messagesBefore(
 ): Promise<readonly StreamMessage[] | HttpError> {
   let found: StreamMessage[] = [];
   const isFull = (): boolean => found.length >= count || firstPiece(found).length < found.length;
-  for (const { row, upTo } of partsOf(view.table, stream).toReversed()) {
+  const sources = partsOf(view.table, stream);
+  let lacksPart = false;
+  for (const { row, upTo } of sources.toReversed()) {
     const parts = [...(row.copy?.parts ?? [])];
     const after = Math.max(parts.at(-1)?.last ?? 0, view.start - 1, row.cut.offset);
     const last = Math.min(upTo, before - 1);
@@ -43,21 +51,34 @@ export async function messagesBefore(
       if ((parts.at(-1)?.last ?? 0) >= last) continue;
       chunks = await streams.read(rangeOfPart(part));
       if ('kind' in chunks) return refusalOf(chunks);
-      if (chunks.length === 0) return unreadable;
+      lacksPart = chunks.length === 0;
+      if (lacksPart) break;
       found = [...messagesIn(stream, chunks, row.cut.offset, last), ...found];
     }
     if (isFull() || chunks[0]?.earlier !== 0) break;
   }
-  // A trim during these reads could have left a hole.
+  // A trim during these reads could have left a hole, and so could compaction (R144).
   const now = streams.view();
   if (now.kind !== 'view') return unreadable;
-  if (now.start > view.start) {
+  // The row that stands in for a lost source has no id.
+  const rows = [stream, ...sources.map(({ row }) => row).filter(({ id }) => id > 0)];
+  const mayHaveHole = lacksPart || !isWhole(found, stream, before, count);
+  if (now.start > view.start || (mayHaveHole && rows.some((row) => isOutdated(row, now.table.get(row.id))))) {
     const row = now.table.get(stream.id);
     return row ? messagesBefore(streams, now, row, before, count) : failureOf('notFound', stream.name);
   }
+  if (lacksPart) return unreadable;
   if (found.length === 0 && stream.first > 0 && stream.first < before)
     return offsetGone(stream.name, 0, stream.cut.count > 0 ? 'truncated' : 'trimmed');
   return firstPiece(found.slice(-count).reverse()).reverse();
+}
+
+/** Whether the messages themselves show that they are the last `count` before an offset, or all of those. */
+function isWhole(messages: readonly StreamMessage[], stream: StreamRow, before: Lamport, count: number): boolean {
+  const [first] = messages;
+  if (!first || stream.settings.fork || messages.at(-1)?.offset !== Math.min(stream.tail, before - 1)) return false;
+  const areEnough = messages.length >= count || first.count === stream.cut.count + 1;
+  return areEnough && messages.every((message, i) => message.count === first.count + i);
 }
 
 const windowBytes = 128 * 1024;
@@ -99,7 +120,8 @@ export async function prefixMessagesBefore(
     const isShort = (batches.at(-1)?.endIndex ?? 0) < high;
     span = Math.ceil(isShort ? span / 4 : span * 1.5);
     if (isShort) continue;
-    found = [...messagesBelow(view, prefix, batches, 0, previous - 1), ...found];
+    // The log's start may lie inside a compacted batch.
+    found = [...messagesBelow(view, prefix, batches, view.start - 1, previous - 1), ...found];
     high = batches[0].baseIndex - 1;
     previous = Math.min(previous, high > floor ? batches[0].baseLamport : view.start);
     if (firstPiece(found).length < found.length) break;

@@ -1,15 +1,19 @@
 /**
  * Turns a wall time into an offset, for `since` and `until` (R75). Both searches are binary, and take times to rise along the log.
  * If the agreed time (R101) was set back, the result can be off by as much.
+ *
+ * A compacted batch has no times for its dead entries, so the search takes those for older ones (R146). Otherwise a reader could
+ * be refused for truncated messages that it has not asked for.
  */
 
 import { cutOf } from '../../actors/database/reading/reading.ts';
 import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import { type Batch, compactedAfter } from '../../actors/protocol/formats/batch.ts';
+import type { CompactedBody } from '../../actors/protocol/formats/compactedBatch.ts';
 import { HttpError, refusalOf } from '../errors.ts';
-import { StreamReader, unreadable } from './reader.ts';
+import { SkippingReader, unreadable } from './reader.ts';
 
 /** A plain message has the time at which it reached its node, which may be a while before the leader appended it. */
 const plainSlackMs = 10_000;
@@ -29,20 +33,28 @@ export async function offsetBefore(
   return offset === 0 && view.start > 0 && row?.settings.keep ? searchCopy(streams, view, row, time) : offset;
 }
 
-/** Returns the Lamport time of the last content that is known to be older, or 0. */
+/** Returns the Lamport time of the last content that counts as older, or 0. */
 async function searchLog(streams: StreamsFacade, view: StreamsView, time: number): Promise<Lamport | HttpError> {
   let offset = 0;
-  for (let [low, high] = [view.startIndex - 1, view.commitIndex]; low < high; ) {
+  let low = view.startIndex - 1;
+  let firstNewer: Batch | undefined;
+  for (let high = view.commitIndex; low < high; ) {
     const middle = Math.floor((low + high) / 2);
-    const probe = await firstTelling(streams, middle, high, time);
-    if (probe instanceof HttpError) return probe;
+    const found = await firstTelling(streams, middle, high, time);
+    if (found instanceof HttpError) return found;
+    const probe = found?.compacted ? compactedAfter(found, view.startIndex - 1) : found;
     const end = probe ? olderUpTo(probe, time) : 0;
     offset = Math.max(offset, end);
     if (probe && end === probe.endLamport) low = probe.endIndex;
-    else if (end > 0) break;
-    else high = Math.min(middle, (probe?.baseIndex ?? high) - 1);
+    else if (end > 0) return offset;
+    else {
+      high = Math.min(middle, (probe?.baseIndex ?? high) - 1);
+      firstNewer = probe ?? firstNewer;
+    }
   }
-  return offset;
+  // A batch that has been split (R136) may begin earlier than it says.
+  const next = offset > 0 && firstNewer?.baseIndex === low + 1 ? firstNewer.compacted : null;
+  return next ? beforeNewerSteps(next, time) : offset;
 }
 
 /** The first batch between the two indexes whose times show on which side of `time` it lies. */
@@ -57,8 +69,8 @@ async function firstTelling(
     if ('kind' in batches) return refusalOf(batches);
     if (batches.length === 0) return unreadable; // A trim has overtaken the search.
     for (const batch of batches.filter(({ baseIndex }) => baseIndex <= upTo)) {
-      const ms = 1000 * (batch.outlines()[0]?.physicalSeconds ?? 0);
-      if (ms > 0 && (batch.type === 'streams' || Math.abs(ms - time) > plainSlackMs)) return batch;
+      const ms = batch.compacted?.firstTime ?? 1000 * (batch.outlines()[0]?.physicalSeconds ?? 0);
+      if (ms > 0 && (batch.type !== 'data' || Math.abs(ms - time) > plainSlackMs)) return batch;
       index = batch.endIndex;
     }
     if (batches.some(({ endIndex }) => endIndex >= upTo)) break;
@@ -68,12 +80,19 @@ async function firstTelling(
 
 /** The end of the batch's leading writes that are older than `time`, or 0 if the first one is not. */
 function olderUpTo(batch: Batch, time: number): Lamport {
+  if (batch.compacted) return batch.compacted.firstTime < time ? beforeNewerSteps(batch.compacted, time) : 0;
   let end = batch.baseLamport - 1;
   for (const { physicalSeconds, count } of batch.outlines()) {
     if (Math.round(1000 * physicalSeconds) >= time) break;
     end += count;
   }
   return end < batch.baseLamport ? 0 : end;
+}
+
+/** The offset before the first live step from `time` or later, or the batch's end. */
+function beforeNewerSteps(body: CompactedBody, time: number): Lamport {
+  const newer = body.lastTime < time ? undefined : body.steps.find((step) => step.time >= time);
+  return newer ? newer.at - 1 : body.endLamport;
 }
 
 /** A kept stream also has messages from before the start of the log. Those from before format 6 have no time, and count as older. */
@@ -87,7 +106,7 @@ async function searchCopy(
   let low = cut;
   for (let high = Math.min(row.tail, view.start); low < high; ) {
     const middle = Math.floor((low + high) / 2);
-    const messages = await new StreamReader(streams, view, row, middle, 1).next();
+    const messages = await new SkippingReader(streams, view, row, middle, 1).next();
     if (messages instanceof HttpError) return messages;
     const older = messages.findLast((message) => message.time < time);
     if (older) low = older.offset;

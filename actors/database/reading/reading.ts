@@ -1,6 +1,6 @@
 /** What a reader of a stream must read, and whether retention has removed any of it (R48, R50). */
 import type { Lamport } from '../../protocol/epoch.ts';
-import type { StreamChunk } from '../schema/chunks.ts';
+import { lastOffsetOf, type StreamChunk } from '../schema/chunks.ts';
 import type { Envelope } from '../schema/envelopes.ts';
 import type { CopyPart, StreamId, StreamRow } from '../schema/rows.ts';
 import type { StreamTable } from '../table/table.ts';
@@ -66,6 +66,23 @@ export function rangeFor({ id, tail, copy }: StreamRow, after: Lamport, start: L
 /** Whether messages after `after` are missing before `chunk`, which is the first write that could still be read. */
 export const hasGapBefore = (chunk: StreamChunk | undefined, after: Lamport): boolean =>
   chunk === undefined || (chunk.earlier > 0 && chunk.previous > after);
+
+/**
+ * The first chunks, up to a gap between them. Each part of the log is compacted at its own time, so a read that began before a
+ * truncation or a deletion may find older messages without the newer ones (R144).
+ */
+export function upToGap(chunks: readonly StreamChunk[]): readonly StreamChunk[] {
+  const gap = chunks.findIndex((chunk, i) => i > 0 && hasGapBefore(chunk, lastOffsetOf(chunks[i - 1] as StreamChunk)));
+  return gap < 0 ? chunks : chunks.slice(0, gap);
+}
+
+/** Whether compaction may have removed something that `row` points to, given the stream's current row (R144). */
+export function isOutdated(row: StreamRow, current: StreamRow | undefined): boolean {
+  if (!current || current.cut.offset > row.cut.offset) return true;
+  if (!row.copy) return false;
+  const named = new Set(current.copy?.parts.map(({ at }) => at));
+  return row.copy.parts.some(({ at }) => !named.has(at));
+}
 
 export function messagesIn(
   row: StreamRow,

@@ -71,13 +71,19 @@ export class StreamCopy {
     this.#advance();
   }
 
+  /** The messages up to this offset need not be read. */
+  get offset(): Lamport {
+    return this.#offset;
+  }
+
   /** What to read next, unless the copy is done. */
   rangeIn(logStart: Lamport): StreamRange {
     return rangeFor(this.row, this.#offset, logStart, this.#plan.partBytes);
   }
 
   take(read: readonly StreamChunk[]): void {
-    // Only a rescue can lose messages of a kept stream (R42). Such a stream cannot be copied, and must not block trims.
+    // Only a rescue can lose live messages of a kept stream (R42). Such a stream cannot be copied, and must not block trims.
+    // If compaction has removed dead ones (R144), the caller begins a new copy.
     this.isDone = hasGapBefore(read[0], this.#offset);
     if (this.isDone) return;
     const chunks = chunksAfter(read, this.#offset);

@@ -11,7 +11,14 @@ import { declareIfPair, isUndeclaredPair } from '../../../database/decide/jobs/d
 import { measureLetters } from '../../../database/decide/jobs/measuring.ts';
 import { needsSweep, Sweep } from '../../../database/decide/jobs/sweep.ts';
 import type { BackgroundTaskPorts, Journal } from '../../../database/decide/streams/journal.ts';
-import { hasGapBefore, messagesIn, rangeFor, type StreamMessage } from '../../../database/reading/reading.ts';
+import {
+  hasGapBefore,
+  isOutdated,
+  messagesIn,
+  rangeFor,
+  type StreamMessage,
+  upToGap,
+} from '../../../database/reading/reading.ts';
 import type { StreamChunk } from '../../../database/schema/chunks.ts';
 import type { GroupId } from '../../../database/schema/groupRows.ts';
 import type { StreamId } from '../../../database/schema/rows.ts';
@@ -120,7 +127,11 @@ export class BackgroundTasks {
     const chunks = yield* wait<readonly StreamChunk[]>((reply) =>
       tell(scope, 'writer', { type: 'stream.read', range, commit: log.commit, reply }),
     );
-    if (!hasGapBefore(chunks[0], after)) return messagesIn(row, chunks, after, row.tail);
+    if (!hasGapBefore(chunks[0], after)) return messagesIn(row, upToGap(chunks), after, row.tail);
+    // If compaction has removed what was truncated during the read, the task must still get the rest (R144).
+    const current = this.#ports.committed.get(id);
+    if (current && isOutdated(row, current))
+      return yield* this.#read(id, Math.max(after, current.cut.offset), maxBytes);
     // A kept stream may have moved to a new copy during the read.
     return this.#logStart > start ? yield* this.#read(id, after, maxBytes) : [];
   }

@@ -8,6 +8,7 @@
  */
 
 import { type CopyWrite, needsCopy, StreamCopy } from '../../../database/decide/streams/streamCopy.ts';
+import { hasGapBefore, isOutdated, upToGap } from '../../../database/reading/reading.ts';
 import type { StreamChunk } from '../../../database/schema/chunks.ts';
 import { erasedLetter } from '../../../database/schema/letters.ts';
 import type { StreamId, StreamRow } from '../../../database/schema/rows.ts';
@@ -37,6 +38,8 @@ export class Copier {
   readonly #task: AppendTask;
   /** The names among which the survey has found streams. */
   #names: NameRange | null = null;
+  /** Whether a copy has been given up, because its stream changed and was then compacted (R144). */
+  #wasOvertaken = false;
 
   constructor(core: Core, writer: StreamWriter, task: AppendTask) {
     this.#core = core;
@@ -74,10 +77,14 @@ export class Copier {
     const { erasures } = writer.table;
     // The rows that are read from now on must show those erasures.
     while (this.#core.applier.table.appliedTo < (erasures.at(-1)?.to ?? 0)) yield* this.#task.pause(1);
-    yield* this.#walk(start, isTight, (writes) =>
-      // These copies may hold messages that have been deleted since they were read, so that erasure must count from here.
-      this.#task.append(() => writer.entryOf(writer.table.erasures === erasures ? writes : [...writes, erasure])),
-    );
+    // The rest of a stream that was overtaken is still due, so the next walk finds it.
+    do {
+      this.#wasOvertaken = false;
+      yield* this.#walk(start, isTight, (writes) =>
+        // These copies may hold messages that have been deleted since they were read, so that erasure must count from here.
+        this.#task.append(() => writer.entryOf(writer.table.erasures === erasures ? writes : [...writes, erasure])),
+      );
+    } while (this.#wasOvertaken);
   }
 
   /** Passes the writes of each entry to `deliver`, and returns the size of all. */
@@ -123,20 +130,35 @@ export class Copier {
     const reads = some.filter(({ isDone }) => !isDone).map((copy) => this.#read(copy));
     yield* all(reads, run);
     copies.unshift(...some.filter(({ isDone }) => !isDone));
-    return some.flatMap(({ writes }) => writes.splice(0));
+    return some.flatMap(({ row, writes }) => writes.splice(0).map((write) => this.#unlessReleased(row, write)));
+  }
+
+  /**
+   * A stream that ceases to be kept loses its copy, whose parts may then be compacted (R145). If it is kept again, it has nothing before
+   * the planned start. So it needs no new copy, and must not get one that names those parts.
+   */
+  #unlessReleased({ id, copy }: StreamRow, write: CopyWrite): CopyWrite {
+    if (!copy) return write;
+    const head: CopyWrite['head'] = (moment) => {
+      const own = write.head(moment);
+      return own.kind === 'copied' && !this.#writer.table.get(id)?.copy ? { ...own, id: 0 } : own;
+    };
+    return { ...write, head };
   }
 
   *#read(copy: StreamCopy): Task {
-    const { scope, log, configuration } = this.#core;
+    const { scope, log, configuration, applier } = this.#core;
     const range = copy.rangeIn(configuration.startLamport);
+    const hasChanged = (): boolean => isOutdated(copy.row, applier.table.get(copy.row.id));
     const chunks = yield* wait<readonly StreamChunk[]>((done) => {
       // Never skip writes that should be in the log. They are missing only while the node stops.
       const reply = (read: readonly StreamChunk[]): void => {
-        if (read.length > 0 || range.tail < configuration.startLamport) done(read);
+        if (read.length > 0 || range.tail < configuration.startLamport || hasChanged()) done(read);
       };
       tell(scope, 'writer', { type: 'stream.read', range, commit: log.commit, reply });
     });
-    copy.take(this.#withoutFinishedLetters(copy.row, chunks));
+    this.#wasOvertaken ||= hasGapBefore(chunks[0], copy.offset) && hasChanged();
+    copy.take(this.#withoutFinishedLetters(copy.row, upToGap(chunks)));
   }
 
   #withoutFinishedLetters({ id, name }: StreamRow, chunks: readonly StreamChunk[]): readonly StreamChunk[] {
