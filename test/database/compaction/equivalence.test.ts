@@ -1,0 +1,162 @@
+/** The property that compaction must have: whatever is written and whenever a file is rewritten, no read can tell. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { liveBytesOf } from '../../../actors/database/compaction/compaction.ts';
+import { holdingsOf } from '../../../actors/database/compaction/judge.ts';
+import { cutOf, rangeOfPart } from '../../../actors/database/reading/reading.ts';
+import type { StreamRow } from '../../../actors/database/schema/rows.ts';
+import { type Batch, compactedAfter, decodeBatch } from '../../../actors/protocol/formats/batch.ts';
+import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
+import { orThrow } from '../../../http/errors.ts';
+import { PrefixReader } from '../../../http/streams/prefixReader.ts';
+import { StreamReader } from '../../../http/streams/reader.ts';
+import { messagesBefore } from '../../../http/streams/scrollback.ts';
+import { offsetBefore } from '../../../http/streams/timeSearch.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
+import { byDepth } from '../../support/seeds.ts';
+import { linesOf, readAll, readPrefixBackwards } from './reads.ts';
+import { type Log, TwoLogs, valid } from './twoLogs.ts';
+import { timerValue, Workload } from './workload.ts';
+
+const Compacted = suite('a compacted log');
+const seedCount = byDepth({ quick: 2, ci: 5, full: 200 });
+
+type Check = (logs: TwoLogs, workload: Workload, random: SeededRandom) => Promise<void> | void;
+
+/** Runs the check several times in each seed. */
+const inRandomLogs = (check: Check) => async (): Promise<void> => {
+  for (let seed = 1; seed <= seedCount; seed++) {
+    const random = new SeededRandom(seed);
+    const logs = new TwoLogs();
+    const workload = new Workload(logs, random);
+    for (let round = 0; round < 4; round++) {
+      for (let i = 0; i < 40; i++) workload.step();
+      await check(logs, workload, random);
+    }
+  }
+};
+
+async function assertSame(logs: TwoLogs, random: SeededRandom, read: (log: Log) => Promise<unknown>): Promise<void> {
+  assert.equal(await read(logs.compacted), await read(logs.original), `seed ${random.seed}: ${read}`);
+}
+const readableRows = (logs: TwoLogs): StreamRow[] => logs.rows.filter(({ isDeleted }) => !isDeleted);
+const firstOffsetOf = ({ table, view }: TwoLogs, row: StreamRow): number =>
+  Math.max(row.settings.keep ? 0 : view.start - 1, cutOf(table, row));
+
+Compacted(
+  'gives the same messages and errors to a reader of a stream, in both directions',
+  inRandomLogs(async (logs, _, random) => {
+    const { view } = logs;
+    for (const row of readableRows(logs))
+      for (const offset of [0, firstOffsetOf(logs, row), row.tail + 1, row.id + random.int(row.tail - row.id)]) {
+        const count = 1 + random.int(8);
+        await assertSame(logs, random, (log) => readAll(new StreamReader(log.streams, view, row, offset, 10 * count)));
+        await assertSame(logs, random, (log) => messagesBefore(log.streams, view, row, offset, count).then(linesOf));
+      }
+  }),
+);
+
+Compacted(
+  'gives the same to a reader of a prefix, in both directions',
+  inRandomLogs(async (logs, _, random) => {
+    const { view } = logs;
+    for (const prefix of ['', 's/', 'jobs/q/'])
+      for (const offset of [0, Math.max(0, view.start - 1), random.int(view.commit), view.commit + 1]) {
+        await assertSame(logs, random, (log) => readAll(new PrefixReader(log.streams, view, prefix, offset)));
+        await assertSame(logs, random, (log) => readPrefixBackwards(logs, log, prefix, offset));
+      }
+  }),
+);
+
+Compacted(
+  'gives the same messages since a time',
+  inRandomLogs(async (logs, _, random) => {
+    const { view, original, compacted } = logs;
+    const startTime =
+      1000 *
+      (original.batches.find((b) => b.baseIndex >= view.startIndex && b.writeCount > 0)?.outlines()[0]
+        ?.physicalSeconds ?? 0);
+    const firstLive = compacted.batches.flatMap((batch) => holdingsOf(batch).steps).find(({ at }) => at >= view.start);
+    for (const row of [null, ...readableRows(logs)]) {
+      const time = 1_000_000 + random.int(logs.now - 999_998);
+      const since = async ({ streams }: Log): Promise<string[]> => {
+        const after = orThrow(await offsetBefore(streams, view, row, time));
+        return readAll(row ? new StreamReader(streams, view, row, after) : new PrefixReader(streams, view, '', after));
+      };
+      const [expected, found] = [await since(original), await since(compacted)];
+      // Nothing says how old the dead entries are: neither truncated messages, nor those at the log's start.
+      const isJustAfterStart = view.start > 0 && time > startTime - 1 && time <= (firstLive?.time ?? logs.now);
+      if (expected[0] === 'OFFSET_GONE' && found[0] !== 'OFFSET_GONE') {
+        assert.ok(row && cutOf(logs.table, row) > 0, `seed ${random.seed}: a trim went unnoticed`);
+        assert.equal(found, await readAll(new StreamReader(original.streams, view, row, cutOf(logs.table, row))));
+      } else if (!(isJustAfterStart && found[0] === 'OFFSET_GONE'))
+        assert.equal(found, expected, `seed ${random.seed}`);
+    }
+  }),
+);
+
+Compacted(
+  'has the keys that the key table keeps, with their replies',
+  inRandomLogs(async (logs, { replies }, random) => {
+    const { keys, start } = logs;
+    await assertSame(logs, random, async ({ batches }) =>
+      batches
+        .flatMap((batch) => holdingsOf(batch).keyRecords)
+        .flatMap(({ writes, ...place }) => [...writes].map(([key, write]) => ({ key, ...write, ...place })))
+        .filter((record) => record.baseIndex >= start.index && keys.keeps(record.key, record)),
+    );
+    for (const { at, text, key, baseIndex } of replies)
+      if (baseIndex >= start.index && keys.keeps(key, { baseIndex, version: newestFormat }))
+        assert.is(`${logs.compacted.read(rangeOfPart({ at }))[0]?.messages}`, text);
+  }),
+);
+
+Compacted(
+  'keeps the epochs and Lamport times of the batches, also where one is split',
+  inRandomLogs(({ original, compacted, start }) => {
+    const ends = original.batches.filter(({ baseIndex }) => baseIndex >= start.index);
+    for (const { epoch, endIndex, endLamport } of ends) {
+      const batch = compacted.batches.find((each) => each.endIndex >= endIndex) as Batch;
+      assert.is(batch.epoch, epoch);
+      if (batch.endIndex === endIndex) {
+        assert.is(batch.endLamport, endLamport);
+        continue;
+      }
+      const rest = valid(decodeBatch(compactedAfter(batch, endIndex).bytes));
+      const { steps, keyRecords } = holdingsOf(batch);
+      assert.ok(rest.baseLamport > endLamport);
+      assert.equal([rest.baseIndex, rest.end, rest.endLamport], [endIndex + 1, batch.end, batch.endLamport]);
+      assert.equal([rest.asOf, rest.keyFloors], [batch.asOf, batch.keyFloors]);
+      assert.equal(
+        holdingsOf(rest).steps,
+        steps.filter(({ index }) => index > endIndex),
+      );
+      assert.equal(
+        rest.keyRecords,
+        keyRecords.filter(({ baseIndex }) => baseIndex > endIndex),
+      );
+    }
+  }),
+);
+
+Compacted(
+  'holds nothing dead once it is rewritten as a whole, and cannot shrink again',
+  inRandomLogs((logs, { replies }) => {
+    logs.compact(0, logs.compacted.files.length, 100_000);
+    const { batches, files } = logs.compacted;
+    const { bytes, index } = files[0]!;
+    const rows = new Map(logs.rows.map((row) => [row.id, row]));
+    const parts = new Set(logs.rows.flatMap(({ copy }) => copy?.parts.map(({ at }) => at) ?? []));
+    for (const { at, key, baseIndex } of replies)
+      if (logs.keys.keeps(key, { baseIndex, version: newestFormat })) parts.add(at);
+    for (let id = 1; id < logs.at; id++) {
+      const firstTail = index.find(id)?.numbers[0];
+      if (firstTail !== undefined) assert.ok(parts.has(id) || firstTail > (rows.get(id)?.cut.offset ?? Infinity));
+    }
+    assert.not.ok(bytes.includes(timerValue));
+    const { judge } = logs;
+    for (const batch of batches) assert.is(liveBytesOf(batch, judge), batch.bytes.length);
+  }),
+);
+
+Compacted.run();
