@@ -3,9 +3,12 @@
  * file that it could be aimed at is replaced with a copy. It then lands in a file that is no longer the log's.
  *
  * The holder writes only to the anchor and to the newest segments. Images, summaries and indexes have checksums, and can be rebuilt.
+ * An unfinished rewrite is deleted outright, because the disk would recycle it as a segment.
  * A crash at any point leaves every file whole, and the next process begins again.
  */
 import { readdir } from 'node:fs/promises';
+import { promisify } from 'node:util';
+import { unfinishedRewriteName } from '../../actors/protocol/formats/fileNames.ts';
 import { syncNames } from '../fileSystem.ts';
 import type { Tenure } from './tenure.ts';
 
@@ -18,7 +21,9 @@ export async function replaceWritableFiles(tenure: Tenure, anchorName: string): 
   await tenure.sweep(false);
   // The anchor comes first, because an earlier release notices only that.
   await tenure.replaceWithCopy(anchorName);
-  const segments = (await readdir(tenure.path)).filter((name) => /^segment-\d+$/.test(name)).sort();
+  const names = await readdir(tenure.path);
+  if (names.includes(unfinishedRewriteName)) await promisify(tenure.unlink.bind(tenure))(unfinishedRewriteName);
+  const segments = names.filter((name) => /^segment-\d+$/.test(name)).sort();
   for (const name of segments.slice(-writableSegments)) await tenure.replaceWithCopy(name);
   syncNames(tenure.path);
 }
