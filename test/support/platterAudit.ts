@@ -4,7 +4,8 @@
  * It follows the chain of frames through the segments, and accepts each frame once it would survive a power cut. The result is
  * the log that the node would recover after a crash.
  *
- * Each frame is read once, in the order of the files; after damage everything is read again.
+ * Each frame is read once, in the order of the files; after damage everything is read again. So the audit meets a compacted file only
+ * then, and otherwise keeps the batches that the file stands for.
  *
  * A starting node skips the full segments that have a summary (R-D3), so it cannot see rot in them and rightly goes on as if they were
  * intact. The audit therefore reads such a segment as it was written. Rot in any other segment ends the audited log, so a node that
@@ -16,13 +17,18 @@ import type { Epoch, Index } from '../../actors/protocol/epoch.ts';
 import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { decodeSlot, type Slot, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
 import {
+  compactedHeaderBytes,
   decodeFrameHeader,
   decodeSegmentHeader,
   frameHeaderBytes,
+  framesOffsetOf,
+  nextSegmentOf,
   type SegmentHeader,
   segmentHeaderBytes,
+  versionCrcOf,
 } from '../../actors/protocol/formats/record.ts';
 import type { Incarnation } from '../../actors/protocol/membership/configuration.ts';
+import { decodeSummary } from '../../actors/store/segments/summary.ts';
 import type { CrashDisk } from './crashDisk.ts';
 import type { Written } from './invariants.ts';
 
@@ -52,6 +58,9 @@ export class PlatterAudit {
   /** The log's first segment according to the platter, and the index after which each segment begins. */
   #first = 0;
   #begins: Index[] = [];
+  #isCompacted = false;
+  /** The latest start of the log that has been reported. */
+  #start: Index = 0;
 
   constructor(disk: CrashDisk, identity: CrashDisk, listener: AuditListener) {
     this.#disk = disk;
@@ -65,11 +74,24 @@ export class PlatterAudit {
     this.#chain = 0;
     this.#first = 0;
     this.#begins = [];
+    this.#isCompacted = false;
+    this.#start = 0;
   }
 
   /** Whether a node that starts from this platter would look for this file. It does not look for one that the log has yet to reach. */
   needs(name: string): boolean {
-    return isSegment(name) && numberOf(name) >= this.#first && numberOf(name) <= Math.max(1, this.#segment);
+    const segment = numberOf(name);
+    const isReached = isSegment(name) && segment >= this.#first && segment <= Math.max(1, this.#segment);
+    return isReached && !this.#isCovered(segment);
+  }
+  /** Whether a compacted file that would survive a power cut stands for this segment. */
+  #isCovered(segment: number): boolean {
+    return this.#disk.names.some((name) => {
+      if (!isSegment(name) || numberOf(name) >= segment) return false;
+      const bytes = this.#disk.beforeRot(name) ?? this.#disk.durable(name, 0, compactedHeaderBytes);
+      const header = bytes && decodeSegmentHeader(bytes, numberOf(name));
+      return !!header && typeof header === 'object' && nextSegmentOf(header) > segment;
+    });
   }
 
   /** Whether any segment of the log is rotten, hidden by a summary or not. */
@@ -107,15 +129,24 @@ export class PlatterAudit {
         configuration: batch.configuration,
         begins: header.begins,
       });
-      if (header.begins) this.#first = this.#segment;
-    } else if (header.begins) {
+      if (header.begins) {
+        this.#first = this.#segment;
+        this.#start = header.previous.index;
+      }
+      // A compacted file repeats the start that the log had when the file was written.
+    } else if (header.begins && !(this.#isCompacted && header.previous.index <= this.#start)) {
       const { index } = header.previous;
       this.#first = this.#begins.findLastIndex((begin) => begin <= index);
-      this.#listener.began(index);
+      this.#began(index);
     }
     this.#chain = header.crc;
     this.#offset += header.bytes;
     return true;
+  }
+
+  #began(index: Index): void {
+    this.#start = index;
+    this.#listener.began(index);
   }
 
   #read(offset: number, length: number): Buffer | null {
@@ -124,7 +155,8 @@ export class PlatterAudit {
   }
 
   #header(segment: number): SegmentHeader | null {
-    const head = this.#disk.durable(segmentName(segment), 0, segmentHeaderBytes);
+    const name = segmentName(segment);
+    const head = this.#disk.durable(name, 0, compactedHeaderBytes) ?? this.#disk.durable(name, 0, segmentHeaderBytes);
     const header = head && decodeSegmentHeader(head, segment);
     return typeof header === 'string' ? null : header;
   }
@@ -136,22 +168,34 @@ export class PlatterAudit {
       this.startAnew();
     }
     const isFirst = this.#segment === 0;
-    const next = isFirst ? this.#lowest : this.#segment + 1;
+    // The header is read again, because a quarantine replaces a compacted file with its good part.
+    const left = this.#isCompacted ? this.#header(this.#segment)?.compacted : undefined;
+    if (this.#isCompacted && (left?.bytes !== this.#offset || left.lastCrc !== this.#chain)) return false;
+    const next = isFirst ? this.#lowest : (left?.next ?? this.#segment + 1);
     const header = this.#header(next);
     if (!header) return false;
-    if (isFirst && next > 1) {
+    if (isFirst && (next > 1 || header.begin.position.index > 0)) {
       this.#chain = header.previousCrc;
-      this.#listener.began(header.begin.position.index);
+      this.#began(header.begin.position.index);
     }
     if (isFirst) this.#first = next;
     this.#begins[next] = header.begin.position.index;
-    if (header.previousCrc !== this.#chain) return false;
+    if (header.previousCrc !== (left?.nextCrc ?? this.#chain)) return false;
     this.#segment = next;
-    // A summary is only valid together with the header of the following segment.
-    const isSkipped = this.#disk.has(summaryName(next)) && this.#header(next + 1) !== null;
-    this.#beforeRot = isSkipped ? this.#disk.beforeRot(segmentName(next)) : null;
-    this.#offset = segmentHeaderBytes;
+    this.#chain = header.previousCrc;
+    this.#isCompacted = header.compacted !== undefined;
+    this.#beforeRot = this.#hasSummary(header) ? this.#disk.beforeRot(segmentName(next)) : null;
+    this.#offset = framesOffsetOf(header);
     return true;
+  }
+
+  /** A summary is only valid together with the header of the following segment, and for one version of its own. */
+  #hasSummary(header: SegmentHeader): boolean {
+    const name = summaryName(header.number);
+    if (!this.#disk.has(name) || this.#header(nextSegmentOf(header)) === null) return false;
+    if (!header.compacted) return true;
+    const summary = decodeSummary(this.#disk.content(name));
+    return summary !== 'malformed' && summary.bounds.header === versionCrcOf(header);
   }
 
   /** The lowest segment number on the disk. Older segments were trimmed. */
