@@ -15,7 +15,7 @@ import { type ChunkName, nameOfChunk, nameOfDelta, probeOf } from '../protocol/a
 import type { ArchiveSizes } from '../protocol/archive/sizes.ts';
 import { covers, type Timeline, type TrimTarget } from '../protocol/archive/state.ts';
 import type { Index } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
+import { type Batch, compactedAfter } from '../protocol/formats/batch.ts';
 import type { ChunkPurpose } from '../runtime/archiveEvents.ts';
 import type { Bucket } from './bucket.ts';
 import type { Catalog } from './catalog.ts';
@@ -39,6 +39,14 @@ export const pollMs = 100;
 const blocksPerRead = 8;
 
 const conflict = (why: string): ArchiveError => new ArchiveError('conflict', why);
+
+/** Each node compacts in its own way, so a compacted batch can be compared only by its position (R63). The two must overlap. */
+function areAlike(a: Batch, b: Batch): boolean {
+  if (!a.compacted && !b.compacted) return a.bytes.equals(b.bytes);
+  const holdStreams = [a, b].every(({ type }) => type === 'streams' || type === 'compacted');
+  const endAlike = a.endIndex !== b.endIndex || a.endLamport === b.endLamport;
+  return holdStreams && endAlike && a.epoch === b.epoch && a.firstId === b.firstId;
+}
 
 /** The archive expires only whole chunks, so with age limits a quiet log must not gather one for long (R78). */
 function isOld({ before, end: { configuration } }: ObjectBuilder): boolean {
@@ -115,7 +123,7 @@ export class Uploader {
     if (configuration.start.index > start.index)
       throw conflict(`the chunks of the timeline ${name} are missing, and this log has been trimmed since`);
     const [first] = yield* this.#read(start.index - 1, 1);
-    return boundaryBefore(first as Batch, epochBeforeStart);
+    return boundaryBefore(first as Batch, epochBeforeStart, start.lamport);
   }
 
   /** Checks a chunk that may not be ours against the log, and returns its end (R63). */
@@ -130,12 +138,26 @@ export class Uploader {
     if (head.end.index > commit || (before && !joins(before, head.before))) throw foreign;
     if (head.end.index + 1 < start.index) throw conflict(`the chunks after ${name} are missing`);
     for (const at of head.blocks.keys()) {
-      const theirs = (yield* bucket.block(name, head, at)).filter(({ baseIndex }) => baseIndex >= start.index);
-      for (let i = 0; i < theirs.length; )
-        for (const ours of yield* this.#read((theirs[i] as Batch).baseIndex - 1))
-          if (theirs[i++]?.bytes.equals(ours.bytes) === false) throw foreign;
+      const theirs = (yield* bucket.block(name, head, at)).filter(({ endIndex }) => endIndex >= start.index);
+      if (!(yield* this.#hasSame(theirs, start.index))) throw foreign;
     }
     return head.end;
+  }
+
+  /** Whether the log has the entries of these consecutive batches, from the index `from` on. */
+  *#hasSame(batches: readonly Batch[], from: Index): Task<boolean> {
+    let ours: readonly Batch[] = [];
+    let at = 0;
+    for (const theirs of batches) {
+      for (let index = Math.max(from, theirs.baseIndex); index <= theirs.endIndex; ) {
+        if (at === ours.length) [ours, at] = [yield* this.#readWhole(index - 1), 0];
+        const own = ours[at] as Batch;
+        if (!areAlike(own, theirs)) return false;
+        if (own.endIndex <= theirs.endIndex) at++;
+        index = own.endIndex + 1;
+      }
+    }
+    return true;
   }
 
   /** Writes deltas until a chunk is due, and then the chunk. Returns the end of the chunks. */
@@ -146,7 +168,10 @@ export class Uploader {
     for (let deltas = 0; ; ) {
       const isFull = yield* this.#gather(chunk, delta);
       const isWanted = [...this.wanted.values()].some((target) => !covers(before, target));
-      if (chunk.bytes > 0 && (isFull || isFirst || isWanted || isOld(chunk) || deltas >= sizes.deltasPerChunk)) {
+      // Deltas join by checksums, which differ between leaders wherever the log may have been compacted.
+      const mayDiffer = before.index + 1 < (yield* local.facts()).configuration.horizon;
+      const isDue = isFull || isFirst || isWanted || mayDiffer || isOld(chunk) || deltas >= sizes.deltasPerChunk;
+      if (chunk.bytes > 0 && isDue) {
         const end = yield* this.writeChunk(chunk);
         this.#reached(end.index);
         return end;
@@ -189,9 +214,14 @@ export class Uploader {
   }
 
   /** Returns at least the committed batch that begins after this index. */
-  *#read(after: Index, maxBytes = this.parts.sizes.blockBytes): Task<readonly Batch[]> {
+  *#read(after: Index, maxBytes: number): Task<readonly Batch[]> {
+    const [first, ...others] = yield* this.#readWhole(after, maxBytes);
+    return [compactedAfter(first as Batch, after), ...others];
+  }
+  /** The same, except that a compacted batch may begin earlier (R136). */
+  *#readWhole(after: Index, maxBytes = this.parts.sizes.blockBytes): Task<readonly Batch[]> {
     const batches = yield* this.parts.local.batchesAfter(after, maxBytes);
-    if (batches[0]?.baseIndex === after + 1) return batches;
+    if (batches[0]?.compacted ? batches[0].baseIndex <= after + 1 : batches[0]?.baseIndex === after + 1) return batches;
     throw new ArchiveError('unavailable', `this node cannot read its log after entry ${after}`);
   }
 

@@ -34,21 +34,27 @@ export function lastIdAt({ nextId, configuration }: Boundary): number {
   return gaps.reduceRight((id, gap) => (id === gap.nextId ? gap.firstId : id), nextId) - 1;
 }
 
-const isRestorable = ({ oldest }: TimelineReader, point: Boundary): boolean =>
+const hasStart = ({ oldest }: TimelineReader, point: Boundary): boolean =>
   startAt(point) >= oldest.firstIndex && point.index >= oldest.firstIndex;
+
+/** Before its `asOf`, a compacted batch lacks the messages of streams that were deleted later (R135). */
+const isRestorable = (reader: TimelineReader, point: Boundary): boolean =>
+  hasStart(reader, point) && point.index >= point.asOf;
 
 function seekBefore(reader: TimelineReader, before: Before | null): Task<Found> {
   if (!before) return reader.seek(() => false);
   return reader.seek(({ nextId, seconds }) => ('id' in before ? nextId > before.id : seconds >= before.seconds));
 }
 
+const notCaughtUp = 'the log was compacted before it was archived, and the upload has not caught up with that yet';
+
+/** The point from which on every point can be restored. */
 export function* earliestPoint(reader: TimelineReader): Task<Boundary> {
-  const { next, fault } = yield* reader.seek((point) => isRestorable(reader, point));
+  const { oldest, end } = reader;
+  const { next, fault } = yield* reader.seek((point) => hasStart(reader, point) && point.index >= end.asOf);
   if (next) return next;
-  const { timeline } = reader.oldest;
-  throw (
-    fault ?? new RestoreRefused(`no point of the timeline ${timeline} can be restored: it lacks the start of the log`)
-  );
+  const why = end.index < end.asOf ? notCaughtUp : 'it lacks the start of the log';
+  throw fault ?? new RestoreRefused(`no point of the timeline ${oldest.timeline} can be restored: ${why}`);
 }
 
 /** The time of the oldest write in a timeline, in seconds. It is 0 if there is none, or if damage hides it. */
@@ -98,6 +104,9 @@ export function* findPoint(reader: TimelineReader, before: Before | null): Task<
   const { last, fault } = found;
   if (fault && fallsShort(found, before)) throw yield* withAdvice(reader, fault, last.index);
   if (isRestorable(reader, last)) return found;
-  const message = 'this timeline does not reach back that far. The earliest point to restore is';
+  const why = hasStart(reader, last)
+    ? 'that part of the log was compacted before it was archived, and lacks streams that were deleted later'
+    : 'this timeline does not reach back that far';
+  const message = `${why}. The earliest point to restore is`;
   throw new PointRefused('conflict', message, justAfter(yield* earliestPoint(reader), reader.end));
 }

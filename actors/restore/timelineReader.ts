@@ -16,7 +16,7 @@ import {
 } from '../database/reading/archiveObject.ts';
 import { type ChunkName, nameOfChunk } from '../protocol/archive/names.ts';
 import type { Index, Position } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
+import { type Batch, compactedAfter } from '../protocol/formats/batch.ts';
 import { missingBefore, noTail, type Tail, tailAfter } from './tail.ts';
 import { orDamage, type Source } from './timelines.ts';
 
@@ -112,7 +112,12 @@ export class TimelineReader {
     let previous: Position = this.#chunksEnd;
     function* visit(batches: readonly Batch[]): Task<boolean> {
       const wanted = batches.filter(({ endIndex }) => endIndex > after);
-      const before = batches[batches.length - wanted.length - 1]?.end ?? previous;
+      let before = batches[batches.length - wanted.length - 1]?.end ?? previous;
+      // The log's start may lie inside a compacted batch (R136).
+      if (wanted[0]?.compacted && before.index < after) {
+        before = { epoch: wanted[0].epoch, index: after };
+        wanted[0] = compactedAfter(wanted[0], after);
+      }
       previous = batches.at(-1)?.end ?? previous;
       return wanted.length > 0 && (yield* visitor.batches(wanted, { epoch: before.epoch, index: before.index }));
     }

@@ -1,14 +1,15 @@
-/** The disk side of a rescue (R42): saves the new identity, and appends the rescue's entry to the log at the next startup. */
+/** The disk side of a rescue (R42): makes the new identity, and appends the rescue's entry to the log at the next startup. */
 
-import type { LogLines, RandomSource } from '../ports.ts';
+import type { Disk, LogLines, RandomSource } from '../ports.ts';
+import type { Position } from '../protocol/epoch.ts';
 import { drawId, type Identity } from '../protocol/formats/identityRecord.ts';
-import { LogicalLog } from '../protocol/logicalLog.ts';
+import { formatOfCompaction } from '../protocol/formats/logFormats.ts';
 import { Configurations } from '../protocol/membership/configurations.ts';
-import { entryOfRescue, leapFrom, rescued } from '../protocol/membership/rescue.ts';
-import type { Recovered as RecoveredNode } from '../runtime/events.ts';
-import type { IdentityFile, SaveOutcome } from './identityFile.ts';
+import { entryOfRescue, rescued } from '../protocol/membership/rescue.ts';
+import type { Task } from '../protocol/task.ts';
+import type { IdentityFile } from './identityFile.ts';
+import { isOnlyVoter, readCompactedLog } from './salvage/remains.ts';
 import type { Recovered, RecoverOutcome, RequestError, SegmentedLog } from './segments/segments.ts';
-import type { WriteQueue } from './writeQueue.ts';
 
 /** Completes a pending rescue and calls back with the resulting log. Calls back immediately if no rescue is pending. */
 export function endRescue(
@@ -62,21 +63,38 @@ export function endRescue(
 }
 
 export interface RescueOptions {
-  /** The id of the next message. Null picks the next multiple of a billion that is far enough ahead. */
-  readonly nextId: number | null;
+  /** The id of the next message. */
+  readonly nextId: number;
   /** In seconds. */
   readonly wallTime: number;
   readonly random: RandomSource;
 }
-/** Turns a stopped node's data directory into the start of a new cluster. Takes the results of `recoverNode`. */
-export function beginRescue(
-  queue: WriteQueue,
-  { log }: Pick<RecoveredNode, 'log'>,
+/** The identity of the only voter of a new cluster, whose log ends at `last`. `firstId` is the first id that is lost. */
+export function rescuedIdentity(
+  identity: Identity,
+  last: Position,
+  firstId: number,
   { nextId, wallTime, random }: RescueOptions,
-  done: (outcome: SaveOutcome) => void,
-): void {
-  const { last, nextId: firstId } = new LogicalLog(log, 0);
-  const gap = { firstId, nextId: nextId ?? leapFrom(firstId), wallTime };
+): Identity {
   const [disk, drawn] = [drawId(() => random.next()), drawId(() => random.next())];
-  queue.identityFile.save(rescued(queue.identity, { gap, last, disk, suffix: drawn.slice(0, 8) }), done);
+  return rescued(identity, { gap: { firstId, nextId, wallTime }, last, disk, suffix: drawn.slice(0, 8) });
+}
+
+const needsRescue = (why: string): string =>
+  `LOG_DAMAGED: the log is damaged: ${why}. No other voter can repair it, and nothing has been changed. Run "distributed-log rescue ` +
+  'FOLDER", which says what would be lost before it saves the rest, or restore a backup into a new folder';
+
+/**
+ * Returns why a damaged log must stay as it is, or null if the part after the damage may be set aside. In a compacted log, the part
+ * before the damage may have no checkpoint. A node without peers would never get one again (R156).
+ */
+export function* objectionToQuarantine(
+  disk: Disk,
+  identity: Identity,
+  why: string,
+  isForRescue = false,
+): Task<string | null> {
+  if ((identity.format ?? 1) < formatOfCompaction) return null;
+  const isAlone = isForRescue || (yield* isOnlyVoter(disk, identity));
+  return isAlone && (yield* readCompactedLog(disk, identity)) ? needsRescue(why) : null;
 }

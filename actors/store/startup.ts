@@ -8,6 +8,7 @@
  * - The incarnation and boot number are on disk before any peer hears from this node.
  * - The stream table comes from its image if the log confirms that (image/tableRecovery.ts).
  * - The `damaged` flag is on disk before anything is quarantined. The same save forgets the log's extent, which a quarantine lowers.
+ * - A node without peers does not start on a compacted log that is damaged, and changes nothing in it (R156).
  * - A bound node without a log has lost it, which counts as damage and not as a fresh start. This includes a `--memory` restart.
  * - A node that returns to its disk after it has kept its cluster's log in memory is damaged too (R113).
  */
@@ -26,7 +27,8 @@ import { run } from '../protocol/task.ts';
 import type { Recovered, Violation } from '../runtime/events.ts';
 import { IdentityFile } from './identityFile.ts';
 import { TableRecovery } from './image/tableRecovery.ts';
-import { endRescue } from './rescue.ts';
+import { endRescue, objectionToQuarantine } from './rescue.ts';
+import { attempt, SalvageError, settleStagedFiles } from './salvage/files.ts';
 import type { SegmentSizes } from './segments/segmentSizes.ts';
 import { type Recovered as RecoveredSegments, SegmentedLog } from './segments/segments.ts';
 import { WriteQueue } from './writeQueue.ts';
@@ -45,6 +47,8 @@ export interface RecoveryInput extends SegmentSizes {
   readonly keyMemory: KeyMemory;
   /** Whether the segments are kept in memory (`--memory`). */
   readonly memory: boolean;
+  /** Whether the folder is opened for a rescue, so that no peer will repair its log. */
+  readonly isForRescue?: boolean;
   /** Called before each segment that is read in full. `last` is the newest one. */
   readonly onSegment?: ((segment: number, last: number) => void) | undefined;
 }
@@ -68,7 +72,7 @@ export type StartOutcome =
       /** The index that the table's image on disk names, or null if there is none (R79). */
       readonly image: Index | null;
     }
-  | { readonly kind: 'failed'; readonly reason: string };
+  | { readonly kind: 'failed'; readonly reason: string; readonly needsRescue?: true };
 
 export function recoverNode(input: RecoveryInput, done: (outcome: StartOutcome) => void): void {
   const fail = (reason: string): void => done({ kind: 'failed', reason });
@@ -83,7 +87,12 @@ export function recoverNode(input: RecoveryInput, done: (outcome: StartOutcome) 
     if (outcome.kind === 'found') {
       const wrong = foreign(outcome.identity, input);
       if (wrong) return fail(wrong);
-      return recoverLog(input, file, { ...outcome.identity, membership: input.voters }, done);
+      const found = { ...outcome.identity, membership: input.voters };
+      return run(attempt(settleStagedFiles(input.disk, found.incarnation)), (error) =>
+        error
+          ? fail(`the files of a rescue cannot be put in place: ${error.message}`)
+          : recoverLog(input, file, found, done),
+      );
     }
     const identity: Identity = {
       clusterId: null,
@@ -197,12 +206,18 @@ function recoverLog(
     },
     (read) => {
       if (read.kind === 'failed') return fail(`the log cannot be read: ${read.error.message}`);
-      endRescue(segments, file, identity, read, log, (outcome) => {
-        if (outcome.kind === 'failed') return fail(words('the rescue', outcome.error));
-        open(outcome);
+      if (read.verdict.kind !== 'damaged') return rescueAndOpen(read);
+      run(attempt(objectionToQuarantine(input.disk, identity, read.verdict.why, input.isForRescue)), (objection) => {
+        if (objection instanceof SalvageError) fail(`the log cannot be read: ${objection.message}`);
+        else if (objection) done({ kind: 'failed', reason: objection, needsRescue: true });
+        else rescueAndOpen(read);
       });
     },
   );
+  const rescueAndOpen = (read: RecoveredSegments): void =>
+    endRescue(segments, file, identity, read, log, (outcome) =>
+      outcome.kind === 'failed' ? fail(words('the rescue', outcome.error)) : open(outcome),
+    );
   const open = (outcome: RecoveredSegments): void => {
     const wrong = unreachable(input, identity, outcome.log);
     if (wrong) return fail(wrong);

@@ -14,6 +14,7 @@ import { textIn } from '../../server/textFile.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { openFolder, type StoppedNode } from '../rescue/folder.ts';
 import { judge } from '../rescue/judgement.ts';
+import { wordsOfLosses } from '../rescue/losses.ts';
 import { askVoter, wordsOfAnswer } from '../rescue/voters.ts';
 import { called } from '../shared/called.ts';
 import type { Command, Io } from '../shared/command.ts';
@@ -79,8 +80,7 @@ interface Wanted {
 }
 
 async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Wanted, io: Io): Promise<void> {
-  const { identity, log, lastId, sureId } = node;
-  const { newest: configuration } = log.configurations;
+  const { identity, configuration, lastId } = node;
   const others = configuration.voters.filter(({ disk }) => disk !== identity.incarnation);
   const asked = await Promise.all(
     others.map(async (voter) => [voter, await askVoter(links, voter, identity)] as const),
@@ -89,12 +89,13 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
     writeVisibly(io.stderr, `${wordsOfAnswer(voter.id, links.addressOf(voter.id, voter.address), answer)}\n`);
   const answers = new Map(asked.map(([{ disk }, answer]) => [disk, answer]));
   const nextId = wanted.nextId ?? node.nextId;
-  const { mayRescue, words } = judge({ identity, configuration, position: log.last, lastId, sureId, nextId }, answers);
+  const { mayRescue, words } = judge({ ...node, nextId }, answers);
   if (!mayRescue) throw new ExitError('failed', `Nothing was changed. ${words}`);
-  const least = log.nextId + minIdGap;
+  const least = node.unusedId + minIdGap;
   if (nextId < least)
     throw new ExitError('usage', `Nothing was changed. --next-id: ${nextId}; accepted: integer ${least} or greater`);
   writeVisibly(io.stderr, `${words}\n`);
+  if (node.losses) writeVisibly(io.stderr, wordsOfLosses(node.losses, node.position.index));
   const said = wanted.lastId ?? (await typed(lastId, io));
   if (said !== lastId)
     throw new ExitError('failed', `Nothing was changed: the last message is ${lastId}, not ${said}.`);

@@ -27,7 +27,7 @@ export type Preparation =
 
 /** The names of a node's files (actors/store/segments/segmentFiles.ts, identityFile.ts, storage/). */
 const ownName =
-  /^(?:identity|reserve|unfinished-rewrite|index-\d+|diary(?:\.new|\.aside)?|(?:quarantined-\d+-)?segment-\d+|\.?lock.*)$/;
+  /^(?:identity|reserve|unfinished-rewrite|index-\d+|diary(?:\.new|\.aside)?|(?:quarantined-\d+-(?:old-)?|rescued-\w+-)?segment-\d+|\.?lock.*)$/;
 
 /** The entries of a directory that no node created, or undefined if the directory does not exist. */
 function foreignFilesIn(folder: string): readonly string[] | undefined {

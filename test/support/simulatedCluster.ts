@@ -20,11 +20,11 @@ import { defaultTiming, type TimingConfig } from '../../actors/protocol/election
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Hello } from '../../actors/protocol/formats/frames.ts';
+import { run } from '../../actors/protocol/task.ts';
 import type { HistoryRead } from '../../actors/runtime/archiveEvents.ts';
 import type { CommitAdvanced, FrameReceived, Mailboxes } from '../../actors/runtime/events.ts';
 import { tell } from '../../actors/runtime/system.ts';
-import { beginRescue } from '../../actors/store/rescue.ts';
-import { recoverNode } from '../../actors/store/startup.ts';
+import { openSurvivor } from '../../actors/store/survivor.ts';
 import { logInMemory } from '../../storage/memoryDisk.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import type { ShownMessage } from '../history/history.ts';
@@ -288,33 +288,23 @@ export class SimulatedCluster {
 
   /** Rescues the log of this stopped machine, as an operator would (R42). Returns whether the rescue finished within `ms`. */
   rescue(id: NodeId, ms = 10_000): boolean {
-    const machine = this.#machine(id);
+    const { disk, audit, wasTampered } = this.#machine(id);
     const process = new SimulatedProcess(this.clock);
     const random = this.random.fork(`rescue at ${this.clock.now()}`);
-    const { nodeId, disk, audit } = machine;
-    if (machine.wasTampered || !this.hasWholeTable(id)) this.compaction.excuseLosses();
+    if (wasTampered || !this.hasWholeTable(id)) this.compaction.excuseLosses();
+    const input = {
+      disk: diskSeenBy(process, disk.restart()),
+      random,
+      segmentBytes: this.#options.segmentBytes ?? 1024 * 1024,
+      streamSizes: { ...streamSizes, ...this.#options.streamSizes },
+    };
     let isDone = false;
-    recoverNode(
-      {
-        nodeId,
-        voters: this.voters,
-        disk: diskSeenBy(process, disk.restart()),
-        random,
-        log: { write: () => undefined },
-        failpoints: { reach: () => undefined },
-        segmentBytes: this.#options.segmentBytes ?? 1024 * 1024,
-        tailBytes: 0,
-        keyMemory: { volumes: 1, marks: 1, lastMs: 0 },
-        memory: false,
-      },
-      (outcome) => {
-        if (outcome.kind === 'failed') throw new Error(outcome.reason);
-        const wish = { nextId: null, wallTime: Math.floor(this.clock.now()), random };
-        beginRescue(outcome.queue, outcome.recovered, wish, ({ kind }) => {
-          isDone = kind === 'saved';
-        });
-      },
-    );
+    run(openSurvivor(input), (survivor) => {
+      if ('reason' in survivor) throw new Error(survivor.reason);
+      run(survivor.rescue({ nextId: survivor.nextId, wallTime: Math.floor(this.clock.now()), random }), (failure) => {
+        isDone = failure === null;
+      });
+    });
     this.runUntil(() => isDone, ms);
     process.kill();
     disk.crash(isDone ? 'kill' : 'power');

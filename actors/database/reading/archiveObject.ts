@@ -1,10 +1,10 @@
 /**
  * The format of chunks and deltas. Segment files differ between nodes, but committed batches do not, so an object holds whole
- * batches, byte for byte.
+ * batches, byte for byte. An archive that is turned on late begins with batches as its leader has compacted them.
  *
  *   magic u32 | crc u32 of the head | head bytes u32 | head | batches | stream index (only in chunks that hold streams)
  *   head: version u8 | boundary before | boundary at the end | each block: index, next id, bytes, crc | stream index bytes
- *   boundary: index | epoch | crc u32 | next id | Lamport time | seconds f64 | configuration, or nothing
+ *   boundary: index | epoch | crc u32 | next id | Lamport time | seconds f64 | configuration, or nothing | in version 2, asOf
  *
  * Other numbers are varints. The batches are divided into blocks, which readers fetch and check one at a time.
  */
@@ -32,21 +32,27 @@ export interface Boundary {
   readonly seconds: number;
   /** The configuration in force, or null if the timeline has not had one yet. */
   readonly configuration: Configuration | null;
+  /** The highest `asOf` of the timeline's compacted batches so far, or 0 if it has none. */
+  readonly asOf: Index;
 }
 
-export const boundaryBefore = (batch: Batch, epoch: Epoch): Boundary => ({
+/** A compacted batch may have lost its true first Lamport time (R136), which is then `startLamport`. */
+export const boundaryBefore = (batch: Batch, epoch: Epoch, startLamport: Lamport = 0): Boundary => ({
   index: batch.baseIndex - 1,
   epoch,
   crc: 0,
   nextId: batch.firstId,
-  lamport: batch.baseLamport - 1,
+  lamport: ((batch.compacted && startLamport) || batch.baseLamport) - 1,
   seconds: 0,
   configuration: null,
+  asOf: 0,
 });
 
 /** The newest `physical_timestamp` in the batch, or 0 if it has no writes. */
 export const secondsOf = (batch: Batch): number =>
-  batch.outlines().reduce((newest, { physicalSeconds }) => Math.max(newest, physicalSeconds), 0);
+  batch.compacted
+    ? batch.compacted.lastTime / 1000
+    : batch.outlines().reduce((newest, { physicalSeconds }) => Math.max(newest, physicalSeconds), 0);
 
 export const boundaryAfter = (before: Boundary, batch: Batch): Boundary => ({
   index: batch.endIndex,
@@ -56,6 +62,7 @@ export const boundaryAfter = (before: Boundary, batch: Batch): Boundary => ({
   lamport: batch.endLamport,
   seconds: Math.max(before.seconds, secondsOf(batch)),
   configuration: batch.configuration ?? before.configuration,
+  asOf: Math.max(before.asOf, batch.asOf),
 });
 
 /** Whether an object that begins at `next` continues one that ends at `end`. */
@@ -95,7 +102,8 @@ export const indexBoundsOf = ({ before, end }: Pick<Head, 'before' | 'end'>): In
 });
 
 const magic = 0xd15c_a4c1;
-const version = 1;
+/** Version 2 is written only in a timeline that has compacted batches. */
+const versions = { first: 1, withAsOf: 2 };
 const prefixBytes = 12;
 /** Far above what a node writes. They bound what a corrupt or foreign object can make a reader allocate. */
 const maxHeadBytes = 1024 * 1024;
@@ -132,7 +140,7 @@ export class ObjectBuilder {
   }
 
   add(batch: Batch, end = boundaryAfter(this.end, batch)): void {
-    if (batch.type === 'streams') this.#index?.add(batch, this.bytes);
+    if (batch.type === 'streams' || batch.type === 'compacted') this.#index?.add(batch, this.bytes);
     this.end = end;
     this.bytes += batch.bytes.length;
     this.#open.push(batch);
@@ -153,9 +161,12 @@ export class ObjectBuilder {
   finish(): Buffer[] {
     this.#closeBlock();
     const index = this.#index?.from ? this.#index.encode(indexBoundsOf(this)) : Buffer.alloc(0);
+    const version = this.end.asOf > 0 ? versions.withAsOf : versions.first;
     const out = new ByteWriter().u8(version);
-    writeBoundary(out, this.before);
-    writeBoundary(out, this.end);
+    for (const boundary of [this.before, this.end]) {
+      writeBoundary(out, boundary);
+      if (version === versions.withAsOf) out.varint(boundary.asOf);
+    }
     writeList(out, this.#blocks, (_, { firstIndex, nextId, crc, content }) =>
       out.varint(firstIndex).varint(nextId).varint(content.length).u32(crc),
     );
@@ -173,12 +184,13 @@ export function headEndOf(start: Buffer): number {
   return start.readUInt32BE(8) <= maxHeadBytes ? prefixBytes + start.readUInt32BE(8) : 0;
 }
 
-function readBoundary(from: ByteReader): Boundary {
+function readBoundary(from: ByteReader, version: number): Boundary {
   const [index, epoch, crc] = [from.varint(), from.varint(), from.u32()];
   const [nextId, lamport, seconds, bytes] = [from.varint(), from.varint(), from.finite(), from.bytes()];
   const read = bytes.length > 0 ? decodeConfiguration(bytes) : null;
   if (read === 'malformed') from.fail();
-  return { index, epoch, crc, nextId, lamport, seconds, configuration: read === 'malformed' ? null : read };
+  const asOf = version === versions.withAsOf ? from.varint() : 0;
+  return { index, epoch, crc, nextId, lamport, seconds, configuration: read === 'malformed' ? null : read, asOf };
 }
 
 /** 'unsupported' means that a newer release wrote the object. */
@@ -187,8 +199,9 @@ export function decodeHead(start: Buffer): Head | 'malformed' | 'unsupported' {
   const bytes = start.subarray(prefixBytes, offset);
   if (offset === 0 || offset > start.length || crc32(bytes) !== start.readUInt32BE(4)) return 'malformed';
   const from = new ByteReader(bytes);
-  if (from.u8() !== version) return from.ok ? 'unsupported' : 'malformed';
-  const [before, end] = [readBoundary(from), readBoundary(from)];
+  const version = from.u8();
+  if (version !== versions.first && version !== versions.withAsOf) return from.ok ? 'unsupported' : 'malformed';
+  const [before, end] = [readBoundary(from, version), readBoundary(from, version)];
   const blocks = readList(from, () => {
     const block = { firstIndex: from.varint(), nextId: from.varint(), offset, bytes: from.varint(), crc: from.u32() };
     if (block.bytes === 0 || block.bytes > maxBlockBytes) from.fail();

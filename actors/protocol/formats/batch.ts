@@ -263,6 +263,13 @@ export function compactedAfter(batch: Batch, index: Index): Batch {
   return encodeCompactedBatch(header, { endLamport, asOf, firstTime, lastTime, keyFloors }, writer);
 }
 
+/** The same batch for a log whose ids have stopped earlier (R155). It must hold no plain messages. */
+export function withFirstId(batch: Batch, firstId: number): Batch {
+  const bytes = Buffer.from(batch.bytes);
+  bytes.writeDoubleBE(firstId, 36);
+  return finishBatch(bytes);
+}
+
 /** Spares the leader from decoding what it has just encoded. */
 function keepDecided(batch: Batch, writes: readonly EncodedWrite[]): void {
   const logged: LoggedWrite[] = [];

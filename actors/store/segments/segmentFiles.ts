@@ -18,15 +18,18 @@ export const segmentsAmong = (names: readonly string[]): number[] =>
     .map((name) => Number(name.slice(prefix.length)))
     .sort((a, b) => a - b);
 
+const quarantineNumbers = (names: readonly string[]): number[] =>
+  names
+    .filter((name) => name.startsWith(quarantine))
+    .map((name) => Number.parseInt(name.slice(quarantine.length), 10) || 0);
+
+/** The prefixes of the files that have been set aside, oldest first. */
+export const quarantinesAmong = (names: readonly string[]): string[] =>
+  [...new Set(quarantineNumbers(names))].sort((a, b) => a - b).map((number) => `${quarantine}${number}-`);
+
 /** A file name prefix that is not in use yet, such as `quarantined-3-`. */
-export function freeQuarantine(names: readonly string[]): string {
-  let highest = 0;
-  for (const name of names) {
-    if (name.startsWith(quarantine))
-      highest = Math.max(highest, Number.parseInt(name.slice(quarantine.length), 10) || 0);
-  }
-  return `${quarantine}${highest + 1}-`;
-}
+export const freeQuarantine = (names: readonly string[]): string =>
+  `${quarantine}${quarantineNumbers(names).reduce((a, b) => Math.max(a, b), 0) + 1}-`;
 
 export function readHeader(disk: Disk, segment: number, done: DiskCallback<SegmentHeader>): void {
   const name = segmentName(segment);

@@ -72,7 +72,7 @@ export function truncate(
 }
 
 /** The leader cannot read messages while it decides, so it takes those that are left to be of average size. */
-function truncationOf(row: StreamRow, wanted: StreamRow['cut'], time: number): TruncateOperation {
+export function truncationOf(row: StreamRow, wanted: StreamRow['cut'], time: number): TruncateOperation {
   const cut = wanted.count > row.cut.count ? wanted : row.cut;
   const bytes = Math.ceil((row.bytes * (row.count - cut.count)) / (row.count - row.cut.count || 1));
   return { kind: 'truncate', id: row.id, cut, bytes, time: cut === row.cut ? 0 : time };

@@ -1,0 +1,87 @@
+/** Reads what is left of a log from its files, without changing any of them. */
+import type { Disk } from '../../ports.ts';
+import { comparePositions, type Epoch, type Index } from '../../protocol/epoch.ts';
+import { type Batch, compactedAfter } from '../../protocol/formats/batch.ts';
+import type { Identity } from '../../protocol/formats/identityRecord.ts';
+import { formatOfCompaction } from '../../protocol/formats/logFormats.ts';
+import { decodeFrameBatch, findFrames } from '../../protocol/formats/record.ts';
+import type { Task } from '../../protocol/task.ts';
+import { quarantinesAmong, segmentName, segmentsAmong } from '../segments/segmentFiles.ts';
+import { listFiles, namesUnder, readFile } from './files.ts';
+import { Outline, type SegmentFile } from './outline.ts';
+
+const filesUnder = (prefix: string, names: readonly string[]): SegmentFile[] =>
+  segmentsAmong(namesUnder(prefix, names)).map((segment) => ({ name: prefix + segmentName(segment), segment }));
+
+function* outlineOf(disk: Disk, files: readonly SegmentFile[]): Task<Outline> {
+  const outline = new Outline();
+  for (const file of files) {
+    const bytes = yield* readFile(disk, file.name);
+    for (const frame of findFrames(bytes, { segment: file.segment, offset: 0 })) {
+      const batch = decodeFrameBatch(bytes, frame.offset, frame);
+      if (typeof batch !== 'string') outline.add(file, frame, batch);
+    }
+  }
+  return outline;
+}
+
+/** A log with a checkpoint is better than one without, and otherwise the newer one is. */
+function isBetter(a: Outline, b: Outline): boolean {
+  if (a.checkpoint > 0 !== b.checkpoint > 0) return a.checkpoint > 0;
+  return comparePositions(a.last, b.last) > 0;
+}
+
+/**
+ * Returns the best log that the files yield, or null if the log is not compacted. A node that is still marked as damaged may have set
+ * its checkpoint aside (R-D3), so then those files count too.
+ */
+export function* readCompactedLog(disk: Disk, { format = 1, damaged }: Identity): Task<Outline | null> {
+  if (format < formatOfCompaction) return null;
+  const names = yield* listFiles(disk);
+  let files = filesUnder('', names);
+  const outlines = [yield* outlineOf(disk, files)];
+  for (const prefix of damaged ? quarantinesAmong(names).reverse() : []) {
+    const aside = filesUnder(prefix, names);
+    const [first] = aside;
+    if (!first) continue;
+    // What the node has fetched since may repair the damage. But it may also be compacted where the checkpoint was.
+    outlines.push(yield* outlineOf(disk, [...files, ...aside]));
+    files = [...files.filter(({ segment }) => segment < first.segment), ...aside];
+    outlines.push(yield* outlineOf(disk, files));
+  }
+  if (!outlines.some(({ isCompacted }) => isCompacted)) return null;
+  const best = outlines.reduce((a, b) => (isBetter(b, a) ? b : a));
+  best.nextId = Math.max(...outlines.map(({ nextId }) => nextId));
+  best.lamport = Math.max(...outlines.map(({ lamport }) => lamport));
+  return best;
+}
+
+/** Whether no other voter could repair this node's log. The newest configuration that can still be read tells. */
+export function* isOnlyVoter(disk: Disk, { rescue, roster, incarnation }: Identity): Task<boolean> {
+  if (rescue) return true;
+  for (const file of filesUnder('', yield* listFiles(disk)).reverse()) {
+    const { configuration } = yield* outlineOf(disk, [file]);
+    if (configuration) return configuration.voters.every((voter) => voter.disk === incarnation);
+  }
+  return roster !== null && [...roster.values()].every((each) => each === incarnation);
+}
+
+/** Visits the surviving batches from an index on. The visitor also gets the epoch of the entry before each. */
+export function* walk(
+  disk: Disk,
+  { spans }: Outline,
+  from: Index,
+  visit: (batch: Batch, previousEpoch: Epoch) => Task | undefined,
+): Task {
+  for (const span of spans.filter(({ endIndex }) => endIndex >= from)) {
+    const first = Math.max(from, span.firstIndex);
+    const bytes = yield* readFile(disk, span.file.name, span.from, span.to);
+    for (const frame of findFrames(bytes, { segment: span.file.segment, offset: span.from })) {
+      const batch = decodeFrameBatch(bytes, frame.offset - span.from, frame);
+      if (!batch || typeof batch === 'string' || batch.endIndex < first || batch.endIndex > span.endIndex) continue;
+      const isPart = batch.type === 'compacted' && batch.baseIndex < first;
+      const step = isPart ? visit(compactedAfter(batch, first - 1), batch.epoch) : visit(batch, frame.previous.epoch);
+      if (step) yield* step;
+    }
+  }
+}
