@@ -296,7 +296,7 @@ export class SimulatedCluster {
       disk: diskSeenBy(process, disk.restart()),
       random,
       segmentBytes: this.#options.segmentBytes ?? 1024 * 1024,
-      streamSizes: { ...streamSizes, ...this.#options.streamSizes },
+      streamSizes: { ...realStreamSizes, ...this.#options.streamSizes },
     };
     let isDone = false;
     run(openSurvivor(input), (survivor) => {

@@ -9,6 +9,7 @@
 import type { Epoch, Index } from '../../protocol/epoch.ts';
 import {
   type Batch,
+  type BatchHeader,
   encodeBatch,
   encodeCompactedBatch,
   expectedFirstId,
@@ -21,7 +22,13 @@ import type { LogItem } from '../segments/group.ts';
 
 const maxFillerEntries = 2 ** 30;
 const noFloor = { index: 0, lamport: 0 };
-const nothing = { firstTime: 0, lastTime: 0, keyFloors: { all: noFloor, shortLived: noFloor } };
+
+/** The keys of the missing entries are lost. Its floor makes a late retry of a short-lived key fail, instead of writing twice (R153). */
+function fillerOf(header: Omit<BatchHeader, 'type'>, asOf: Index): Batch {
+  const end = { index: header.baseIndex + header.count - 1, lamport: header.baseLamport + header.count - 1 };
+  const keyFloors = { all: noFloor, shortLived: end };
+  return encodeCompactedBatch(header, { endLamport: end.lamport, asOf, firstTime: 0, lastTime: 0, keyFloors });
+}
 
 export interface MendingPlan {
   readonly firstIndex: Index;
@@ -85,8 +92,7 @@ export class Mending {
         count,
         firstId: this.nextId,
       };
-      const facts = { ...nothing, endLamport: baseLamport + count - 1, asOf: this.#plan.asOf };
-      items.push(this.#itemOf(encodeCompactedBatch(header, facts)));
+      items.push(this.#itemOf(fillerOf(header, this.#plan.asOf)));
     }
     return [...items, this.#itemOf(batch)];
   }
