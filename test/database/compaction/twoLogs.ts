@@ -2,6 +2,7 @@
 import { Compaction } from '../../../actors/database/compaction/compaction.ts';
 import type { Judge } from '../../../actors/database/compaction/judge.ts';
 import { sweepNamedParts } from '../../../actors/database/compaction/namedParts.ts';
+import { encodedWriteOf } from '../../../actors/database/decide/jobs/followUpWrites.ts';
 import { decide } from '../../../actors/database/decide/streams/decide.ts';
 import type { DecisionContext } from '../../../actors/database/decide/streams/lifetime.ts';
 import { needsCopy, StreamCopy } from '../../../actors/database/decide/streams/streamCopy.ts';
@@ -22,7 +23,6 @@ import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import { type Batch, type BatchType, decodeBatch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
 import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import type { EncodedWrite } from '../../../actors/protocol/formats/write.ts';
-import { encodedWriteOf } from '../../../actors/replication/leader/streams/followUps.ts';
 import { type Located, search } from '../../../actors/store/streams/search.ts';
 
 export function valid<T>(decoded: T | 'malformed'): T {

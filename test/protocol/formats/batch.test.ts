@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { encodedWriteOf } from '../../../actors/database/decide/jobs/followUpWrites.ts';
 import { streamWritesOf } from '../../../actors/database/table/committed.ts';
 import { bodyHashBytes } from '../../../actors/protocol/dedup/keys.ts';
 import {
@@ -19,7 +20,6 @@ import {
   readWrite,
   type Write,
 } from '../../../actors/protocol/formats/write.ts';
-import { encodedWriteOf } from '../../../actors/replication/leader/streams/followUps.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 

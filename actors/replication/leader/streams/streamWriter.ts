@@ -14,6 +14,7 @@ import { charged } from '../../../database/decide/groups/leases.ts';
 import { decideWithJobs } from '../../../database/decide/jobs/decide.ts';
 import { areTied, inDueOrder, recordDelayedBy } from '../../../database/decide/jobs/dueOrder.ts';
 import { consequencesOf, type FollowUp, logWithFollowUps } from '../../../database/decide/jobs/followUps.ts';
+import { encodedWriteOf, FollowUps } from '../../../database/decide/jobs/followUpWrites.ts';
 import { markAppends } from '../../../database/decide/jobs/marking.ts';
 import { decideShortcut } from '../../../database/decide/jobs/shortcuts.ts';
 import { needsSweep } from '../../../database/decide/jobs/sweep.ts';
@@ -43,7 +44,6 @@ import type { Core } from '../../core.ts';
 import type { InternalEntry } from '../internalEntry.ts';
 import { BackgroundTasks } from './backgroundTasks.ts';
 import { Expirer } from './expirer.ts';
-import { encodedWriteOf, FollowUps } from './followUps.ts';
 import { Garbage } from './garbage.ts';
 import { RemovalRoom } from './removalRoom.ts';
 

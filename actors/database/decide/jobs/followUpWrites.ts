@@ -1,13 +1,5 @@
 /** Collects the operations that the leader adds to a batch for jobs, dead letters and expired streams (R89, R90, R47), and makes writes of them. */
 
-import type { Journal } from '../../../database/decide/streams/journal.ts';
-import { type DecisionContext, momentAt } from '../../../database/decide/streams/lifetime.ts';
-import { fold } from '../../../database/schema/folding.ts';
-import type { StreamLimits } from '../../../database/schema/limits.ts';
-import { followUpTag } from '../../../database/schema/loggedWrites.ts';
-import { type Operation, operationCodec } from '../../../database/schema/operations.ts';
-import { bytesOf, type Step } from '../../../database/schema/steps.ts';
-import type { StreamTable } from '../../../database/table/table.ts';
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { formatOfBulkOperations } from '../../../protocol/formats/logFormats.ts';
 import {
@@ -18,6 +10,14 @@ import {
   type WriteKey,
 } from '../../../protocol/formats/write.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
+import { fold } from '../../schema/folding.ts';
+import type { StreamLimits } from '../../schema/limits.ts';
+import { followUpTag } from '../../schema/loggedWrites.ts';
+import { type Operation, operationCodec } from '../../schema/operations.ts';
+import { bytesOf, type Step } from '../../schema/steps.ts';
+import type { StreamTable } from '../../table/table.ts';
+import type { Journal } from '../streams/journal.ts';
+import { type DecisionContext, momentAt } from '../streams/lifetime.ts';
 
 const followUp = { tag: followUpTag, seen: 0, physicalSeconds: 0 };
 /** No step has more than a few messages, so this many fit into one write. */
