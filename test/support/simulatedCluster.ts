@@ -53,6 +53,8 @@ export interface ClusterOptions extends WireShape {
   readonly archive?: { readonly sizes?: Partial<ArchiveSizes>; readonly objects?: Map<string, Buffer> };
   readonly memory?: boolean;
   readonly autoVote?: boolean;
+  /** These nodes run with COMPACTION=0. */
+  readonly withoutCompaction?: readonly NodeId[];
   /** Until the cluster has formed, its nodes appear to each other as a release whose newest log format is this one (R40). */
   readonly foundersFormat?: number;
   /** These nodes neither send nor get vitals, like those of 0.11.0 (R100). */
@@ -399,6 +401,7 @@ export class SimulatedCluster {
       archiveSizes: { ...smallArchiveSizes, ...archive?.sizes },
       memory,
       autoVote: this.#options.autoVote ?? false,
+      compacts: !this.#options.withoutCompaction?.includes(id),
       past: this.#options.past?.(id) ?? null,
       // A node that joined later is not listed in its own PEERS.
       about: { release: 'simulated', address: this.voters.includes(nodeId) ? addressOf(nodeId) : peerPort },

@@ -1,9 +1,11 @@
 /** When a write may be sent again (R10a). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { streamRequestOf } from '../../../actors/nodeFacade.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { type Asked, anIngressWorld, e1, e2, IngressWorld } from '../../support/ingressWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
+import { create } from '../../support/streamWorld.ts';
 
 const Resolving = suite('ingress: when a send is resolved (R10a)');
 
@@ -198,6 +200,20 @@ Resolving('after the log is replaced, keyed writes are resent, and stay unknown 
   desk.lead(null, 0);
   desk.advance(2000);
   assert.is(late.outcome, 'NO_LEADER unknown');
+});
+
+Resolving('after a compacted batch, a later barrier no longer proves that a stream write has failed (R137)', () => {
+  const desk = anIngressWorld();
+  const stream = desk.ask(streamRequestOf({ steps: [create('a')] }, { timeoutMs: 1000 }));
+  desk.ask();
+  desk.receive({ type: 'streamWrites.missed' });
+  const barrier = aBatch(nothingBefore, e(9, 3), 'barrier');
+  desk.lead(3, barrier.epoch);
+  desk.receive({ type: 'commit.advanced', commit: 1, lamport: 1, lastId: 0, batches: [barrier] });
+  desk.advance(0);
+  assert.equal(desk.sends, [1, 2, 3], 'only the plain message is sent again');
+  desk.advance(2000);
+  assert.match(stream.outcome, /unknown$/);
 });
 
 Resolving('withdraws a waiting claim when its time is up, and then never resends it (R80)', () => {

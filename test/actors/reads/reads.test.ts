@@ -257,3 +257,17 @@ Linear('a linearizable read with a token must satisfy both conditions', () => {
 });
 
 Linear.run();
+
+const Watching = suite('live readers of streams');
+
+Watching('are all woken when the table has been rebuilt (R135)', () => {
+  const desk = aDesk();
+  const woken: unknown[] = [];
+  for (const id of [7, 'prefix/']) desk.receive({ type: 'stream.watched', id, listener: () => woken.push(id) });
+  desk.commit('barrier');
+  assert.equal(woken, []);
+  desk.receive({ type: 'commit.advanced', commit: 2, lamport: 2, lastId: 0, batches: [], hasNewTable: true });
+  assert.equal(woken, [7, 'prefix/']);
+});
+
+Watching.run();

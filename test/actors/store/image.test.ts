@@ -3,8 +3,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { streamSizes } from '../../../actors/database/schema/limits.ts';
 import { CommittedStreams } from '../../../actors/database/table/committed.ts';
+import { KeyPolicy } from '../../../actors/protocol/dedup/keyPolicy.ts';
 import { start as nothing } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { type Batch, encodeCompactedBatch } from '../../../actors/protocol/formats/batch.ts';
 import { imageHeaderBytes, isImageName, type Owner } from '../../../actors/store/image/imageFile.ts';
 import { ImageKeeper, isImageDue } from '../../../actors/store/image/imageKeeper.ts';
 import { recoverNode, type StartOutcome } from '../../../actors/store/startup.ts';
@@ -24,7 +25,7 @@ class Node {
   readonly streams = new StreamWorld();
   readonly batches: Batch[] = [];
   lines: string[] = [];
-  started = this.#start();
+  started = this.start();
   keeper = this.#keeper();
 
   constructor() {
@@ -34,7 +35,7 @@ class Node {
     call(this.world.clock, (done) => queue.identityFile.save(queue.identity, done));
   }
 
-  #start(): StartOutcome & { readonly kind: 'recovered' } {
+  start(): StartOutcome & { readonly kind: 'recovered' } {
     const { clock, platter, random } = this.world;
     this.lines = [];
     const log = { write: (_: string, event: string, words: string) => void this.lines.push(`${event}: ${words}`) };
@@ -67,16 +68,42 @@ class Node {
       this.started.recovered.streams.commit(batch);
     }
   }
-  report({ start = 1, isComplete = true, ms = 5000, ...owner }: Partial<Owner & Report> = {}): void {
+  /** Appends an empty compacted batch, as a follower does that has missed a deletion. */
+  receiveCompacted(isMarked: boolean): Batch {
+    const { end: previous, endLamport } = this.batches.at(-1)!;
+    const header = {
+      epoch: previous.epoch,
+      baseIndex: previous.index + 1,
+      baseLamport: endLamport + 1,
+      firstId: 1,
+      count: 5,
+    };
+    const facts = {
+      endLamport: endLamport + 5,
+      asOf: 1000,
+      firstTime: 0,
+      lastTime: 0,
+      keyFloors: new KeyPolicy().floors,
+    };
+    const batch = encodeCompactedBatch(header, facts);
+    writeGroup(
+      this.world.clock,
+      this.started.queue.segments,
+      [{ previous, batch }],
+      isMarked ? batch.endIndex : previous.index,
+    );
+    return batch;
+  }
+  report({ start = 1, horizon = 0, isComplete = true, ms = 5000, ...owner }: Partial<Owner & Report> = {}): void {
     const { incarnation, boot } = this.started.queue.identity;
-    const report = { streams: this.started.recovered.streams, isComplete, start, horizon: 0 };
+    const report = { streams: this.started.recovered.streams, isComplete, start, horizon };
     this.keeper.report(report, { clusterId: 'ours', incarnation, boot, ...owner });
     this.world.clock.advance(ms);
   }
 
   /** Starts again, and checks that the table is that of the committed log. Returns the number of batches that were replayed. */
   restart(): number {
-    this.started = this.#start();
+    this.started = this.start();
     this.keeper = this.#keeper();
     const { streams, log } = this.started.recovered;
     const expected = new CommittedStreams();
@@ -85,7 +112,7 @@ class Node {
     return Math.round(streams.bytesSinceImage / this.batches[0]!.bytes.length);
   }
 }
-type Report = { start: number; isComplete: boolean; ms: number };
+type Report = { start: number; horizon: number; isComplete: boolean; ms: number };
 
 function aNodeWithImage(): Node {
   const node = new Node();
@@ -178,6 +205,25 @@ Image("is deleted when the log's start passes it, even while it is being written
   node.report({ start: 41, ms: 5 });
   node.report({ start: 47 });
   assert.equal(node.images, []);
+});
+
+Image('is deleted when the horizon passes it, or when the table is discarded (R134)', () => {
+  const passed = aNodeWithImage();
+  passed.report({ horizon: 41, isComplete: false });
+  const discarded = aNodeWithImage();
+  const streams = discarded.started.recovered.streams.after(discarded.receiveCompacted(true));
+  discarded.keeper.report({ streams, isComplete: false, start: 1, horizon: 0 }, null);
+  discarded.world.clock.advance(1000);
+  assert.equal([passed.images, discarded.images], [[], []]);
+});
+
+Image('is dropped with its table by a start that finds a later compacted batch, committed or not (R134, R135)', () => {
+  for (const isMarked of [true, false]) {
+    const node = aNodeWithImage();
+    const { endIndex, asOf } = node.receiveCompacted(isMarked);
+    const { table, knownFrom, completeAt } = node.start().recovered.streams;
+    assert.equal([table.size, knownFrom, completeAt, node.images], [0, endIndex + 1, asOf, []]);
+  }
 });
 
 Image('is not written of an incomplete table, and leaves the disk to the log', () => {

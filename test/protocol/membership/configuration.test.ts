@@ -98,6 +98,24 @@ Bytes('is malformed if it is truncated or has an invalid set of voters', () => {
   for (const each of wrong) assert.is(decodeConfiguration(encodeConfiguration(each)), 'malformed');
 });
 
+Bytes('holds the state of compaction from format 10 on, also before an archive', () => {
+  const start = { index: 1, firstId: 1, lamport: 0 };
+  const timelines = [{ name: '0123456789abcdef-01234567', start }];
+  const states: readonly Partial<Configuration>[] = [
+    { horizon: 40 },
+    { shortKeyFloor: { index: 30, lamport: 2 ** 40 } },
+    { horizonHold: { cause: 'follower', node: 65535 } },
+    { checkpointSizes: { checkpointBytes: 0, earlierBytes: 2 ** 33 } },
+  ];
+  for (const archive of [null, { timelines, start, seconds: 0, gaps: [] }])
+    for (const state of states) {
+      const fields = { ...exchange, tableFrom: 50, archive, ...state };
+      const configuration = new Configuration({ ...fields, format: 10 });
+      assert.equal(decodeConfiguration(encodeConfiguration(configuration)), configuration);
+      assert.is(decodeConfiguration(encodeConfiguration(new Configuration({ ...fields, format: 9 }))), 'malformed');
+    }
+});
+
 Bytes('ends with the format 3 fields, but only if one of them is set', () => {
   const { length } = encodeConfiguration(exchange);
   const extents: readonly Partial<Configuration>[] = [
