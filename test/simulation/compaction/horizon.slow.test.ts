@@ -142,6 +142,7 @@ Horizon('never passes the parts of a copy that a trim is still making', async ()
   await log.written(3, create('kept', { keep: true }));
   for (let i = 0; i < 20; i++) await log.written(3, append('kept', {}, `"${'x'.repeat(2000)}"`));
   const messages = await log.texts(3, 'kept');
+  log.fill(1);
   log.trimAll(3);
   await log.rest();
   assert.ok(log.configurations.some(({ horizonHold }) => horizonHold?.cause === 'trim'));
