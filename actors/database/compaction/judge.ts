@@ -10,7 +10,7 @@
  *
  * All else only changes the table, so a later checkpoint has its effect.
  */
-import { keyedWrites } from '../../protocol/dedup/keyCheckpoint.ts';
+import { keyRecordsOf } from '../../protocol/dedup/keyCheckpoint.ts';
 import type { KeyPolicy, KeyRecord } from '../../protocol/dedup/keyPolicy.ts';
 import type { Index, Lamport } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
@@ -44,12 +44,12 @@ export interface Holdings {
 
 /** All that may be live. */
 export function holdingsOf(batch: Batch): Holdings {
+  const keyRecords = keyRecordsOf(batch);
   if (batch.compacted) {
-    const { steps, keyRecords, firstTime, lastTime } = batch.compacted;
+    const { steps, firstTime, lastTime } = batch.compacted;
     return { steps, keyRecords, firstTime, lastTime };
   }
-  const { bytes, baseIndex, baseLamport, endIndex, endLamport, version } = batch;
-  const keyRecords = batch.hasKeys ? [{ baseIndex, endIndex, endLamport, version, writes: keyedWrites(batch) }] : [];
+  const { bytes, baseIndex, baseLamport } = batch;
   const steps: LiveStep[] = [];
   let firstTime = 0;
   let lastTime = 0;

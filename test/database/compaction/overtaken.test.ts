@@ -1,11 +1,18 @@
 /** Reads that begin before a deletion, a truncation or a new copy, and reach the disk after compaction (R144). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { run, type Task } from '../../../actors/protocol/task.ts';
+import type { Core } from '../../../actors/replication/core.ts';
+import type { OwnWrite, StreamWriter } from '../../../actors/replication/leader/streams/streamWriter.ts';
+import type { AppendTask } from '../../../actors/replication/leader/trimming/appendTask.ts';
+import { Copier } from '../../../actors/replication/leader/trimming/copier.ts';
+import type { WriterEvent } from '../../../actors/runtime/events.ts';
 import { GrantedLease } from '../../../http/groups/leases.ts';
+import { readContents, type Snapshot } from '../../../http/queues/snapshots.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { SkippingReader, StreamReader } from '../../../http/streams/reader.ts';
 import { messagesBefore } from '../../../http/streams/scrollback.ts';
-import { append, create, putGroup, remove, toGroup } from '../../support/streamWorld.ts';
+import { append, change, create, putGroup, remove, toGroup } from '../../support/streamWorld.ts';
 import { linesOf, readAll } from './reads.ts';
 import { TwoLogs } from './twoLogs.ts';
 
@@ -108,6 +115,73 @@ Overtaken('of a lease finds its stream deleted, or its messages lost', () => {
     outcomeAfter((logs) => logs.truncate('s/a', 4, 2)),
     { kind: 'lost', upTo: { offset: 4, count: 2 } },
   );
+});
+
+Overtaken('of a job is outdated, instead of lacking its value', async () => {
+  const { logs, streams, view, row, overtake } = aStream();
+  const snapshot = { view, record: { ...row, job: { state: 'waiting' } } } as Snapshot;
+  overtake(() => logs.write(remove('s/a')));
+  assert.is(await readContents(streams, snapshot), 'outdated');
+});
+
+/** Runs the leader's copier for a start at this time. Returns whether it has ended. */
+function runCopier(logs: TwoLogs, start: number): boolean {
+  const { table, compacted, view } = logs;
+  const _relay = (_from: unknown, _to: unknown, event: WriterEvent): void => {
+    if (event.type === 'stream.read') event.reply(compacted.read(event.range));
+  };
+  const core = {
+    scope: { system: { get: () => 'writer', _relay } },
+    applier: { table, streamSizes: table.sizes },
+    log: { commit: view.commitIndex, commitLamport: view.commit },
+    configuration: { startLamport: view.start },
+  };
+  const entryOf = (writes: readonly OwnWrite[]): void => {
+    for (const { head, messages = [] } of writes) logs.log([{ head: head(logs.moment), messages }]);
+    logs.commit();
+  };
+  const task = { pause: () => [], append: (entry: () => void) => entry() ?? [] };
+  const copier = new Copier(
+    core as unknown as Core,
+    { table, entryOf } as unknown as StreamWriter,
+    task as unknown as AppendTask,
+  );
+  let hasEnded = false;
+  function* copy(): Task {
+    yield* copier.survey(start, Infinity);
+    yield* copier.copy(start, false);
+    hasEnded = true;
+  }
+  run(copy());
+  return hasEnded;
+}
+
+Overtaken('of the copier leaves out a stream that is gone', () => {
+  const { logs, overtake } = aStream();
+  overtake(() => logs.write(remove('s/a')));
+  assert.ok(runCopier(logs, 7));
+});
+
+Overtaken('of the copier still copies the messages after a truncation', async () => {
+  for (const hasHole of [false, true]) {
+    const { logs, compacted, streams, overtake, leaveHole } = aStream();
+    if (hasHole) compacted.overtake = leaveHole;
+    else overtake(() => logs.truncate('s/a', 4, 2));
+    assert.ok(runCopier(logs, 7));
+    logs.start = { index: 7, lamport: 7 };
+    assert.is(textsOf(await readAll(new StreamReader(streams, logs.view, logs.row('s/a'), 4))), 'C');
+  }
+});
+
+Overtaken('of the copier does not name parts again that their stream has given up', () => {
+  const { logs, compacted } = aStream();
+  logs.copyFor(logs.at);
+  compacted.overtake = () => {
+    logs.write(change('s/a', false));
+    logs.write(change('s/a', true));
+  };
+  assert.ok(runCopier(logs, logs.at));
+  assert.is(logs.row('s/a').copy, null);
 });
 
 Overtaken.run();
