@@ -79,7 +79,7 @@ const logReaders = inDatabase(
   'reading/segmentIndex',
   'reading/entries',
 );
-const followUps = `${leaderStreams}followUps.ts`;
+const followUps = 'actors/database/decide/jobs/followUpWrites.ts';
 /**
  * How the table stores streams, and how the log holds their operations, are secrets of a few modules (R96, R97). All others read
  * streams through `StreamMap`, leases through `Group`, and logged operations through `LoggedWrite.steps`, and so cannot miss a packed job.
