@@ -135,7 +135,8 @@ export class Locations {
   }
   /** Whether a batch in or after this segment replaces batches in an earlier segment. */
   isCrossed(segment: number): boolean {
-    return this.#jumps.some(({ from, to }) => from.segment < segment && to.segment >= segment);
+    const earlier = this.#jumps[this.#jumpsBefore({ segment, offset: 0 }) - 1];
+    return earlier !== undefined && earlier.to.segment >= segment;
   }
 
   /** The first wanted segment, provided that it is full and fully committed, so that no truncation can ever reach it. */
@@ -210,6 +211,10 @@ export class Locations {
 
   /** The first jump at or after `place`. */
   jumpFrom(place: Place): Jump | null {
+    return this.#jumps[this.#jumpsBefore(place)] ?? null;
+  }
+  /** The number of jumps that start before `place`. Jumps never overlap. */
+  #jumpsBefore(place: Place): number {
     let low = 0;
     let high = this.#jumps.length;
     while (low < high) {
@@ -217,7 +222,7 @@ export class Locations {
       if (isBefore((this.#jumps[middle] as Jump).from, place)) low = middle + 1;
       else high = middle;
     }
-    return this.#jumps[low] ?? null;
+    return low;
   }
 
   #cut(previous: Position, to: Place): void {

@@ -25,6 +25,8 @@ export class OpenSegments {
   /** The segment numbers, in ascending order, without those that are known to be covered. */
   numbers: readonly number[] = [];
   readonly #covered: number[] = [];
+  /** The file that followed each one in the listing. */
+  #successors: ReadonlyMap<number, number | undefined> = new Map();
 
   constructor(disk: Disk, sizes: SegmentSizes, failed: (error: DiskError) => void) {
     this.#disk = disk;
@@ -37,6 +39,7 @@ export class OpenSegments {
       this.or((names) => {
         this.names = names;
         this.numbers = segmentsAmong(names);
+        this.#successors = new Map(this.numbers.map((segment, i) => [segment, this.numbers[i + 1]]));
         then();
       }),
     );
@@ -53,7 +56,7 @@ export class OpenSegments {
   /** Notes that an intact compacted file covers all files between itself and `next`. From now on, nothing reads those. */
   cover(segment: number, next: number): void {
     const isCovered = (each: number): boolean => each > segment && each < next;
-    if (!this.numbers.some(isCovered)) return;
+    if (!isCovered(this.#successors.get(segment) ?? next)) return;
     for (const each of this.numbers) if (isCovered(each)) this.#covered.push(each);
     this.numbers = this.numbers.filter((each) => !isCovered(each));
   }

@@ -6,7 +6,8 @@
  * - The end locations of recent reads are cached, so a reader that continues where it stopped needs no new search.
  * - Only a few blocks are read at a time and only a few files are open, however many readers there are. The others wait in FIFO
  *   order. Without this limit, the log's own writes would queue behind all the reads.
- * - A read that the exchange of a file overtakes starts again, so it uses one version of each file (R140).
+ * - A read that the exchange of a file overtakes starts again, so it uses one version of each file (R140). So does one that a
+ *   truncation overtakes, which would otherwise run into dead batches.
  */
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../../ports.ts';
 import type { Index } from '../../protocol/epoch.ts';
@@ -48,8 +49,9 @@ export interface ReadRequest {
 
 /** A read in progress. */
 interface Walk extends ReadRequest {
-  /** The number of exchanges at its start. */
+  /** The numbers of exchanges and truncations at its start. */
   readonly since: number;
+  readonly truncations: number;
   readonly batches: Batch[];
   bytes: number;
   /** The end of the newest batch found, or `after`. */
@@ -65,6 +67,7 @@ export class SegmentReader {
   /** Least recently used first. */
   readonly #files = new Map<number, DiskFile>();
   readonly #places = new Map<Index, Place>();
+  #truncations = 0;
   #reads = 0;
   readonly #waiting: (() => void)[] = [];
 
@@ -86,13 +89,17 @@ export class SegmentReader {
       return;
     }
     this.#places.delete(after);
-    const since = this.#exchanges.count;
-    this.#go({ ...request, since, batches: [], bytes: 0, upTo: after, place, jump: locations.jumpFrom(place) });
+    const counts = { since: this.#exchanges.count, truncations: this.#truncations };
+    this.#go({ ...request, ...counts, batches: [], bytes: 0, upTo: after, place, jump: locations.jumpFrom(place) });
   }
 
   /** Clears the cached locations, which may point to dead batches after a truncation, or into a replaced file. */
   forget(): void {
     this.#places.clear();
+  }
+  noteTruncation(): void {
+    this.#truncations++;
+    this.forget();
   }
   /** Closes files before they are deleted or replaced. An open file would keep its disk space. */
   close(isLeaving: (segment: number) => boolean): void {
@@ -121,6 +128,7 @@ export class SegmentReader {
     this.readBytes(place, bytes, (read) => {
       if (this.#exchanges.hasSpoiled(walk.since, !read.ok))
         return this.#exchanges.repeat(walk.since, () => this.read(walk));
+      if (walk.truncations !== this.#truncations) return this.read(walk);
       if (!read.ok) return this.#failed(walk, read.error);
       const outcome = this.#take(walk, read.value, place);
       if (typeof outcome === 'string') return this.#damaged(walk, outcome);

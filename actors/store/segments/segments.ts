@@ -488,7 +488,7 @@ export class SegmentedLog {
       for (let i = from; i < to; i++) {
         const { previous, batch, begins } = items[i] as FrameItem;
         if (!batch) continue;
-        if (previous.index !== this.#end.position.index) this.#reader.forget();
+        if (previous.index !== this.#end.position.index) this.#reader.noteTruncation();
         if (begins) this.#beginAnew(previous);
         this.#locations.append(previous, batch, group.places[i - from] as Place);
         this.streams.written(batch, group.places[i - from] as Place);

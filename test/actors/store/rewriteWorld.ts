@@ -122,12 +122,14 @@ export class RewriteWorld {
   writeUntil(segment: number): void {
     while (this.log.segments < segment) this.write();
   }
-  /** Writes entries that the next leader replaces. */
-  writeDoomed(count: number): void {
+  /** Writes entries that the next leader replaces. With `beginsAnew`, they have replaced the whole log first (R34). */
+  writeDoomed(count: number, beginsAnew = false): void {
+    if (beginsAnew) this.decide();
     let previous = this.end;
     for (let i = 0; i < count; i++) {
       const batch = encodeBatch({ ...this.#headerAt(previous.index + 1), type: 'barrier', count: 1 }, []);
-      this.#expectWritten((done) => this.log.write([{ previous, batch }], this.end.index, done));
+      const item = { previous, batch, ...(beginsAnew && i === 0 && { begins: true as const }) };
+      this.#expectWritten((done) => this.log.write([item], this.end.index, done));
       previous = batch.end;
     }
     this.#round++;
@@ -216,9 +218,9 @@ export class RewriteWorld {
   }
   /** Reads a few batches after this index, and checks that they continue the log there. */
   checkBatches(after: Index, done: () => void): void {
-    const { last } = this.log;
+    const { recordedCommit } = this.log;
     this.log.read(after, 6000, (outcome) => {
-      if (outcome.kind === 'batches') this.#checkContinuity(after, outcome.batches, after < last.index);
+      if (outcome.kind === 'batches') this.#checkContinuity(after, outcome.batches, after < recordedCommit);
       else assert.ok(outcome.kind === 'gone' && after < this.log.beginning.index, JSON.stringify(outcome));
       this.clock.setTimeout(done, 0.1);
     });
