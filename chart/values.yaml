@@ -70,7 +70,7 @@ serviceAccount:
   # For workload identity: `eks.amazonaws.com/role-arn` on EKS, or `iam.gke.io/gcp-service-account` on GKE.
   annotations: {}
 
-# More variables for the nodes (docs/configuration.md), as `NAME: value` or `NAME: {valueFrom: ...}`.
+# More variables for the nodes (docs/configuration.md), such as COMPACTION, as `NAME: value` or `NAME: {valueFrom: ...}`.
 env:
   # With `writes`, anyone who can reach the Service can read the log. Then also set ALLOWED_HOSTS (docs/security.md).
   API_TOKEN_FOR: all

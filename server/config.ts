@@ -78,6 +78,7 @@ export interface Config {
   readonly chaos: boolean;
   readonly inspect: Inspection;
   readonly memory: boolean;
+  readonly compaction: boolean;
   readonly archive: ArchiveConfig | null;
   readonly timing: TimingConfig;
   readonly segmentBytes: number;
@@ -163,6 +164,7 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
     chaos: reader.flag('CHAOS'),
     inspect: reader.word('INSPECT', inspections, 'off'),
     memory: reader.flag('MEMORY'),
+    compaction: reader.flag('COMPACTION', true),
     archive: reader.archive(),
     timing: Object.freeze(timing),
     segmentBytes: reader.integer('SEGMENT_MB', 32) * mib,

@@ -113,6 +113,7 @@ async function main(): Promise<void> {
     voters: config.voters,
     node_version: process.versions.node,
     memory: config.memory,
+    compaction: config.compaction,
     archive: config.archive?.location.url ?? null,
     chaos: config.chaos,
     inspect: config.inspect,

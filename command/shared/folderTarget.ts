@@ -60,7 +60,9 @@ async function reach(wanted: Wanted): Promise<Reached> {
     checkMayOpen(wanted);
     try {
       const member = {};
-      const node = await SharedNode.join({ dir: folderAt(dir), port: undefined, sharing: 'command' }, member);
+      const compaction = readAccess(dir)?.compaction ?? true;
+      const place = { dir: folderAt(dir), port: undefined, sharing: 'command', compaction } as const;
+      const node = await SharedNode.join(place, member);
       return { access: node.access, leave: () => node.leave(member) };
     } catch (error) {
       if (!(error instanceof LogError)) throw error;

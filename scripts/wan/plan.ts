@@ -52,7 +52,7 @@ export const wanHelp = `Starts three nodes (8001, 8002, 8003) on this machine, w
   npm run wan -- --seed WORD           makes jitter and losses repeatable (${byDefault.seed})
   npm run wan -- --help
 
-It also takes these options of npm start: --port, --peer-port, --data (${defaults.dataDir}), --archive, --fresh, --memory, --chaos, --inspect and --only.`;
+It also takes these options of npm start: --port, --peer-port, --data (${defaults.dataDir}), --archive, --fresh, --memory, --no-compaction, --chaos, --inspect and --only.`;
 
 const ownNames = ['rtt', 'jitter', 'loss', 'seed'];
 

@@ -24,6 +24,8 @@ export interface ClusterOptions {
   readonly archiveDir: string | null;
   readonly fresh: boolean;
   readonly memory: boolean;
+  /** If true, the nodes inherit COMPACTION. */
+  readonly compaction: boolean;
   readonly chaos: boolean;
   readonly inspect: boolean;
   /** The preferred leader. If null, the node with the highest id is preferred. */
@@ -40,6 +42,7 @@ export const defaultOptions: ClusterOptions = {
   archiveDir: null,
   fresh: false,
   memory: false,
+  compaction: true,
   chaos: false,
   inspect: false,
   leader: null,
@@ -88,6 +91,7 @@ export function helpOf(launcher: Launcher): string {
     ['--archive FOLDER', 'archives the log in this folder'],
     ['--fresh', "deletes this cluster's data before starting, but not its archive"],
     ['--memory', 'keeps the log in memory only'],
+    ['--no-compaction', 'leaves deleted data on the disk'],
     ['--chaos', 'lets you kill, pause and disconnect nodes from the dashboard, or with POST /kill and /chaos/…'],
     ['--inspect', 'streams every actor event, with its contents, to inspectors at /inspect'],
     ['--leader 8001', 'the preferred leader (default: the node with the highest id)'],
@@ -105,7 +109,7 @@ export const help = `${helpOf(npmStart)}
 Timers, LOG_LEVEL and LOG_DIR come from the environment: see docs/configuration.md.`;
 
 export const clusterArguments = {
-  flags: ['fresh', 'memory', 'chaos', 'inspect'],
+  flags: ['fresh', 'memory', 'no-compaction', 'chaos', 'inspect'],
   values: ['nodes', 'port', 'peer-port', 'data', 'archive', 'leader', 'only'],
 } as const;
 
@@ -144,6 +148,7 @@ export function readCluster(
     archiveDir,
     fresh: given.has('fresh'),
     memory: given.has('memory'),
+    compaction: !given.has('no-compaction'),
     chaos: given.has('chaos'),
     inspect: given.has('inspect'),
     leader: readLeader?.(firstPort) ?? member('leader'),
@@ -238,6 +243,7 @@ export function environmentOf(plan: Plan, node: PlannedNode, options: ClusterOpt
     CLUSTER_SECRET_FILE: plan.secretFile,
     ...(options.archiveDir !== null && { ARCHIVE_URL: folderLocation(options.archiveDir).url }),
     MEMORY: options.memory ? '1' : '0',
+    ...(!options.compaction && { COMPACTION: '0' }),
     CHAOS: options.chaos ? '1' : '0',
     INSPECT: options.inspect ? 'all' : env.INSPECT?.trim() || 'actors',
   };
@@ -257,6 +263,7 @@ export function startCommand(options: ClusterOptions, launcher = npmStart): stri
   if (options.dataDir !== defaults.dataDir) words.push('--data', quoted(options.dataDir));
   if (options.archiveDir !== null) words.push('--archive', quoted(options.archiveDir));
   if (options.memory) words.push('--memory');
+  if (!options.compaction) words.push('--no-compaction');
   if (options.chaos) words.push('--chaos');
   if (options.inspect) words.push('--inspect');
   if (options.leader !== null) words.push('--leader', launcher.leaderWord(options.leader));

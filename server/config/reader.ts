@@ -123,9 +123,10 @@ export class Reader {
     return value ?? byDefault ?? ranges[name].min;
   }
 
-  flag(name: string): boolean {
+  flag(name: string, byDefault = false): boolean {
     const text = this.text(name)?.toLowerCase();
-    if (text === undefined || ['0', 'false', 'no', 'off'].includes(text)) return false;
+    if (text === undefined) return byDefault;
+    if (['0', 'false', 'no', 'off'].includes(text)) return false;
     if (!['1', 'true', 'yes', 'on'].includes(text)) this.fault(name, flag);
     return true;
   }

@@ -191,6 +191,12 @@ export const variables: readonly Variable[] = [
       'keeps the log in memory only; it is lost if a majority of the nodes stops, and begins empty once all have restarted',
   },
   {
+    name: 'COMPACTION',
+    accepted: flag,
+    byDefault: 'on',
+    meaning: '[frees the space of deleted data](operations.md#disk-space); the same on every node',
+  },
+  {
     name: 'ARCHIVE_URL',
     accepted: archiveUrlForms,
     byDefault: 'none',

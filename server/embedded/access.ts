@@ -16,6 +16,8 @@ export interface Starting {
   /** The `thisProcess` of the node's host. */
   readonly host: string;
   readonly sharing?: Sharing;
+  /** The option of `openLog`. A command that opens the folder later follows it. Releases before 0.13.0 do not write it. */
+  readonly compaction?: boolean;
   /** The id of the embedded instance that runs the node (presence.ts). */
   readonly opening?: string;
   /** The `folderIdOf` the folder. */

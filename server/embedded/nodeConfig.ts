@@ -7,12 +7,13 @@ export interface Place {
   readonly dir: string;
   readonly port: number | undefined;
   readonly sharing: Sharing;
+  readonly compaction: boolean;
 }
 
-export function configOf({ dir, port = 0 }: Place, token: string | undefined): Config {
+export function configOf({ dir, port = 0, compaction }: Place, token: string | undefined): Config {
   // These two ports only satisfy the checks.
   const outcome = readConfig({ NODE_ID: '1', PORT: '1', PEERS: '1@127.0.0.1:2' }, () => '');
   const { ok: defaults } = outcome as { readonly ok: Config };
   const tokenFor = token === undefined ? 'writes' : 'all';
-  return { ...defaults, dataDir: dir, port, peerAddress: '', apiToken: token ?? null, tokenFor };
+  return { ...defaults, dataDir: dir, port, compaction, peerAddress: '', apiToken: token ?? null, tokenFor };
 }

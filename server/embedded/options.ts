@@ -29,9 +29,23 @@ export interface OpenLogOptions extends Omit<Options, 'auth' | 'fetch'> {
   readonly retention?: Retention | undefined;
   /** Another name for `retention`. Giving both is an error. */
   readonly keep?: Retention | undefined;
+  /** With false, deleted data stays on the disk until retention removes it. Give it in every process that shares the folder. Default: true. */
+  readonly compaction?: boolean | undefined;
 }
 
-const names = ['dir', 'shared', 'port', 'retention', 'keep', 'codec', 'bookmark', 'timeoutMs', 'bufferBytes', 'notice'];
+const names = [
+  'dir',
+  'shared',
+  'port',
+  'retention',
+  'keep',
+  'compaction',
+  'codec',
+  'bookmark',
+  'timeoutMs',
+  'bufferBytes',
+  'notice',
+];
 /** The smallest size limit is a little above what the node accepts, and the largest values are those of the command. */
 const ranges = { days: [1, 100_000], gb: [0.27, 1_000_000] } as const;
 
@@ -42,11 +56,11 @@ const isObject = (value: unknown): value is object => typeof value === 'object' 
 export function checkOptions(options: OpenLogOptions): void {
   if (!isObject(options)) throw new TypeError("openLog takes its options as an object, such as { dir: 'data' }");
   checkNames('openLog', options, names);
-  const { dir, shared, port, retention, keep } = options;
+  const { dir, shared, port, retention, keep, compaction } = options;
   if (typeof dir !== 'string' || dir.trim() === '')
     throw new TypeError(`dir must be the path of a folder, but it is ${shown(dir)}`);
-  if (shared !== undefined && typeof shared !== 'boolean')
-    throw new TypeError(`shared must be true or false, but it is ${shown(shared)}`);
+  checkBoolean('shared', shared);
+  checkBoolean('compaction', compaction);
   if (port !== undefined) checkPort(port);
   if (retention !== undefined && keep !== undefined)
     throw new TypeError('retention and keep are two names for the same option of openLog. Give only retention');
@@ -58,6 +72,11 @@ function checkNames(owner: string, options: object, known: readonly string[]): v
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown !== undefined)
     throw new TypeError(`${owner} has no option ${shown(unknown)}. Its options are ${known.join(', ')}`);
+}
+
+function checkBoolean(option: string, value: unknown): void {
+  if (value !== undefined && typeof value !== 'boolean')
+    throw new TypeError(`${option} must be true or false, but it is ${shown(value)}`);
 }
 
 function checkPort(port: number): void {

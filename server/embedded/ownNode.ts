@@ -37,9 +37,9 @@ export async function startOwnNode(
   keeper: LeaseKeeper,
   failed: (reason: string) => void,
 ): Promise<OwnNode> {
-  const { dir, port, sharing } = place;
+  const { dir, port, sharing, compaction } = place;
   const token = port === undefined ? randomBytes(24).toString('base64url') : undefined;
-  const starting = { host: thisProcess, sharing, ...ids };
+  const starting = { host: thisProcess, sharing, compaction, ...ids };
   let announced: Access | Starting = starting;
   const options = {
     hasPeerPort: false,

@@ -156,6 +156,23 @@ Planning('gives the chosen leader a higher priority, whatever the environment sa
   assert.is(restartCommand(optionsOf('--leader=8002'), 8001), 'npm start -- --leader 8002 --only 8001');
 });
 
+Planning(
+  'turns compaction off for --no-compaction, also after a restart, and otherwise leaves it to COMPACTION',
+  () => {
+    const compacts = (env: Record<string, string>, ...words: string[]): boolean => {
+      const options = optionsOf(...words);
+      const plan = planOf(options, 'logs');
+      const outcome = readConfig(environmentOf(plan, plan.nodes[0]!, options, env), () => 'a-secret-of-enough-letters');
+      return 'ok' in outcome && outcome.ok.compaction;
+    };
+    assert.equal(
+      [compacts({}), compacts({ COMPACTION: '0' }), compacts({ COMPACTION: '1' }, '--no-compaction')],
+      [true, false, false],
+    );
+    assert.is(restartCommand(optionsOf('--no-compaction'), 8002), 'npm start -- --no-compaction --only 8002');
+  },
+);
+
 Planning('prints a restart command that refers to the same cluster', () => {
   assert.is(restartCommand(defaultOptions, 8002), 'npm start -- --only 8002');
   assert.is(startCommand(defaultOptions), 'npm start');

@@ -129,6 +129,7 @@ test('bad options are named, and nothing is created', async ({ dir, parent }) =>
     [{ path: dir }, /no option "path"/],
     [{ dir: undefined }, /dir must be the path of a folder, but it is undefined/],
     [{ dir, shared: 'yes' }, /shared must be true or false/],
+    [{ dir, compaction: 0 }, /compaction must be true or false/],
     [{ dir, port: '8080' }, /port must be an integer .* "8080"/],
     [{ dir, port: 6000 }, /refuse port 6000/],
     [{ dir, retention: { days: 0 } }, /retention.days must be a number from 1/],

@@ -76,7 +76,7 @@ heavy(test)('both sides must say `shared`, and a program waits for its port', as
 heavy(test)('a program waits for a command that has the folder, and says so', async ({ host, dir, open }) => {
   await (await open()).close();
   const member = {};
-  const command = await SharedNode.join({ dir, port: undefined, sharing: 'command' }, member);
+  const command = await SharedNode.join({ dir, port: undefined, sharing: 'command', compaction: true }, member);
   const program = host('idle', sharing);
   await program.says(`a command (pid ${process.pid} `).finally(() => command.leave(member));
   assert.equal([await program.ended, program.output.split('\n').at(-2)], [[0, null], '1']);
