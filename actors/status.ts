@@ -3,6 +3,8 @@ import type { SlowDisks } from './protocol/election/diskPace.ts';
 import type { Fitness } from './protocol/election/fitness.ts';
 import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
 import type { DiskSpace } from './protocol/formats/frames.ts';
+import type { HorizonHold } from './protocol/membership/compactionState.ts';
+import type { CompactionStatus } from './store/compaction/status.ts';
 
 export type Role =
   | 'starting'
@@ -157,6 +159,8 @@ export interface NodeStatus {
   readonly diskUsed: number | null;
   /** The size of the log on disk, or null before recovery. */
   readonly logBytes: number | null;
+  /** Null before recovery. */
+  readonly compaction: (CompactionStatus & { readonly horizonHold: HorizonHold | null }) | null;
   /** The identity problem that keeps this node from voting, or null. */
   readonly identityTrouble: 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' | 'CONFIG_MISMATCH' | 'DAMAGED' | null;
   /** An operator has removed this disk from the voters (R59). */

@@ -233,6 +233,7 @@ export class StateReader {
       slowDisks: checkup?.slowDisks ?? null,
       diskUsed: this.inside('metrics')?.diskUsed ?? null,
       logBytes: this.inside('writer')?.bytes ?? null,
+      compaction: this.#compaction,
       identityTrouble: cannotVote ?? (this.#ballot?.damaged ? 'DAMAGED' : null),
       wasRemoved: formation?.configuration.wasRemoved(nodeId, formation.identity.incarnation) ?? false,
       doubles: this.inside('doubles')?.known ?? [],
@@ -253,6 +254,12 @@ export class StateReader {
 
   fitnessOf(id: NodeId): Fitness {
     return this.#ballot?.checkup.fitnessOf(id, this.#settings.ports.clock.now()) ?? fit;
+  }
+
+  get #compaction(): NodeStatus['compaction'] {
+    const { log } = this;
+    const own = this.inside('writer')?.compaction;
+    return own && log ? { ...own, horizonHold: log.configurations.committedAt(log.commit).horizonHold } : null;
   }
 
   get #erasureAgeSeconds(): number | null {

@@ -13,6 +13,7 @@ import { spanOf } from '../shared/span.ts';
 import { aligned } from '../shared/table.ts';
 import type { Target } from '../shared/target.ts';
 import { nameBlockingStream } from '../streams/streams.ts';
+import { formatCompaction } from './compaction.ts';
 import { fitnessIn } from './fitness.ts';
 import { spaceAt, textOf } from './space.ts';
 
@@ -53,7 +54,7 @@ for example without the right token.
     await out.say(
       isJson
         ? `${JSON.stringify({ leader_id: leader?.leader_id ?? null, nodes, advice, cluster, archive, space })}\n`
-        : tableOf(nodes) + members + wordsOfErasure(nodes),
+        : tableOf(nodes) + members + formatCompaction(nodes) + wordsOfErasure(nodes),
     );
     await out.flush();
     const words = (isJson ? fault : advice).join('\n');

@@ -1,9 +1,12 @@
 /** `distributed-log upgrade`: switches the cluster to the newest log format. */
+import { formatOfCompaction } from '../../actors/protocol/formats/logFormats.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, unchanged } from '../shared/clusterCalls.ts';
 import { confirm } from '../shared/question.ts';
 import { meaningOfUpgrade } from './electorate.ts';
+
+const meaningOfCompaction = `Format ${formatOfCompaction} begins compaction: each node rewrites its files without the deleted data, and keeps all that can still be read. An archive that you turn on later cannot restore what is gone by then. To prevent compaction, first restart the nodes with COMPACTION=0, or give openLog() the option compaction: false.`;
 
 export const upgrade = clientCommand({
   word: 'upgrade',
@@ -26,6 +29,7 @@ export const upgrade = clientCommand({
     const down = view.nodes.filter(({ role, is_up }) => role === 'votes' && !is_up).map(({ id }) => id);
     const warning = down.length > 0 ? `\n${listed(down)} must come back with this release, or be replaced.` : '';
     context.warn(`The log will be upgraded to format ${known}. ${meaningOfUpgrade}${warning}\n`);
+    if (agreed < formatOfCompaction && known >= formatOfCompaction) context.warn(`${meaningOfCompaction}\n`);
     await confirm(given.has('yes'), context);
     const result = await changeCluster({ url, revision: view.revision, change: { format: known } }, context);
     if (result.kind === 'refused') throw unchanged(result.words);

@@ -239,6 +239,14 @@ const notReloaded: Kind = (_, { refusedCredentials }) => refusedCredentials().ma
 
 const archive: Kind = (status, { node }, mayRead) => archiveProblem(status, node.cluster(), mayRead);
 
+/** The reason may name a path, so it is only for those who may read the log. */
+const failedCompaction: Kind = ({ compaction }, _, mayRead) => {
+  if (!compaction?.failure) return null;
+  const reason = mayRead ? `: ${compaction.failure}` : '';
+  const hint = `Compaction could not rewrite a file${reason}. The old file has stayed, and the node will try again. If this lasts, check the disk and the node's log, because deleted data keeps its space meanwhile.`;
+  return { code: 'COMPACTION_FAILED', hint };
+};
+
 const kinds = (space: Situation): readonly Kind[] => [
   twoProcesses,
   leftBehind,
@@ -259,6 +267,7 @@ const kinds = (space: Situation): readonly Kind[] => [
   notReloaded,
   archive,
   () => spaceWarnings(space),
+  failedCompaction,
   nearLimits,
   fewConnections,
 ];

@@ -189,6 +189,15 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is refusing writes: its disk is full; for the command that makes room, run distributed-log status'
 
+      # The other causes are an operator's choice, or have alerts of their own.
+      - alert: CompactionHeldBack
+        expr: dlog_compaction_held_back{cause=~"failure|space|snapshot"} == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has not been able to compact its log for an hour ({{ $labels.cause }}); for what to do, run distributed-log status'
+
       - alert: LimitNearlyReached
         expr: max by (cluster, limit) (dlog_limit_used_ratio) >= 0.8
         for: 1m

@@ -268,7 +268,18 @@ const panels = [
     ['dlog_disk_write_seconds{%}', node],
   ]),
   lines('Fsync rate', 'How often a node syncs its log.', 'cps', [[rate('dlog_fsyncs_total{%}', 'instance'), node]]),
-  lines('Log on disk', 'Size of the log. It grows until it is trimmed.', 'bytes', [['dlog_log_bytes{%}', node]]),
+  lines('Log on disk', 'Size of the log, and estimates of its live and its reclaimable part.', 'bytes', [
+    ['dlog_log_bytes{%}', node],
+    ['dlog_live_bytes{%}', `live, ${node}`],
+    ['dlog_reclaimable_bytes{%}', `reclaimable, ${node}`],
+  ]),
+  lines('Compaction', 'How fast compaction frees space, and how much it writes for that.', 'Bps', [
+    [rate('dlog_compaction_freed_bytes_total{%}', 'instance'), `freed, ${node}`],
+    [rate('dlog_compaction_written_bytes_total{%}', 'instance'), `written, ${node}`],
+  ]),
+  lines('Compaction held back', 'The number of nodes at which each cause holds compaction back.', 'short', [
+    ['sum by (cause) (dlog_compaction_held_back{%})', '{{cause}}'],
+  ]),
   lines(
     'Disk used',
     'Usage of the file system that holds the log, and whether a node is refusing writes because it is full.',

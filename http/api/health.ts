@@ -9,6 +9,7 @@ import { type Call, call } from './call.ts';
 import { rescue, showsOwnView } from './cluster.ts';
 import { jsonAnswer, mediaTypes, otherAnswer } from './content.ts';
 import { amount, nodeId, nodeIds, nonEmpty, uptime } from './nodeShapes.ts';
+import { compaction } from './spaceShapes.ts';
 
 /** Load balancers and orchestrators make these calls, and have no token. */
 const probing = { method: 'GET', topic: 'node', effect: 'read', rights: 'none', errors: [] } as const;
@@ -54,6 +55,7 @@ const report = {
       "How long ago the oldest data that is still in this node's log was deleted or truncated. Absent if there is none.",
     ),
   ),
+  compaction: shape.optional(compaction),
   disk_full: shape.optional(shape.constant('This node refuses writes because its disk is full.', true)),
   wrong_secret: shape.optional(
     nonEmpty(nodeIds('Disconnected peers that have a different `CLUSTER_SECRET`. Their claimed ids are not verified.')),
@@ -116,6 +118,7 @@ export const getHealth = call({
         lamport_time: 191,
         uptime: 5.211,
         erasure_age_seconds: 2,
+        compaction: { live_bytes: 48_211, reclaimable_bytes: 1630 },
       },
     },
   ],

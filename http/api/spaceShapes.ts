@@ -1,10 +1,22 @@
 /** The response to `GET /cluster/space`. Pure. */
 import type * as space from '../../diagnosis/cluster/space/spaceView.ts';
+import { holdCauses } from '../../diagnosis/cluster/space/spaceView.ts';
 import { about, flag, integer, list, named, nullable, oneOf, optional, text } from '../schema/shapes.ts';
 import { view } from '../schema/views.ts';
-import { nodeIds } from './nodeShapes.ts';
+import { nodeId, nodeIds } from './nodeShapes.ts';
 
 const command = text('The arguments to `distributed-log`.');
+
+const hold = view<space.CompactionHold>()('What holds compaction back. `distributed-log status` says what to do.', {
+  cause: oneOf('`snapshot` is a running backup or listing, and `failure` a rewrite that has failed.', holdCauses),
+  node: optional(nodeId('The follower that is behind, or the node that has compaction turned off.')),
+});
+
+export const compaction = view<space.CompactionView>()("Estimates of what this node's log holds.", {
+  live_bytes: integer('The part that can still be read.'),
+  reclaimable_bytes: integer('The rest. Compaction rewrites a file once half of it is reclaimable.'),
+  held_back: optional(hold),
+});
 
 const limit = view<space.LimitStep>()('A size limit to set.', {
   command,
@@ -31,6 +43,9 @@ const room = view<space.RoomAdvice>()('How to make room on disks that are full o
   limit_fits: flag('Whether retention makes room by itself.'),
   trim: nullable(text('The command that removes the older half of a log of plain messages.')),
   missing_bytes: integer('With this much more free space, each full disk accepts writes again. 0 if unknown.'),
+  waiting_helps: optional(
+    oneOf('How far compaction makes room by itself, without the steps above.', ['enough', 'partly']),
+  ),
 });
 
 const kept = view<space.KeptAdvice>()('The kept data is too large for the size limit, or for the disks.', {
@@ -41,11 +56,14 @@ const kept = view<space.KeptAdvice>()('The kept data is too large for the size l
   largest: list('', prefix),
 });
 
-const deleted = view<space.DeletedAdvice>()('Most of a large log is deleted data, and no limit is set.', {
-  bytes: integer('A low estimate of the deleted data.'),
-  log_bytes: integer('The size of the log.'),
-  limit,
-});
+const deleted = view<space.DeletedAdvice>()(
+  'Most of a large log is deleted data, no limit is set, and compaction is off.',
+  {
+    bytes: integer('A low estimate of the deleted data.'),
+    log_bytes: integer('The size of the log.'),
+    limit,
+  },
+);
 
 export const spaceAdvice = named(
   'SpaceAdvice',
@@ -57,6 +75,7 @@ export const spaceAdvice = named(
     ),
     kept: nullable(kept),
     deleted: nullable(deleted),
+    compaction: optional(compaction),
     instead_of_trim: nullable(about('What frees space in a log without plain messages.', limit)),
     start_index: integer('The index of the first entry on the disks. It grows while a trim makes progress.'),
     commit_index: integer('The index of the last committed entry.'),

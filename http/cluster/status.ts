@@ -4,6 +4,7 @@ import { rescueView, roundedLag } from '../../diagnosis/cluster/clusterView.ts';
 import { recoveriesIn } from '../../diagnosis/cluster/fitnessProblems.ts';
 import type { HealthProblem } from '../../diagnosis/cluster/healthProblem.ts';
 import { problemsOf } from '../../diagnosis/cluster/problems.ts';
+import { compactionViewOf } from '../../diagnosis/cluster/space/compaction.ts';
 import { send, textType } from '../answer/answer.ts';
 import * as api from '../api/health.ts';
 import { answered, route, WithStatus } from '../routing/route.ts';
@@ -18,7 +19,9 @@ export const getHealth = route(api.getHealth, ({ edge, ctx }) => {
   const mayRead = !access.isNeeded || access.tokenFor !== 'all' || access.callerOf(ctx.req) !== undefined;
   const problems = problemsOf(status, edge, mayRead, readableBy(access, ctx));
   const lag = roundedLag(status.archive);
-  const rescue = rescueView(edge.node.cluster().rescue);
+  const cluster = edge.node.cluster();
+  const rescue = rescueView(cluster.rescue);
+  const compaction = compactionViewOf(status, cluster);
   const strangers = problems.find(({ code }) => code === 'WRONG_SECRET')?.nodes;
   const recovering = recoveriesIn(status);
   const common = {
@@ -29,6 +32,7 @@ export const getHealth = route(api.getHealth, ({ edge, ctx }) => {
     uptime: status.uptimeSeconds,
     ...(lag !== null && { archive_lag_seconds: lag }),
     ...(status.erasureAgeSeconds !== null && { erasure_age_seconds: status.erasureAgeSeconds }),
+    ...(compaction && { compaction }),
     ...(status.diskFull && { disk_full: true as const }),
     ...(strangers && { wrong_secret: strangers }),
     ...(problems.length > 0 && { troubles: problems }),

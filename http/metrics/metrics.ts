@@ -13,6 +13,7 @@ import { HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { negotiate } from '../request/accept.ts';
 import { answered, route } from '../routing/route.ts';
+import { compactionFamilies } from './compactionMetrics.ts';
 import { fitnessFamilies } from './fitnessMetrics.ts';
 import { processFamilies } from './processMetrics.ts';
 import { counter, exposition, type Family, gauge, type Sample } from './prometheus.ts';
@@ -53,6 +54,7 @@ function sendText(edge: Needs, ctx: Exchange, type: (typeof types)[number]): voi
     ...fitnessFamilies(status),
     ...voterFamilies(node.cluster(), status),
     ...archiveFamilies(node.cluster(), status),
+    ...compactionFamilies(node.cluster(), status),
     ...readingFamilies(reading),
     ...streamFamilies(node.streams, edge.groupMonitor, reading),
     ...queueFamilies(node.streams),

@@ -317,6 +317,8 @@ heavy(test)('shows voters, learners and their progress, and the command that an 
       'Trimming is blocked',
       "About 95 % of the log's 2.00 GB is deleted data",
       'distributed-log retention --gb 0.5',
+      'about 100 MB live, 1.90 GB reclaimable',
+      'Compaction is turned off at node 8003',
       'the leader is not uploading',
       'The archive begins at id 1, and keeps at least the last 90 days.',
       'a-b is 75 s behind',
@@ -329,7 +331,12 @@ heavy(test)('shows voters, learners and their progress, and the command that an 
     assert.equal(faults, []);
   };
   const limit = { command: 'keep --gb 0.5', bytes: 5e8, plain_messages: 0, has_unkept_streams: false };
-  await onPage(await fakeFeed(undefined, { deleted: { bytes: 1.9e9, log_bytes: 2e9, limit } }), look, {
+  const compaction = {
+    live_bytes: 1e8,
+    reclaimable_bytes: 1.9e9,
+    held_back: { cause: 'setting', node: 8003 },
+  } as const;
+  await onPage(await fakeFeed(undefined, { deleted: { bytes: 1.9e9, log_bytes: 2e9, limit }, compaction }), look, {
     hash: 'cluster',
   });
 });

@@ -10,12 +10,16 @@ export const spaceWords = dictionary(
     title: 'Disk space',
     full: (nodes: string) => `There is no space left on the disk of ${nodes}.`,
     nearlyFull: 'The disk of this node is nearly full.',
+    holding: (sizes: string) => `The log of this node: ${sizes}.`,
+    compacts: 'Compaction frees the space of deleted data by itself.',
     ...english,
   },
   {
     title: 'Espacio en disco',
     full: (nodes) => `No queda espacio en el disco de ${nodes}.`,
     nearlyFull: 'El disco de este nodo está casi lleno.',
+    holding: (sizes) => `El registro de este nodo: ${sizes}.`,
+    compacts: 'La compactación libera por sí sola el espacio de los datos borrados.',
     upgrade: 'Este formato de registro no permite eliminar nada, así que ejecuta primero',
     limit: (bytes) => `Para limitar el registro a ${size(bytes)}`,
     alsoRemoves: (plainMessages, hasUnkept) => {
@@ -26,6 +30,29 @@ export const spaceWords = dictionary(
       return others.length === 0
         ? 'Por ahora eso solo elimina datos borrados, porque no hay mensajes simples y todos los flujos se conservan.'
         : `Además de los datos borrados, eso elimina ${others.join(' y ')}. Los trabajos y los demás flujos conservados permanecen.`;
+    },
+    sizes: (live, reclaimable) => `unos ${size(live)} en uso, ${size(reclaimable)} recuperables`,
+    heldBack: 'La compactación está detenida',
+    holds: {
+      format: () => 'La compactación libera el espacio de los datos borrados a partir del formato 10. Para iniciarla',
+      setting: (node) =>
+        `La compactación está desactivada en el nodo ${node}, así que los datos borrados siguen en el disco. Para liberarlos, reinicia ese nodo sin COMPACTION=0, --no-compaction ni compaction: false.`,
+      failure: () =>
+        'La compactación no pudo reescribir un archivo y volverá a intentarlo. No se ha perdido nada, y /health indica el motivo.',
+      damage: () => 'La compactación espera a que se repare el registro dañado, como describe /health.',
+      space: () => 'La compactación no tiene sitio para el archivo que debe escribir. Libera otro espacio en el disco.',
+      catching_up: () => 'La compactación espera a que el nodo se ponga al día.',
+      snapshot: () => 'La compactación espera a una copia de seguridad o a un listado de flujos que sigue en curso.',
+      follower: (node) =>
+        `La compactación espera a que el nodo ${node} se ponga al día, salvo que falte diez minutos o escasee el espacio.`,
+      archive: () =>
+        'La compactación espera a que el archivo tenga las entradas más recientes. Si esto dura, revisa sus subidas.',
+      trim: () => 'La compactación espera a que un recorte haya copiado los flujos conservados.',
+    },
+    waiting: {
+      enough: 'La compactación libera por sí sola suficientes datos borrados, así que no hace falta eliminar nada.',
+      partly:
+        'La compactación puede liberar algunos datos borrados, así que continúa solo si dentro de un minuto sigue faltando espacio.',
     },
     limitFits: 'El límite de tamaño cabe en los discos, así que la retención libera espacio por sí sola.',
     trim: 'Para eliminar una sola vez la mitad más antigua de los mensajes simples',
@@ -50,6 +77,6 @@ export const spaceWords = dictionary(
       delete: 'Para borrarlo todo',
     },
     deleted: (bytes, logBytes) =>
-      `Cerca del ${Math.floor((100 * bytes) / logBytes)} % de los ${size(logBytes)} del registro son datos borrados, que siguen en los discos hasta que fijes un límite de retención.`,
+      `Cerca del ${Math.floor((100 * bytes) / logBytes)} % de los ${size(logBytes)} del registro son datos borrados, que siguen en los discos sin compactación ni límite de retención.`,
   },
 );

@@ -9,15 +9,16 @@ import type { StreamsView } from '../../../actors/facade.ts';
 import { formatOfTrims } from '../../../actors/protocol/formats/logFormats.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
 import type { ClusterView, MemberView } from '../clusterView.ts';
+import { compactionViewOf, goesOnByItself, isTurnedOff, settledBytesOf } from './compaction.ts';
 import { largestPrefixes, type MayRead } from './keptPrefixes.ts';
 import { advisedLimitOf, keepCommand, maxLimitOf, minLimitOf, rounded, voterDisksOf } from './sizeLimit.ts';
-import type { DeletedAdvice, KeptAdvice, LimitStep, RoomAdvice, SpaceAdvice } from './spaceView.ts';
+import type { CompactionView, DeletedAdvice, KeptAdvice, LimitStep, RoomAdvice, SpaceAdvice } from './spaceView.ts';
 import type { Survey } from './survey.ts';
 
 export interface SpaceFacts {
   readonly status: Pick<
     NodeStatus,
-    'nodeId' | 'peers' | 'diskFull' | 'diskUsed' | 'logBytes' | 'lastId' | 'blockedTrim'
+    'nodeId' | 'peers' | 'diskFull' | 'diskUsed' | 'logBytes' | 'lastId' | 'blockedTrim' | 'compaction'
   >;
   readonly cluster: ClusterView;
   /** Null while this node does not know all streams. */
@@ -30,6 +31,8 @@ export interface SpaceFacts {
 export const nearlyFullShare = 0.9;
 /** In a smaller log, deleted data is not worth an operator's attention, unless the disk is small too. */
 const largeLogBytes = 1024 ** 3;
+/** Less garbage than this share of the live data is not worth waiting for. */
+const notableShare = 0.1;
 /** The limit that we suggest for a log of which little is in use. */
 const modestLimitBytes = 5e8;
 /** Where the disks allow it, a suggested limit lets the kept data grow by this factor. */
@@ -41,16 +44,23 @@ export function spaceAdviceOf(facts: SpaceFacts): SpaceAdvice {
   const full = nodes.flatMap((node) => (node.diskFull ? node.id : [])).sort((a, b) => a - b);
   const isShort = full.length > 0 || (diskUsed ?? 0) >= nearlyFullShare;
   const kept = keptAdviceOf(facts, isShort);
+  const compaction = compactionViewOf(facts.status, facts.cluster);
   return {
     full_nodes: full,
-    room: isShort ? roomAdviceOf(facts, full, kept) : null,
+    room: isShort ? roomAdviceOf(facts, full, kept, compaction) : null,
     needed_bytes: blockedTrim?.neededBytes ?? 0,
     kept,
     deleted: isShort ? null : deletedAdviceOf(facts),
+    ...(compaction && { compaction }),
   };
 }
 
-function roomAdviceOf(facts: SpaceFacts, full: readonly number[], kept: KeptAdvice | null): RoomAdvice {
+function roomAdviceOf(
+  facts: SpaceFacts,
+  full: readonly number[],
+  kept: KeptAdvice | null,
+  compaction: CompactionView | null,
+): RoomAdvice {
   const { cluster } = facts;
   const { keep, nodes, format } = cluster;
   const limit = fittingLimitOf(facts);
@@ -58,14 +68,36 @@ function roomAdviceOf(facts: SpaceFacts, full: readonly number[], kept: KeptAdvi
   // If other files have filled a disk, its log may be smaller than any limit.
   const helps = (bytes: number): boolean => full.length === 0 || bytes < logBytes;
   const fits = keep.bytes > 0 && keep.bytes <= Math.max(maxLimitOf(cluster), minLimitOf(cluster));
+  const waitingHelps = compaction && gainOfWaiting(facts, full, compaction);
   return {
     needs_upgrade: format.agreed < formatOfTrims,
     limit: limit !== null && !fits && helps(limit) ? limitStepOf(facts, limit) : null,
     limit_fits: fits && helps(keep.bytes) && !kept?.fills_disks && !facts.status.blockedTrim?.neededBytes,
     trim: trimCommandOf(facts),
     missing_bytes: Math.max(0, ...nodes.filter(({ id }) => full.includes(id)).map(missingBytesOf)),
+    ...(waitingHelps && { waiting_helps: waitingHelps }),
   };
 }
+
+/** All nodes have the same live data, so this node's estimate also tells how far the logs of its peers can shrink. */
+function gainOfWaiting(
+  { status, cluster }: SpaceFacts,
+  full: readonly number[],
+  compaction: CompactionView,
+): RoomAdvice['waiting_helps'] {
+  if (!goesOnByItself(compaction)) return undefined;
+  const short = cluster.nodes.filter(({ id }) => (full.length > 0 ? full.includes(id) : id === status.nodeId));
+  const gains = short.map((node) => ({
+    sure: (node.log_bytes ?? 0) - settledBytesOf(compaction),
+    needed: full.length > 0 ? missingBytesOf(node) : bytesOverNearlyFull(node, status.diskUsed ?? 1),
+  }));
+  if (gains.length > 0 && gains.every(({ sure, needed }) => needed > 0 && sure >= needed)) return 'enough';
+  return compaction.reclaimable_bytes > notableShare * compaction.live_bytes ? 'partly' : undefined;
+}
+
+/** 0 if that is unknown. */
+const bytesOverNearlyFull = ({ free_bytes }: MemberView, used: number): number =>
+  used < 1 ? ((free_bytes ?? 0) * (used - nearlyFullShare)) / (1 - used) : 0;
 
 /** The log grows by whole segments. */
 function missingBytesOf({ room }: MemberView): number {
@@ -126,8 +158,12 @@ function keptAdviceOf({ cluster, streams, mayRead }: SpaceFacts, isShort: boolea
   };
 }
 
-/** On a small disk, a log is large once it takes half of the space that it can have, provided that a limit would shrink it. */
+/**
+ * Whether the log is large, and neither compaction nor retention removes its deleted data. On a small disk, a log is large once it
+ * takes half of the space that it can have, provided that a limit would shrink it.
+ */
 export function isLargeAndUnlimited({ status, cluster }: SpaceFacts): boolean {
+  if (!isTurnedOff(compactionViewOf(status, cluster)?.held_back)) return false;
   if (cluster.keep.bytes + cluster.keep.seconds > 0) return false;
   const halfDisk = Math.min(...voterDisksOf(cluster).map(({ bytes }) => bytes / 2));
   return (status.logBytes ?? 0) > Math.min(largeLogBytes, Math.max(halfDisk, minLimitOf(cluster)));

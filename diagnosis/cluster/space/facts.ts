@@ -10,10 +10,12 @@ import {
   type SpaceFacts,
   spaceAdviceOf,
 } from './advice.ts';
+import { compactionViewOf } from './compaction.ts';
 import { estimateDeletedBytes } from './deletedBytes.ts';
 import type { MayRead } from './keptPrefixes.ts';
-import type { DeletedAdvice, SpaceView } from './spaceView.ts';
+import type { SpaceView } from './spaceView.ts';
 import { surveyOf } from './survey.ts';
+import { warningOfDeleted } from './words.ts';
 
 export function spaceFactsOf(status: NodeStatus, node: NodeFacade, mayRead: MayRead): SpaceFacts {
   const facts = { status, cluster: viewOf(node.cluster()), mayRead };
@@ -30,10 +32,12 @@ async function withDeletedBytes(facts: SpaceFacts, node: NodeFacade): Promise<Sp
   return { ...facts, deletedBytes };
 }
 
-/** Only the advice about deleted data, which names no stream. Unlike the full advice, it is also given while the disk is nearly full. */
-export async function deletedAdviceAt(node: NodeFacade): Promise<DeletedAdvice | null> {
+/** The warning about deleted data, which names no stream. Unlike the full advice, it is also given while the disk is nearly full. */
+export async function deletedWarningAt(node: NodeFacade, isEmbedded: boolean): Promise<string | undefined> {
   const facts = spaceFactsOf(node.status(), node, () => false);
-  return deletedAdviceOf(await withDeletedBytes(facts, node));
+  const hold = compactionViewOf(facts.status, facts.cluster)?.held_back;
+  const deleted = deletedAdviceOf(await withDeletedBytes(facts, node));
+  return deleted && hold ? warningOfDeleted(deleted, hold, isEmbedded) : undefined;
 }
 
 /** The full advice, which also estimates how much of the log is deleted data. That is too much work for a health check. */

@@ -5,8 +5,10 @@ import { named } from '../clusterAdvice.ts';
 import { reasonFor, stepsFor } from '../clusterSteps.ts';
 import { viewOf } from '../clusterView.ts';
 import { nearlyFullShare } from './advice.ts';
+import { goesOnByItself, settledBytesOf } from './compaction.ts';
+import { advisedShare, voterDisksOf } from './sizeLimit.ts';
 import type { SpaceAdvice } from './spaceView.ts';
-import { english, forPeople, keptLines, type Line, roomLines } from './words.ts';
+import { english, forPeople, holdLine, keptLines, type Line, roomLines } from './words.ts';
 
 export interface SpaceProblem {
   readonly code: 'DISK_FULL' | 'DISK_NEARLY_FULL' | 'DISK_TOO_SMALL' | 'TRIM_BLOCKED' | 'KEPT_DATA_TOO_LARGE';
@@ -24,9 +26,10 @@ export interface Situation {
 const hintOf = (lines: readonly Line[]): string =>
   lines.map(({ text, command }) => (command ? `${text}: distributed-log ${command}.` : text)).join(' ');
 
-function wayOut({ status, cluster, advice: { room, kept } }: Situation): string {
+function wayOut({ status, cluster, advice: { room, kept, compaction } }: Situation): string {
+  const hold = compaction?.held_back ? [holdLine(compaction.held_back)] : [];
   const cause = kept?.fills_disks ? 'Some kept data must go too: see KEPT_DATA_TOO_LARGE. ' : '';
-  return heldBackByArchive(status, cluster) + cause + hintOf(room ? roomLines(room) : []);
+  return heldBackByArchive(status, cluster) + cause + hintOf([...hold, ...(room ? roomLines(room) : [])]);
 }
 
 /** Includes the peers' disks, because no node accepts writes while a majority is out of space. */
@@ -46,10 +49,19 @@ function nearlyFullDisk(situation: Situation): readonly SpaceProblem[] {
   return [{ code: 'DISK_NEARLY_FULL', hint }];
 }
 
+/** Whether compaction alone brings the log well below the size of every disk. */
+function shrinksToFit(cluster: ClusterStatus, { compaction }: SpaceAdvice): boolean {
+  if (!compaction || !goesOnByItself(compaction)) return false;
+  return voterDisksOf(viewOf(cluster)).every(({ bytes }) => settledBytesOf(compaction) <= advisedShare * bytes);
+}
+
 /** Reports voters whose disks would fill up before retention removes anything. */
-const smallDisks = ({ cluster, advice: { room } }: Situation): readonly SpaceProblem[] =>
+const smallDisks = ({ cluster, advice }: Situation): readonly SpaceProblem[] =>
   stepsFor(viewOf(cluster)).flatMap((usual) => {
     if (usual.kind !== 'keepLess') return [];
+    // A size limit that is too high stays a mistake, however small the log is for now.
+    if (cluster.keep.bytes === 0 && shrinksToFit(cluster, advice)) return [];
+    const { room } = advice;
     // Two hints must not name different limits.
     const step = room?.limit ? { ...usual, command: forPeople(room.limit.command), gb: room.limit.bytes / 1e9 } : usual;
     const hint = `${reasonFor(step)}: distributed-log ${step.command}. Or move the data folder to a larger disk.`;

@@ -1,5 +1,32 @@
 /** The advice about disk space, as `GET /cluster/space` shows it. Each `command` holds the arguments to `distributed-log`. */
 
+export const holdCauses = [
+  'format',
+  'setting',
+  'failure',
+  'damage',
+  'space',
+  'catching_up',
+  'snapshot',
+  'follower',
+  'archive',
+  'trim',
+] as const;
+
+/** What holds compaction back. words.ts explains each cause. */
+export interface CompactionHold {
+  readonly cause: (typeof holdCauses)[number];
+  /** The follower that is behind, or the node that has compaction turned off. */
+  readonly node?: number;
+}
+
+/** The sizes are estimates for one node's log. /health shows this too. */
+export interface CompactionView {
+  readonly live_bytes: number;
+  readonly reclaimable_bytes: number;
+  readonly held_back?: CompactionHold;
+}
+
 export interface Removal {
   readonly kind: 'see' | 'cancel' | 'clean' | 'discard' | 'truncate' | 'delete';
   readonly command: string;
@@ -32,6 +59,8 @@ export interface RoomAdvice {
   readonly trim: string | null;
   /** With this much more free space, each full disk accepts writes even if nothing is removed. 0 if that is unknown. */
   readonly missing_bytes: number;
+  /** Whether compaction frees enough without an operator. Absent if it has nothing to free, and before 0.13.0. */
+  readonly waiting_helps?: 'enough' | 'partly';
 }
 
 /** The kept data is too large for the size limit, or for the disks. */
@@ -46,7 +75,7 @@ export interface KeptAdvice {
   readonly largest: readonly KeptPrefix[];
 }
 
-/** Most of a large log is deleted data, and no limit is set. */
+/** Most of a large log is deleted data, no limit is set, and compaction is off. */
 export interface DeletedAdvice {
   readonly bytes: number;
   readonly log_bytes: number;
@@ -60,6 +89,8 @@ export interface SpaceAdvice {
   readonly needed_bytes: number;
   readonly kept: KeptAdvice | null;
   readonly deleted: DeletedAdvice | null;
+  /** Absent while the node starts, and before 0.13.0. */
+  readonly compaction?: CompactionView;
 }
 
 export interface SpaceView extends SpaceAdvice {

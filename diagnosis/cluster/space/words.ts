@@ -1,6 +1,6 @@
 /** Puts the advice about disk space into sentences. Pure. The dashboard has the same ones in Spanish. */
 import { sizeOf } from './size.ts';
-import type { DeletedAdvice, KeptAdvice, LimitStep, RoomAdvice } from './spaceView.ts';
+import type { CompactionHold, DeletedAdvice, KeptAdvice, LimitStep, RoomAdvice } from './spaceView.ts';
 
 /** If there is a command, the text leads up to it. Otherwise the text is whole sentences. */
 export interface Line {
@@ -26,6 +26,26 @@ export const english = {
       ? 'At present that removes only deleted data, because there are no plain messages and all streams are kept.'
       : `Besides deleted data, that removes the oldest ${others.join(' and the oldest ')}. Jobs and other kept streams stay.`;
   },
+  sizes: (live: number, reclaimable: number) => `about ${sizeOf(live)} live, ${sizeOf(reclaimable)} reclaimable`,
+  heldBack: 'Compaction is held back',
+  holds: {
+    format: () => 'Compaction frees the space of deleted data from log format 10 on. To begin it',
+    setting: (node: number) =>
+      `Compaction is turned off at node ${node}, so deleted data stays on the disk. To free it, restart that node without COMPACTION=0, --no-compaction or compaction: false.`,
+    failure: () => 'Compaction could not rewrite a file, and will try again. Nothing is lost, and /health says why.',
+    damage: () => 'Compaction waits until the damaged log is repaired, as /health describes.',
+    space: () => 'Compaction has no room for the file that it must write. Free up some other space on the disk.',
+    catching_up: () => 'Compaction waits until the node has caught up.',
+    snapshot: () => 'Compaction waits for a backup or a listing of streams that is still running.',
+    follower: (node: number) =>
+      `Compaction waits for node ${node} to catch up, unless that stays away for ten minutes or space gets short.`,
+    archive: () => 'Compaction waits until the archive has the newest entries. If this lasts, check its uploads.',
+    trim: () => 'Compaction waits until a trim has copied the kept streams.',
+  },
+  waiting: {
+    enough: 'Compaction frees enough deleted data by itself, so you need not remove anything.',
+    partly: 'Compaction may free some deleted data by itself, so go on only if space is still short in a minute.',
+  },
   limitFits: 'The size limit fits the disks, so retention makes room by itself.',
   trim: 'To remove the older half of the plain messages just once',
   addSpace: (bytes: number) =>
@@ -49,7 +69,7 @@ export const english = {
     delete: 'To delete all of it',
   },
   deleted: (bytes: number, logBytes: number) =>
-    `About ${Math.floor((100 * bytes) / logBytes)} % of the log's ${sizeOf(logBytes)} is deleted data, which stays on the disks until you set a retention limit.`,
+    `About ${Math.floor((100 * bytes) / logBytes)} % of the log's ${sizeOf(logBytes)} is deleted data, which stays on the disks without compaction or a retention limit.`,
 };
 
 export const limitLines = (limit: LimitStep, words = english): Line[] => [
@@ -57,7 +77,19 @@ export const limitLines = (limit: LimitStep, words = english): Line[] => [
   { text: words.alsoRemoves(limit.plain_messages, limit.has_unkept_streams) },
 ];
 
+export function holdLine({ cause, node = 0 }: CompactionHold, words = english): Line {
+  // A newer node may name a cause that this release does not know.
+  const text = words.holds[cause]?.(node) ?? `${words.heldBack} (${cause}).`;
+  return cause === 'format' ? { text, command: 'upgrade' } : { text };
+}
+
+/** The steps that remove live data are left out where waiting is enough. */
 export const roomLines = (room: RoomAdvice, words = english): Line[] => [
+  ...(room.waiting_helps ? [{ text: words.waiting[room.waiting_helps] }] : []),
+  ...(room.waiting_helps === 'enough' ? [] : stepsToMakeRoom(room, words)),
+];
+
+const stepsToMakeRoom = (room: RoomAdvice, words: typeof english): Line[] => [
   ...(room.needs_upgrade ? [{ text: words.upgrade, command: 'upgrade' }] : []),
   ...(room.limit ? limitLines(room.limit, words) : []),
   ...(room.limit_fits ? [{ text: words.limitFits }] : []),
@@ -84,11 +116,17 @@ export const deletedLines = (deleted: DeletedAdvice, words = english): Line[] =>
 const minOptionGb = 0.27;
 
 /** The same advice in one line, for a program's own log. A program that uses `openLog` sets the limit with an option. */
-export function warningOfDeleted({ bytes, log_bytes, limit }: DeletedAdvice, isEmbedded: boolean): string {
+export function warningOfDeleted(
+  { bytes, log_bytes, limit }: DeletedAdvice,
+  hold: CompactionHold,
+  isEmbedded: boolean,
+): string {
+  const { text, command } = holdLine(hold);
+  const compaction = command ? `${text}, run: distributed-log ${command}${isEmbedded ? ' --dir FOLDER' : ''}.` : text;
   const gb = limit.bytes / 1e9;
   const largerDisk = gb < minOptionGb ? 'move the folder to a larger disk, and ' : '';
   const step = isEmbedded
     ? `To limit the log, ${largerDisk}add this option to openLog(): retention: { gb: ${Math.max(gb, minOptionGb)} }`
     : `${english.limit(limit.bytes)}, run: distributed-log ${forPeople(limit.command)}`;
-  return `${english.deleted(bytes, log_bytes)} ${step}. ${english.alsoRemoves(limit.plain_messages, limit.has_unkept_streams)}`;
+  return `${english.deleted(bytes, log_bytes)} ${compaction} ${step}. ${english.alsoRemoves(limit.plain_messages, limit.has_unkept_streams)}`;
 }

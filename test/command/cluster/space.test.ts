@@ -37,17 +37,37 @@ Space('keep and status name kept data that is over half of the limit, and succee
   }
 });
 
-Space('status reports deleted data in a large log without a limit', async ({ url, node }) => {
+Space('status reports deleted data in a large log without a limit, if compaction is off', async ({ url, node }) => {
   await write(url, 'gone', true);
   await write(url, 'chat', false);
   await run([url], ['streams', '--delete', 'gone']);
   assert.is((await run([url], ['status'])).err, '');
   node.statusPatch = { logBytes: 2e9 };
-  const { code, err } = await run([url], ['status']);
+  const compacting = await run([url], ['status']);
+  assert.is(compacting.err, '');
+  assert.match(compacting.out, /^the log of node 1: about .* live, .* reclaimable$/m);
+  node.statusPatch = { logBytes: 2e9, compaction: { ...node.status().compaction!, heldBackBy: 'setting' } };
+  const { code, out, err } = await run([url], ['status']);
   assert.is(code, 0);
+  assert.match(out, /^Compaction is turned off at node 1.*COMPACTION=0/m);
   assert.match(err, /2\.00 GB is deleted data.*\n.* retention --gb 0\.5\n.*streams that are not kept/);
   await run([url], ['retention', '--gb', '0.5', '--yes']);
   assert.is((await run([url], ['status'])).err, '');
+});
+
+Space(
+  'status says nothing about compaction if the nodes report nothing, as older releases do',
+  async ({ url, node }) => {
+    node.statusPatch = { compaction: null };
+    const { code, out } = await run([url], ['status']);
+    assert.equal([code, /compaction|reclaimable/i.test(out)], [0, false]);
+  },
+);
+
+Space('upgrade says that it begins compaction, before it changes anything', async ({ url, node }) => {
+  node.clusterPatch = { format: { agreed: 9, known: 10 } };
+  assert.match((await run([url], ['status'])).out, /from log format 10 on.* upgrade$/m);
+  assert.match((await run([url], ['upgrade'])).err, /Format 10 begins compaction.*COMPACTION=0/);
 });
 
 Space('trim says what to run if the log has only queues', async ({ url }) => {

@@ -1,6 +1,7 @@
 /** The advice about disk space, for real streams on disks whose sizes are made up. */
 import * as assert from 'uvu/assert';
 import { minRetainedBytesOf } from '../../../actors/protocol/membership/changes.ts';
+import type { NodeStatus } from '../../../actors/status.ts';
 import { connect } from '../../../client/node.ts';
 import { estimateDeletedBytes } from '../../../diagnosis/cluster/space/deletedBytes.ts';
 import type { SpaceView } from '../../../diagnosis/cluster/space/spaceView.ts';
@@ -27,6 +28,66 @@ function fillDisks({ node }: HttpWorld, log: number, keep = { bytes: 0, seconds:
   node.statusPatch = { diskFull: true };
   node.clusterPatch = { keep, nodes: node.cluster().nodes.map((each) => ({ ...each, space })) };
 }
+
+type Report = NonNullable<NodeStatus['compaction']>;
+const reportOf = (report: Partial<Report>): Report => ({
+  ...{ liveBytes: 1000, reclaimableBytes: 0, freedBytes: 0, writtenBytes: 0 },
+  ...{ heldBackBy: null, failure: null, horizonHold: null, ...report },
+});
+const healthAt = async ({ url }: HttpWorld, headers = {}): Promise<string> =>
+  (await fetch(`${url}/health`, { headers })).text();
+
+Space('advises no removal on a full disk if compaction is sure to free enough', async (world) => {
+  const hintFor = (report: Partial<Report>): Promise<string> => {
+    fillDisks(world, 2e6);
+    world.node.statusPatch = { diskFull: true, compaction: reportOf(report) };
+    return healthAt(world);
+  };
+  const mostlyDead = { liveBytes: 1e5, reclaimableBytes: 1.9e6 };
+  assert.match(await hintFor(mostlyDead), 'you need not remove anything');
+  assert.not.match(await hintFor(mostlyDead), 'distributed-log retention');
+  // Each file may be less than half dead.
+  assert.match(
+    await hintFor({ liveBytes: 1.1e6, reclaimableBytes: 0.9e6 }),
+    /may free some.*distributed-log retention/,
+  );
+  assert.match(await hintFor({ ...mostlyDead, heldBackBy: 'snapshot' }), /waits for a backup.*need not remove/);
+  for (const stuck of [{ heldBackBy: 'setting' }, { heldBackBy: 'space' }, { failure: 'EIO' }] as const)
+    assert.match(await hintFor({ ...mostlyDead, ...stuck }), /"DISK_FULL"[^}]*distributed-log retention/);
+});
+
+Space('says what holds compaction back, and first what needs an operator', async (world) => {
+  const holdFor = async (report: Partial<Report>): Promise<unknown> => {
+    world.node.statusPatch = { compaction: reportOf(report) };
+    return (await adviceAt(world)).compaction?.held_back;
+  };
+  const behind = { cause: 'follower', node: 2 } as const;
+  assert.is(await holdFor({}), undefined);
+  assert.equal(await holdFor({ horizonHold: behind }), behind);
+  assert.equal(await holdFor({ horizonHold: { cause: 'archive', node: 0 } }), { cause: 'archive' });
+  assert.equal(await holdFor({ horizonHold: behind, heldBackBy: 'table' }), { cause: 'catching_up' });
+  assert.equal(await holdFor({ horizonHold: behind, failure: 'EIO' }), { cause: 'failure' });
+  const atLeader = { cause: 'setting', node: 3 } as const;
+  assert.equal(await holdFor({ horizonHold: atLeader, heldBackBy: 'snapshot' }), atLeader);
+  const metrics = await (await fetch(`${world.url}/metrics`, { headers: { Accept: 'text/plain' } })).text();
+  assert.equal(metrics.match(/^dlog_(live_bytes .*|compaction_held_back.* 1)$/gm), [
+    'dlog_live_bytes 1000',
+    'dlog_compaction_held_back{cause="setting"} 1',
+  ]);
+  world.node.clusterPatch = { format: { agreed: 9, known: 10 } };
+  assert.equal(await holdFor({}), { cause: 'format' });
+});
+
+Space(
+  'tells only those who may read the log why a rewrite has failed',
+  { apiToken: owner.Authorization.slice('Bearer '.length), tokenFor: 'all' },
+  async (world) => {
+    world.node.statusPatch = { compaction: reportOf({ failure: 'EIO at /srv/log' }) };
+    assert.match(await healthAt(world, owner), /"healthy".*COMPACTION_FAILED.*EIO at \/srv\/log/);
+    assert.match(await healthAt(world), 'COMPACTION_FAILED');
+    assert.not.match(await healthAt(world), '/srv/log');
+  },
+);
 
 Space('a follower names a limit that fits, and a trim only for plain messages', { nodes: 3 }, async (world) => {
   await write(world, ['a'], 1);
@@ -124,11 +185,17 @@ async function noticesOfWorkers({ url }: HttpWorld): Promise<string[]> {
   return heard;
 }
 
-async function deleteMostOf(world: HttpWorld, log: number, free: number): Promise<void> {
+/** Compaction is turned off, unless `compaction` says otherwise. */
+async function deleteMostOf(
+  world: HttpWorld,
+  log: number,
+  free: number,
+  compaction = reportOf({ heldBackBy: 'setting' }),
+): Promise<void> {
   const { node } = world;
   await write(world, ['gone/0'], 1);
   await post(world, '/v1/delete', { prefix: 'gone/' });
-  node.statusPatch = { logBytes: log, diskUsed: log / (log + free) };
+  node.statusPatch = { logBytes: log, diskUsed: log / (log + free), compaction };
   node.clusterPatch = { nodes: node.cluster().nodes.map((each) => ({ ...each, space: { log, free } })) };
 }
 
@@ -147,6 +214,17 @@ Space('a client with workers is told once that deleted data fills the disk, unti
 Space('a program with openLog is told its option, and sooner on a small disk', { isEmbedded: true }, async (world) => {
   await deleteMostOf(world, 6e8, 4e8);
   assert.match((await noticesOfWorkers(world)).join(), 'add this option to openLog(): retention: { gb: 0.5 }.');
+});
+
+Space('nobody is told of deleted data that compaction will free', async (world) => {
+  await deleteMostOf(world, 2e9, 1e10, reportOf({ reclaimableBytes: 2e9 }));
+  assert.equal([await noticesOfWorkers(world), (await adviceAt(world)).deleted], [[], null]);
+});
+
+Space('in an older log format, the warning names the upgrade before the limit', async (world) => {
+  await deleteMostOf(world, 2e9, 1e10, reportOf({}));
+  world.node.clusterPatch = { ...world.node.clusterPatch, format: { agreed: 9, known: 10 } };
+  assert.match((await noticesOfWorkers(world)).join(), /distributed-log upgrade\. .*distributed-log retention/);
 });
 
 Space('nobody is told of deleted data in a log that is small for its disk', async (world) => {

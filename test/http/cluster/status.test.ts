@@ -21,10 +21,11 @@ async function killNode3({ cluster }: HttpWorld): Promise<void> {
 Status('is healthy when the node serves and knows a leader', { nodes: 3 }, async ({ url, node }) => {
   node.fill(['a']);
   node.statusPatch = { lamportTime: 1, uptimeSeconds: 12.5 };
+  const compaction = { live_bytes: node.status().logBytes, reclaimable_bytes: 0 };
   const answer = await fetch(`${url}/health`);
   assert.is(answer.status, 200);
   const expected = { node_id: 1, leader_id: 3, is_leader: false, lamport_time: 1, uptime: 12.5 };
-  assert.equal(await answer.json(), { status: 'healthy', ...expected });
+  assert.equal(await answer.json(), { status: 'healthy', ...expected, compaction });
 });
 Status('is unhealthy without a leader, during startup, and when its identity is in doubt', async ({ url, node }) => {
   const health = async (): Promise<unknown[]> => {
@@ -90,7 +91,7 @@ Status(
     const peers = node.status().peers.map((peer) => ({ ...peer, diskFull: peer.id === 3 }));
     node.clusterPatch = { nodes: node.cluster().nodes.map((one) => ({ ...one, space: { log: 1e9, free: 0 } })) };
     for (const leaderId of [3, null]) {
-      node.statusPatch = { leaderId, peers, diskFull: true };
+      node.statusPatch = { leaderId, peers, diskFull: true, compaction: null };
       const { status, disk_full, troubles, hint } = await health();
       const [full, ...more] = troubles as readonly Record<string, unknown>[];
       assert.equal(
@@ -142,7 +143,7 @@ Status(
     node.clusterPatch = { nodes, format: { agreed: 1, known: 2 } };
     assert.match(await hintFor({ diskFull: true }), /first run: distributed-log upgrade\..*retention --gb 8\./);
     node.clusterPatch = { nodes, format: { agreed: 3, known: 3 }, keep: { bytes: 0, seconds: 30 * 86_400 } };
-    assert.not.match(await hintFor({ diskUsed: 0.95 }), 'upgrade');
+    assert.not.match(await hintFor({ diskUsed: 0.95 }), 'first run');
     assert.match(await hintFor({ diskUsed: 0.95 }), /^DISK_NEARLY_FULL: .*retention --days 30 --gb 8\./);
   },
 );

@@ -151,6 +151,19 @@ tests:
           - exp_labels: { severity: critical, cluster: c, instance: a }
             exp_annotations: { summary: 'a is refusing writes: its disk is full; for the command that makes room, run distributed-log status' }
 
+  - name: one node cannot rewrite its files, and another has compaction turned off
+    interval: 1m
+    input_series:
+      - { series: 'dlog_compaction_held_back{cluster="c", instance="a", cause="failure"}', values: '1x70' }
+      - { series: 'dlog_compaction_held_back{cluster="c", instance="b", cause="setting"}', values: '1x70' }
+    alert_rule_test:
+      - { alertname: CompactionHeldBack, eval_time: 59m, exp_alerts: [] }
+      - alertname: CompactionHeldBack
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, instance: a, cause: failure }
+            exp_annotations: { summary: 'a has not been able to compact its log for an hour (failure); for what to do, run distributed-log status' }
+
   - name: a node has lost its folder
     interval: 5s
     input_series:

@@ -1,0 +1,43 @@
+/** What a node says about compaction: how much of its log is live, and what keeps it from freeing the rest. Pure. */
+import { formatOfCompaction } from '../../../actors/protocol/formats/logFormats.ts';
+import type { ClusterStatus, NodeStatus } from '../../../actors/status.ts';
+import type { CompactionHold, CompactionView } from './spaceView.ts';
+
+type Status = Pick<NodeStatus, 'nodeId' | 'compaction'>;
+
+/** Null until the node has read its log. */
+export function compactionViewOf(
+  { nodeId, compaction }: Status,
+  { format }: Pick<ClusterStatus, 'format'>,
+): CompactionView | null {
+  if (!compaction) return null;
+  const hold = format.agreed < formatOfCompaction ? ({ cause: 'format' } as const) : holdOf(compaction, nodeId);
+  return {
+    live_bytes: Math.round(compaction.liveBytes),
+    reclaimable_bytes: Math.round(compaction.reclaimableBytes),
+    ...(hold && { held_back: hold }),
+  };
+}
+
+/** Of several causes, this names one that needs an operator before one that passes by itself. */
+function holdOf(compaction: NonNullable<Status['compaction']>, self: number): CompactionHold | null {
+  const { heldBackBy, failure, horizonHold } = compaction;
+  if (heldBackBy === 'setting') return { cause: 'setting', node: self };
+  if (horizonHold?.cause === 'setting') return horizonHold;
+  if (heldBackBy === 'damage' || heldBackBy === 'space') return { cause: heldBackBy };
+  if (failure !== null) return { cause: 'failure' };
+  if (heldBackBy !== null) return { cause: heldBackBy === 'table' ? 'catching_up' : heldBackBy };
+  if (horizonHold === null) return null;
+  return horizonHold.cause === 'follower' ? horizonHold : { cause: horizonHold.cause };
+}
+
+/** Whether deleted data stays on the disks until an operator changes the log format or the setting. */
+export const isTurnedOff = (hold: CompactionHold | undefined): hold is CompactionHold =>
+  hold?.cause === 'format' || hold?.cause === 'setting';
+
+/** Whether compaction goes on without an operator. An archive that fails is reported as a problem of its own. */
+export const goesOnByItself = ({ held_back: hold }: CompactionView): boolean =>
+  !hold || ['catching_up', 'snapshot', 'follower', 'archive', 'trim'].includes(hold.cause);
+
+/** A file is rewritten only once half of it is dead (R143), so a log can stay twice as large as its live data. */
+export const settledBytesOf = ({ live_bytes }: CompactionView): number => 2 * live_bytes;

@@ -1,0 +1,23 @@
+/** The metrics about compaction. They are absent until the node has read its log. */
+import type { ClusterStatus, NodeStatus } from '../../actors/status.ts';
+import { compactionViewOf } from '../../diagnosis/cluster/space/compaction.ts';
+import { holdCauses } from '../../diagnosis/cluster/space/spaceView.ts';
+import { counter, type Family, gauge } from './prometheus.ts';
+
+export function compactionFamilies(cluster: ClusterStatus, status: NodeStatus): Family[] {
+  const view = compactionViewOf(status, cluster);
+  if (!view || !status.compaction) return [];
+  const { freedBytes, writtenBytes } = status.compaction;
+  return [
+    gauge('live_bytes', 'Estimated size of the part of the log that can still be read.', view.live_bytes),
+    gauge('reclaimable_bytes', 'Estimated size of the rest of the log on disk.', view.reclaimable_bytes),
+    counter('compaction_freed_bytes', 'Disk space that compaction has freed.', freedBytes),
+    counter('compaction_written_bytes', 'Size of the files that compaction has written.', writtenBytes),
+    {
+      type: 'gauge',
+      name: 'compaction_held_back',
+      help: '1 if this cause holds compaction back; distributed-log status says what to do.',
+      samples: holdCauses.map((cause) => ({ labels: { cause }, value: Number(view.held_back?.cause === cause) })),
+    },
+  ];
+}
