@@ -24,6 +24,7 @@ async function violations(
     clients: 20,
     library: 6,
     trims,
+    churn: true,
     faults: wanted,
     length: { minutes },
     say: (line) => process.stdout.write(`    ${line}\n`),

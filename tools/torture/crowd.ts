@@ -1,6 +1,7 @@
 /** Starts and stops all clients and applications of a torture run. */
 import type { SeededRandom } from '../../test/support/seededRandom.ts';
 import { Bank } from './applications/bank.ts';
+import { Churn } from './applications/churn.ts';
 import { JobQueue } from './applications/jobQueue.ts';
 import { Client, type SharedClientState } from './clients.ts';
 import { LibraryClient } from './library.ts';
@@ -13,6 +14,7 @@ import { TailClient } from './tails.ts';
 export interface Crowd {
   readonly jobs: JobQueue | undefined;
   readonly bank: Bank | undefined;
+  readonly churn: Churn | undefined;
   readonly shops: Shops | undefined;
   stop(): Promise<void>;
 }
@@ -46,11 +48,12 @@ export function startCrowd(
   const [workers, tellers] = [countOf('workers', options), countOf('tellers', options)];
   const jobs = workers > 0 ? new JobQueue(workers, shared, seeded.fork('jobs')) : undefined;
   const bank = tellers > 0 ? new Bank(tellers, shared, seeded.fork('bank')) : undefined;
+  const churn = options.churn ? new Churn(shared, seeded.fork('churn')) : undefined;
   const shops = shopsOf(options, shared);
   const users = Array.from({ length: clients + library + countOf('streams', options) }, (_, number) =>
     clientOf(number),
   );
-  const running = [...users, jobs, bank, shops].map(async (client, number) => {
+  const running = [...users, jobs, bank, churn, shops].map(async (client, number) => {
     try {
       await client?.run();
     } catch (error) {
@@ -61,5 +64,5 @@ export function startCrowd(
     shared.stopping = true;
     await Promise.all(running);
   };
-  return { jobs, bank, shops, stop };
+  return { jobs, bank, churn, shops, stop };
 }

@@ -21,6 +21,8 @@ export interface TortureOptions {
   readonly release?: { readonly version: string; readonly at: readonly number[] } | undefined;
   /** Whether the nodes have an archive, and each episode trims the log. Default: true, except with `releases` or a sick node. */
   readonly trims?: boolean;
+  /** Whether a client writes and deletes large streams, so that every node must compact. Default: false. */
+  readonly churn?: boolean;
   readonly faults: readonly Fault[];
   /** A duration, a number of episodes, or how many times to run each fault. Faults that have not started by `orMs` are skipped. */
   readonly length:

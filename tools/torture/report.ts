@@ -31,7 +31,7 @@ const notRun = (skipped: readonly Skipped[]): string[] =>
     return `not run: ${[...new Set(names)].join(', ')}: ${reason}`;
   });
 
-function applicationLines({ jobs, bank, trims, shops, sick }: Result): string[] {
+function applicationLines({ jobs, bank, trims, rewrites, shops, sick }: Result): string[] {
   const lines = [
     jobs &&
       `${jobs.jobs} jobs: ${jobs.results} results, ${jobs.deadLetters} dead letters, ${jobs.redeliveries} redeliveries, ` +
@@ -40,6 +40,7 @@ function applicationLines({ jobs, bank, trims, shops, sick }: Result): string[] 
       `${bank.transfers} transfers, ${bank.overdrafts} overdrafts refused, ${bank.audits} audits of the sum; ` +
         `${bank.snapshotStarts} replicas started from a snapshot`,
     trims && `${trims.count} trims; the messages before ${trims.firstId} were read from the archive`,
+    rewrites && `files that compaction has rewritten, by node: ${rewrites.join(', ')}`,
     shops &&
       `${shops.jobs} jobs, ${shops.instances} workflows and ${shops.scheduledRuns} scheduled runs; ${shops.failed} not acknowledged; ` +
         `a worker was killed ${shops.workerKills} times, and its work ran again within ${seconds(shops.slowestRerunMs)} ` +

@@ -74,6 +74,7 @@ export interface Result {
   readonly jobs: JobCounts | undefined;
   readonly bank: BankCounts | undefined;
   readonly trims: TrimCounts | undefined;
+  readonly rewrites: readonly number[] | undefined;
   readonly shops: ShopCounts | undefined;
   readonly sick: readonly SickFigures[];
   readonly counts: Readonly<Record<string, Readonly<Record<CallOutcome, number>>>>;
@@ -183,6 +184,7 @@ export function resultOf(run: Torture, configuration: Configuration, began: Date
     jobs: run.jobs,
     bank: run.bank,
     trims: run.trims,
+    rewrites: run.rewrites,
     shops: run.shops && shopCountsOf(run.shops),
     sick: sickFiguresOf(run),
     counts: Object.fromEntries(

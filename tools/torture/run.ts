@@ -31,6 +31,11 @@
  * T18. No timer, delay or schedule is early, and every schedule goes on after the faults.
  * T19. The work of a killed worker runs again, within two leases and a margin.
  * T20. After each fault of a sick node, the lead settles on the highest fit node.
+ *
+ * A run with churn (applications/churn.ts) makes the nodes compact:
+ *
+ * T21. Every node serves each acknowledged message that was written beside deleted ones, and no deleted stream comes back.
+ * T22. Every node has rewritten a file.
  */
 
 import { judge } from '../../test/history/checkers.ts';
@@ -55,6 +60,7 @@ import { type Crowd, startCrowd } from './crowd.ts';
 import type { Fault, Skipped } from './fault.ts';
 import { countOf, isUsual, sickMsOf, type TortureOptions } from './options.ts';
 import { type CallKind, type CallRecord, Recorder, streamWriteKinds } from './recorder.ts';
+import { Rewrites } from './rewrites.ts';
 import { judgeShops } from './shops/checks.ts';
 import type { ShopHistory } from './shops/records.ts';
 import { type Diagnosis, diagnosesIn, judgeLead } from './sick/lead.ts';
@@ -85,6 +91,8 @@ export interface Torture {
   readonly jobs: JobCounts | undefined;
   readonly bank: BankCounts | undefined;
   readonly trims: TrimCounts | undefined;
+  /** How many files each node has rewritten, in a run with churn. */
+  readonly rewrites: readonly number[] | undefined;
   readonly shops: ShopHistory | undefined;
   readonly diagnoses: readonly Diagnosis[];
   readonly skipped: readonly Skipped[];
@@ -141,6 +149,7 @@ class Run {
   readonly #trims: Trims | undefined;
   #rounds = 0;
   #crowd: Crowd | undefined;
+  #rewrites: Rewrites | undefined;
 
   constructor(options: TortureOptions, cluster: RealCluster) {
     this.#options = options;
@@ -163,7 +172,9 @@ class Run {
     this.#world.watch(sickMsOf(this.#faults) > 0 ? 400 : 100);
     const crowd = startCrowd(this.#options, this.#cluster.targets, this.#recorder, this.#random);
     this.#crowd = crowd;
+    if (crowd.churn) this.#rewrites = new Rewrites(this.#cluster);
     await this.#torment(beganAt);
+    if (this.#rewrites && !this.#isHung) this.#violations.push(...(await this.#rewrites.judge(mendWithinMs)));
     const stoppedAt = now();
     await crowd.stop();
     // The shops wait for their last results after the other clients have stopped. That silence is no outage.
@@ -199,6 +210,7 @@ class Run {
       jobs: crowd.jobs?.counts,
       bank: crowd.bank?.counts,
       trims: this.#trims?.counts,
+      rewrites: this.#rewrites?.counts,
       shops,
       diagnoses: shops ? diagnosesIn(this.#cluster) : [],
       skipped: this.#world.skipped,
@@ -218,6 +230,7 @@ class Run {
   }
 
   async end(): Promise<void> {
+    await this.#rewrites?.stop();
     await this.#world.stopWatching();
     await this.#cluster.stop();
     this.#options.atEnd?.(this.#cluster, this.#violations);
@@ -392,7 +405,7 @@ class Run {
     for (const node of this.#cluster.nodes) logs.set(node.id, this.#recorder.ndjson(await node.messages()));
     if (this.#streamUsers > 0) await readAllStreams(this.#cluster.targets, this.#recorder);
     for (const target of this.#cluster.targets)
-      for (const application of [this.#crowd?.jobs, this.#crowd?.bank, this.#crowd?.shops])
+      for (const application of [this.#crowd?.jobs, this.#crowd?.bank, this.#crowd?.churn, this.#crowd?.shops])
         for (const found of (await application?.judgeAt(target)) ?? [])
           if (!this.#violations.some(({ words }) => words === found.words)) this.#violations.push(found);
     return logs;

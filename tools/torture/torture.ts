@@ -7,8 +7,9 @@
  * - Workers are killed, and paused past their lease. Each job must get one result in its stream's order, or a dead letter if it
  *   always fails.
  * - Each episode of faults also trims the log. The nodes must then serve the trimmed messages from their archive.
+ * - One client writes large streams and deletes them. Every node must compact its files, and keep the messages in between.
  * - Tellers transfer money between replicas. The sum must never change, and no balance may be negative.
- * - With the faults of a sick node, shops with jobs and workflows take the place of the last four, and are checked by the true time.
+ * - With the faults of a sick node, shops with jobs and workflows take the place of the last five, and are checked by the true time.
  *
  * See `--help`. It writes a JSON file and a chart to `results/`. If anything was violated, it exits with code 1 and also keeps
  * the nodes' data and logs there. The seed reproduces the fault schedule and the clients' choices, but not the machine's timing.
@@ -20,7 +21,7 @@ import { allFaults, faultsWithCables, faultsWithPackets, isOfCables, isOfPackets
 import { isUsual, sickMsOf, usualUsers } from './options.ts';
 import { sickFaults } from './sick/faults.ts';
 
-const usage = `npm run torture -- [--minutes 1] [--nodes 3] [--clients 16] [--library 0] [--streams 4] [--workers 3] [--tellers 3] [--releases] [--no-trim] [--faults kill,cut,…] [--seed S] [--out results] [--keep]
+const usage = `npm run torture -- [--minutes 1] [--nodes 3] [--clients 16] [--library 0] [--streams 4] [--workers 3] [--tellers 3] [--releases] [--no-trim] [--no-churn] [--faults kill,cut,…] [--seed S] [--out results] [--keep]
 npm run torture -- --faults sick… [--node ID] [--seconds S] [--release V] [--release-at 1,2]
 
   --minutes M    duration (default: 1)
@@ -31,8 +32,9 @@ npm run torture -- --faults sick… [--node ID] [--seconds S] [--release V] [--r
   --workers n    number of worker processes in a consumer group, which are killed and paused throughout (default: ${usualUsers.workers})
   --tellers n    number of clients that transfer money between replicated accounts (default: ${usualUsers.tellers})
   --releases     each time a node starts, it runs either this release or an earlier one, at random. This rules out streams,
-                 workers, tellers and trims
+                 workers, tellers, trims and churn
   --no-trim      runs the nodes without an archive, and never trims the log
+  --no-churn     writes and deletes no large streams, so that the nodes have next to nothing to compact
   --faults a,b   injects only these faults. A prefix selects all that start with it, and 'packets' those for the kernel
                  network (default: all that need no kernel network and are available on this machine)
   --list         lists all faults, and what the unavailable ones need
@@ -41,7 +43,7 @@ npm run torture -- --faults sick… [--node ID] [--seconds S] [--release V] [--r
   --keep         also keeps the nodes' data and logs there, which otherwise happens only after a violation
 
 The faults whose names start with 'sick' run once each, unless you give --minutes. Such a run has an application of jobs and workflows,
-four slow plain clients, and no trims, streams, workers or tellers.
+four slow plain clients, and no trims, churn, streams, workers or tellers.
 
   --node ID      the sick node (default: the leader half of the time, and otherwise any)
   --seconds S    how long each fault lasts (default: 20 for a clock, 45 for a disk, and 120 for crashes and pauses)
@@ -57,7 +59,7 @@ const say = (line: string): void => {
 
 const sickOptions = ['node', 'seconds', 'release', 'release-at'];
 const accepted = {
-  flags: ['releases', 'no-trim', 'keep', 'list'],
+  flags: ['releases', 'no-trim', 'no-churn', 'keep', 'list'],
   values: [
     'minutes',
     'nodes',
@@ -98,6 +100,7 @@ function optionsOf(given: Arguments) {
     releases,
     release: releaseOf(given, nodes),
     trims: !given.has('no-trim') && isUsual({ releases, faults }),
+    churn: !given.has('no-churn') && isUsual({ releases, faults }),
     faults,
     ...(isSick && { thinkMs: 200 }),
     seed: given.text('seed') ?? `${Date.now() % 1_000_000}`,

@@ -1,8 +1,9 @@
-/** Each check of the job queue and the bank (T10 to T15) flags a record that violates it, and accepts one that does not. */
+/** Each check of the applications (T10 to T15, and T21) flags a record that violates it, and accepts one that does not. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Envelope } from '../../../client/types.ts';
 import { judgeBank, judgeJobs, waitMsMax } from '../../../tools/torture/applications/checks.ts';
+import { judgeChurn } from '../../../tools/torture/applications/churn.ts';
 import {
   accounts,
   type BankHistory,
@@ -146,6 +147,14 @@ Bank('T14: flag a replica whose state is not in the log', () => {
 Bank('T15: flag a run that achieved nothing', () => {
   const idle = bankWith({ sent: [sent('t1', 'unknown')], overdrafts: 0, states: [], audits: [] }, []);
   for (const words of [/transfer/, /overdraft/, /summed/]) flags(idle, 'T15', words);
+});
+
+Bank('T21 flags a lost, repeated or moved message and a stream that is back, but no write without an answer', () => {
+  const judged = (even: readonly number[], revived: readonly number[] = []): Violation[] =>
+    judgeChurn(1, { written: [0, 1, 4], deleted: [0] }, { lasting: [even, [1]], revived });
+  assert.equal([judged([0, 4]), judged([0, 4, 2])], [[], []]);
+  for (const even of [[0], [0, 4, 4], [4, 0]]) flags(judged(even), 'T21', /lasting\/0/);
+  flags(judged([0, 4], [0]), 'T21', /are back/);
 });
 
 Bank.run();
