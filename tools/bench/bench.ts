@@ -69,6 +69,10 @@ async function runAll(wanted: BenchOptions, book: SampleStore): Promise<void> {
   };
   for (const scenario of scenarios.filter(({ name }) => wanted.scenarios.includes(name))) {
     if (scenario.notice) say(`${scenario.name}: ${scenario.notice}`);
+    if ('parts' in scenario) {
+      for (const { name, run } of scenario.parts(wanted)) await attempt(scenario.name, name, run);
+      continue;
+    }
     if ('sides' in scenario) {
       const sides = scenario.sides(wanted);
       const names = sides.map(({ name }) => name).join(', ');

@@ -94,17 +94,17 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --quick         one short run of each scenario, and only of this log unless --systems is given
   --clients a,b   client counts for the scenarios single and limits (default: 1,16,64,256)
   --messages N    message count for million, keyed, learner, catch-up and replica-start (default: 1,000,000), soak (10,000,000)
-                  and keep (50,000,000)
+                  and keep (50,000,000), and the job count of the rows files-… in compaction (10,000,000)
   --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), page (100,000), stream-table (5,000,000),
                   and the aged log of application…, queue, jobs-…, bad-days, workflows and versus-release (200,000, or 100 with --quick)
   --instances N   number of waiting instances in workflows (default: the same as --streams if that is given, or else 100,000)
   --events N      number of events of the long instance in workflows-wake (default: 10,000)
-  --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300) and the aged log (200, or 2 with --quick)
+  --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300), compaction (200) and the aged log (200, or 2 with --quick)
   --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
-  --minutes N     duration of application-steady (default: 10) and memory-cap (20); with --quick, 0.1
+  --minutes N     duration of application-steady (default: 10), memory-cap (20) and compaction (20 under load, 15 quiet); with --quick, 0.1
   --jobs N        makes the jobs-… scenarios run with N jobs and with ten times N (default: 2,000 to 100,000, or 200 with --quick);
                   also the jobs that each side of ordinary and workflows runs after a start (default: 250, or 100 with --quick),
-                  the jobs in each row of cold-and-warm (150, or 50 with --quick),
+                  the jobs in each row of cold-and-warm (150, or 50 with --quick), the single jobs in compaction (100,000),
                   and the finished jobs with which queue begins (100,000, or 1,000 with --quick)
   --sizes a,b     makes the jobs-… scenarios run with exactly these numbers of jobs
   --dir FOLDER    where the nodes store their data, and so which disk is measured (default: the same as --out)

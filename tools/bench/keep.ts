@@ -6,8 +6,6 @@
  * - Disk usage means allocated blocks, including preallocated space.
  * - The write gap that `trim` causes is measured under light load, because at full speed queueing causes gaps of its own.
  */
-import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { RealCluster, RealNode } from '../../test/support/realCluster.ts';
 import { median, rowMaker } from './book.ts';
 import { LoadProcess } from './load.ts';
@@ -15,7 +13,7 @@ import { ours } from './ours.ts';
 import { clusterOf, untilAcknowledged, VerdictBuilder } from './own.ts';
 import { pause, perSecond, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 import type { Load } from './systems.ts';
-import { residentMiB } from './usage.ts';
+import { allocatedIn, residentMiB } from './usage.ts';
 
 const gigabyte = 1e9;
 const keptBytes = 1 * gigabyte;
@@ -27,17 +25,6 @@ const leastPart = 0.8;
 const mostGrowthMiB = 64;
 const mostGapMs = 20;
 const trims = 10;
-
-async function allocatedIn(folder: string): Promise<number> {
-  const names = await readdir(folder, { recursive: true });
-  const sizes = names.map((name) =>
-    stat(join(folder, name)).then(
-      ({ blocks }) => blocks * 512,
-      () => 0,
-    ),
-  );
-  return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
-}
 
 export async function change(node: RealNode, order: object): Promise<void> {
   const headers = { 'Content-Type': 'application/json' };

@@ -3,6 +3,7 @@ import { archive } from './archive/index.ts';
 import { catchUp } from './catchUp.ts';
 import { changeover } from './changeover.ts';
 import { client } from './client.ts';
+import { compaction } from './compaction/index.ts';
 import type { Comparison } from './comparison/compare.ts';
 import { presets } from './comparison/presets.ts';
 import { failover } from './failover.ts';
@@ -25,7 +26,7 @@ import { besideIdleQueues } from './shop/idleQueues.ts';
 import { memoryCap } from './shop/memoryCap.ts';
 import { orderedAdds } from './shop/orderedAdds.ts';
 import { steady } from './shop/steady.ts';
-import type { Scenario } from './stage.ts';
+import type { Scenario, Standalone } from './stage.ts';
 import { strangers } from './strangers.ts';
 import { streamCold } from './streams/coldRead.ts';
 import { streamReaders } from './streams/liveReaders.ts';
@@ -37,7 +38,7 @@ import { wan } from './wan.ts';
 import { workflows } from './workflows/contests.ts';
 import { workflowsWake } from './workflows/wake.ts';
 
-export const scenarios: readonly (Comparison | Scenario)[] = [
+export const scenarios: readonly (Comparison | Scenario | Standalone)[] = [
   ...presets.filter(({ isLong }) => !isLong),
   ...[failover, million],
   ...presets.filter(({ isLong }) => isLong),
@@ -50,7 +51,7 @@ export const scenarios: readonly (Comparison | Scenario)[] = [
   besideIdleQueues,
   releaseTimes,
   ...longScenarios,
-  ...[keyed, client, learner, voters, keep, catchUp, wan, inRegions, profile, strangers, changeover],
+  ...[keyed, client, learner, voters, keep, compaction, catchUp, wan, inRegions, profile, strangers, changeover],
   ...[viewers, page, firstViews],
   ...[
     streamCold,

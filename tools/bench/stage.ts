@@ -28,6 +28,11 @@ export type Scenario = Described & {
   readonly systems?: readonly System[];
 } & ({ readonly run: Run } | { readonly runsOf: (wanted: BenchOptions) => readonly Run[] });
 
+/** A scenario whose parts start their own nodes. Each part gets an empty folder. */
+export interface Standalone extends Described {
+  parts(wanted: BenchOptions): readonly { readonly name: string; run(bench: Bench): Promise<void> }[];
+}
+
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /**

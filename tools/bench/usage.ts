@@ -1,6 +1,6 @@
 /** Measures a system's resource usage: the memory and CPU time of its processes, and the size of its files. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { type FileHandle, open, readdir } from 'node:fs/promises';
+import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 const statusMiB = (pid: number, member: string): number =>
@@ -21,6 +21,10 @@ export const wakeUps = (pid: number): number =>
 /** The bytes that the process has read from a storage device, as opposed to the page cache. */
 export const diskReadBytes = (pid: number): number =>
   Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1] ?? 0);
+
+/** The bytes that the process has caused to be written to a storage device. */
+export const diskWrittenBytes = (pid: number): number =>
+  Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1] ?? 0);
 
 /** Linux reports CPU time to programs in hundredths of a second, regardless of the kernel's own tick rate. */
 const tickMs = 10;
@@ -43,6 +47,18 @@ export function familyCpuMs(pids: readonly number[]): number {
     } catch {} // The process has exited in the meantime.
   }
   return ticks * tickMs;
+}
+
+/** The disk space of all files in a folder, including what is preallocated. */
+export async function allocatedIn(folder: string): Promise<number> {
+  const names = await readdir(folder, { recursive: true });
+  const sizes = names.map((name) =>
+    stat(join(folder, name)).then(
+      ({ blocks }) => blocks * 512,
+      () => 0,
+    ),
+  );
+  return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
 }
 
 const blockBytes = 1024 * 1024;
