@@ -4,7 +4,6 @@ import type { Fitness } from './protocol/election/fitness.ts';
 import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
 import type { DiskSpace } from './protocol/formats/frames.ts';
 import type { HorizonHold } from './protocol/membership/compactionState.ts';
-import type { CompactionStatus } from './store/compaction/status.ts';
 
 export type Role =
   | 'starting'
@@ -129,6 +128,34 @@ export interface BlockedTrim {
   readonly streamId: number;
   /** With 'noRoom', how much more free space each full disk needs for the trim to finish. */
   readonly neededBytes?: number;
+}
+
+/** Why this node rewrites no file for now. */
+export type CompactionObstacle =
+  /** Compaction is turned off at this node. */
+  | 'setting'
+  /** The node is catching up, so its stream table cannot say what is live. */
+  | 'table'
+  /** The log is damaged, and must be repaired first. */
+  | 'damage'
+  /** An older snapshot of the table is open, for example that of a backup. */
+  | 'snapshot'
+  /** The disk has no space for the new file. */
+  | 'space';
+
+/** What a node reports about the compaction of its own files. */
+export interface CompactionStatus {
+  /** An estimate of how much of the log can still be read. Files that have not been sampled count as live. */
+  readonly liveBytes: number;
+  /** An estimate of the garbage in the files that are at least half dead, whether or not the horizon has passed them yet. */
+  readonly reclaimableBytes: number;
+  /** The space that rewrites have freed since this process started. */
+  readonly freedBytes: number;
+  /** The total size of the files that they have written. */
+  readonly writtenBytes: number;
+  readonly heldBackBy: CompactionObstacle | null;
+  /** Why the last rewrite failed, or null if it did not. The old files have stayed, and the node will try again. */
+  readonly failure: string | null;
 }
 
 export interface NodeStatus {

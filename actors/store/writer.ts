@@ -29,9 +29,9 @@ import { formatOfCompaction, formatOfTrims } from '../protocol/formats/logFormat
 import type { ReadReply, TableReport, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import type { CompactionStatus } from '../status.ts';
 import type { Compactor } from './compaction/compactor.ts';
 import type { QuietClosing } from './compaction/quietClosing.ts';
-import type { CompactionStatus } from './compaction/status.ts';
 import { ExtentSaver } from './extentSaver.ts';
 import type { ImageKeeper } from './image/imageKeeper.ts';
 import { RoomGauge } from './roomGauge.ts';

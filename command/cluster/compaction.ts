@@ -1,16 +1,32 @@
 /** The lines of `status` about compaction. Nodes before 0.13.0 report nothing, and are left out. */
 import { named } from '../../diagnosis/cluster/clusterAdvice.ts';
+import type { CompactionView } from '../../diagnosis/cluster/space/spaceView.ts';
 import { english, holdLine } from '../../diagnosis/cluster/space/words.ts';
 import { called } from '../shared/called.ts';
 import type { NodeAnswer } from '../shared/nodes.ts';
 
-/** Gives the sizes at the node with the largest log, and each reason for a delay once. */
+type Report = CompactionView & { readonly id: number };
+
 export function formatCompaction(nodes: readonly NodeAnswer[]): string {
   const reports = nodes.flatMap(({ health }) =>
     health?.compaction ? { id: health.node_id, ...health.compaction } : [],
   );
-  const [largest] = reports.toSorted((a, b) => b.live_bytes + b.reclaimable_bytes - a.live_bytes - a.reclaimable_bytes);
-  if (!largest) return '';
+  return [...formatSizes(reports), ...formatHolds(reports, nodes.length)].map((line) => `${line}\n`).join('');
+}
+
+/** The nodes have the same live data, so this shows only the one that has the most to free. */
+function formatSizes(reports: readonly Report[]): string[] {
+  return reports
+    .flatMap(({ id, live_bytes: live, reclaimable_bytes: reclaimable = 0 }) =>
+      live === undefined ? [] : { id, live, reclaimable },
+    )
+    .sort((a, b) => b.reclaimable - a.reclaimable)
+    .slice(0, 1)
+    .map(({ id, live, reclaimable }) => `the log of node ${id}: ${english.sizes(live, reclaimable)}`);
+}
+
+/** Gives each reason once, and names its nodes unless it applies to all. */
+function formatHolds(reports: readonly Report[], nodeCount: number): string[] {
   const idsByReason = new Map<string, number[]>();
   for (const { id, held_back: hold } of reports) {
     if (!hold) continue;
@@ -18,9 +34,5 @@ export function formatCompaction(nodes: readonly NodeAnswer[]): string {
     const reason = command ? `${text}: ${called} ${command}` : text;
     idsByReason.set(reason, [...(idsByReason.get(reason) ?? []), id]);
   }
-  const reasons = [...idsByReason].map(([reason, ids]) =>
-    ids.length === nodes.length ? reason : `[${named(ids)}] ${reason}`,
-  );
-  const sizes = `the log of node ${largest.id}: ${english.sizes(largest.live_bytes, largest.reclaimable_bytes)}`;
-  return `${[sizes, ...reasons].join('\n')}\n`;
+  return [...idsByReason].map(([reason, ids]) => (ids.length === nodeCount ? reason : `[${named(ids)}] ${reason}`));
 }

@@ -12,11 +12,16 @@ const hold = view<space.CompactionHold>()('What holds compaction back. `distribu
   node: optional(nodeId('The follower that is behind, or the node that has compaction turned off.')),
 });
 
-export const compaction = view<space.CompactionView>()("Estimates of what this node's log holds.", {
-  live_bytes: integer('The part that can still be read.'),
-  reclaimable_bytes: integer('The rest. Compaction rewrites a file once half of it is reclaimable.'),
-  held_back: optional(hold),
-});
+export const compaction = view<space.CompactionView>()(
+  "Estimates of what this node's log holds. There are none with `COMPACTION=0`.",
+  {
+    live_bytes: optional(integer('The part that can still be read.')),
+    reclaimable_bytes: optional(
+      integer('What compaction can free: the deleted data in files that are at least half dead.'),
+    ),
+    held_back: optional(hold),
+  },
+);
 
 const limit = view<space.LimitStep>()('A size limit to set.', {
   command,

@@ -9,8 +9,8 @@ export function compactionFamilies(cluster: ClusterStatus, status: NodeStatus): 
   if (!view || !status.compaction) return [];
   const { freedBytes, writtenBytes } = status.compaction;
   return [
-    gauge('live_bytes', 'Estimated size of the part of the log that can still be read.', view.live_bytes),
-    gauge('reclaimable_bytes', 'Estimated size of the rest of the log on disk.', view.reclaimable_bytes),
+    gauge('live_bytes', 'Estimated size of the part of the log that can still be read.', view.live_bytes ?? null),
+    gauge('reclaimable_bytes', 'Estimated disk space that compaction can free.', view.reclaimable_bytes ?? null),
     counter('compaction_freed_bytes', 'Disk space that compaction has freed.', freedBytes),
     counter('compaction_written_bytes', 'Size of the files that compaction has written.', writtenBytes),
     {

@@ -39,7 +39,9 @@ export function SpaceAdvice() {
       <h3 id="space">{w.title}</h3>
       {compaction && (
         <>
-          <p>{w.holding(w.sizes(compaction.live_bytes, compaction.reclaimable_bytes))}</p>
+          {compaction.live_bytes !== undefined && (
+            <p>{w.holding(w.sizes(compaction.live_bytes, compaction.reclaimable_bytes ?? 0))}</p>
+          )}
           {compaction.held_back ? (
             <Sentence {...holdLine(compaction.held_back, w)} />
           ) : (

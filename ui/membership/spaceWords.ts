@@ -51,8 +51,7 @@ export const spaceWords = dictionary(
     },
     waiting: {
       enough: 'La compactación libera por sí sola suficientes datos borrados, así que no hace falta eliminar nada.',
-      partly:
-        'La compactación puede liberar algunos datos borrados, así que continúa solo si dentro de un minuto sigue faltando espacio.',
+      partly: 'La compactación libera por sí sola algunos datos borrados, pero probablemente no los suficientes.',
     },
     limitFits: 'El límite de tamaño cabe en los discos, así que la retención libera espacio por sí sola.',
     trim: 'Para eliminar una sola vez la mitad más antigua de los mensajes simples',

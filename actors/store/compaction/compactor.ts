@@ -16,6 +16,7 @@ import type { Index } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import { run, type Task, wait } from '../../protocol/task.ts';
 import type { TableReport } from '../../runtime/events.ts';
+import type { CompactionObstacle, CompactionStatus } from '../../status.ts';
 import { reportDamage } from '../scrubber.ts';
 import { compactedFileBytes } from '../segments/compactedFile.ts';
 import type { FullFile } from '../segments/fullFiles.ts';
@@ -24,7 +25,6 @@ import { Estimates } from './estimates.ts';
 import { compactRun, type Judging, sampleLiveBytes } from './judging.ts';
 import { Pacer } from './pacer.ts';
 import { isWorthRewriting, planRewrite } from './planner.ts';
-import type { CompactionObstacle, CompactionStatus } from './status.ts';
 
 export interface CompactorInput {
   readonly segments: SegmentedLog;

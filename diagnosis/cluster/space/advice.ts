@@ -31,7 +31,7 @@ export interface SpaceFacts {
 export const nearlyFullShare = 0.9;
 /** In a smaller log, deleted data is not worth an operator's attention, unless the disk is small too. */
 const largeLogBytes = 1024 ** 3;
-/** Less garbage than this share of the live data is not worth waiting for. */
+/** Less garbage than this share of the log is not worth a mention. */
 const notableShare = 0.1;
 /** The limit that we suggest for a log of which little is in use. */
 const modestLimitBytes = 5e8;
@@ -79,7 +79,7 @@ function roomAdviceOf(
   };
 }
 
-/** All nodes have the same live data, so this node's estimate also tells how far the logs of its peers can shrink. */
+/** Compares what compaction will free with what each full disk needs, or else this node's nearly full one. */
 function gainOfWaiting(
   { status, cluster }: SpaceFacts,
   full: readonly number[],
@@ -88,11 +88,11 @@ function gainOfWaiting(
   if (!goesOnByItself(compaction)) return undefined;
   const short = cluster.nodes.filter(({ id }) => (full.length > 0 ? full.includes(id) : id === status.nodeId));
   const gains = short.map((node) => ({
-    sure: (node.log_bytes ?? 0) - settledBytesOf(compaction),
+    freed: (node.log_bytes ?? 0) - settledBytesOf(status, compaction),
     needed: full.length > 0 ? missingBytesOf(node) : bytesOverNearlyFull(node, status.diskUsed ?? 1),
   }));
-  if (gains.length > 0 && gains.every(({ sure, needed }) => needed > 0 && sure >= needed)) return 'enough';
-  return compaction.reclaimable_bytes > notableShare * compaction.live_bytes ? 'partly' : undefined;
+  if (gains.length > 0 && gains.every(({ freed, needed }) => needed > 0 && freed >= needed)) return 'enough';
+  return (compaction.reclaimable_bytes ?? 0) > notableShare * (status.logBytes ?? 0) ? 'partly' : undefined;
 }
 
 /** 0 if that is unknown. */

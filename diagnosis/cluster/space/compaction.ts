@@ -12,11 +12,11 @@ export function compactionViewOf(
 ): CompactionView | null {
   if (!compaction) return null;
   const hold = format.agreed < formatOfCompaction ? ({ cause: 'format' } as const) : holdOf(compaction, nodeId);
-  return {
+  const sizes = {
     live_bytes: Math.round(compaction.liveBytes),
     reclaimable_bytes: Math.round(compaction.reclaimableBytes),
-    ...(hold && { held_back: hold }),
   };
+  return { ...(compaction.heldBackBy !== 'setting' && sizes), ...(hold && { held_back: hold }) };
 }
 
 /** Of several causes, this names one that needs an operator before one that passes by itself. */
@@ -39,5 +39,8 @@ export const isTurnedOff = (hold: CompactionHold | undefined): hold is Compactio
 export const goesOnByItself = ({ held_back: hold }: CompactionView): boolean =>
   !hold || ['catching_up', 'snapshot', 'follower', 'archive', 'trim'].includes(hold.cause);
 
-/** A file is rewritten only once half of it is dead (R143), so a log can stay twice as large as its live data. */
-export const settledBytesOf = ({ live_bytes }: CompactionView): number => 2 * live_bytes;
+/** The size to which compaction brings the log. All nodes have the same live data, so it holds for this node's peers too. */
+export const settledBytesOf = (
+  { logBytes }: Pick<NodeStatus, 'logBytes'>,
+  { reclaimable_bytes = 0 }: CompactionView,
+): number => Math.max(0, (logBytes ?? 0) - reclaimable_bytes);

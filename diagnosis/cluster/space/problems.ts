@@ -50,18 +50,18 @@ function nearlyFullDisk(situation: Situation): readonly SpaceProblem[] {
 }
 
 /** Whether compaction alone brings the log well below the size of every disk. */
-function shrinksToFit(cluster: ClusterStatus, { compaction }: SpaceAdvice): boolean {
+function shrinksToFit({ status, cluster, advice: { compaction } }: Situation): boolean {
   if (!compaction || !goesOnByItself(compaction)) return false;
-  return voterDisksOf(viewOf(cluster)).every(({ bytes }) => settledBytesOf(compaction) <= advisedShare * bytes);
+  return voterDisksOf(viewOf(cluster)).every(({ bytes }) => settledBytesOf(status, compaction) <= advisedShare * bytes);
 }
 
 /** Reports voters whose disks would fill up before retention removes anything. */
-const smallDisks = ({ cluster, advice }: Situation): readonly SpaceProblem[] =>
-  stepsFor(viewOf(cluster)).flatMap((usual) => {
+const smallDisks = (situation: Situation): readonly SpaceProblem[] =>
+  stepsFor(viewOf(situation.cluster)).flatMap((usual) => {
     if (usual.kind !== 'keepLess') return [];
     // A size limit that is too high stays a mistake, however small the log is for now.
-    if (cluster.keep.bytes === 0 && shrinksToFit(cluster, advice)) return [];
-    const { room } = advice;
+    if (situation.cluster.keep.bytes === 0 && shrinksToFit(situation)) return [];
+    const { room } = situation.advice;
     // Two hints must not name different limits.
     const step = room?.limit ? { ...usual, command: forPeople(room.limit.command), gb: room.limit.bytes / 1e9 } : usual;
     const hint = `${reasonFor(step)}: distributed-log ${step.command}. Or move the data folder to a larger disk.`;

@@ -20,10 +20,10 @@ export interface CompactionHold {
   readonly node?: number;
 }
 
-/** The sizes are estimates for one node's log. /health shows this too. */
+/** Estimates for one node's log, which /health shows too. A node that has compaction turned off makes none. */
 export interface CompactionView {
-  readonly live_bytes: number;
-  readonly reclaimable_bytes: number;
+  readonly live_bytes?: number;
+  readonly reclaimable_bytes?: number;
   readonly held_back?: CompactionHold;
 }
 

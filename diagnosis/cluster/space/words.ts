@@ -44,7 +44,7 @@ export const english = {
   },
   waiting: {
     enough: 'Compaction frees enough deleted data by itself, so you need not remove anything.',
-    partly: 'Compaction may free some deleted data by itself, so go on only if space is still short in a minute.',
+    partly: 'Compaction frees some deleted data by itself, but probably not enough.',
   },
   limitFits: 'The size limit fits the disks, so retention makes room by itself.',
   trim: 'To remove the older half of the plain messages just once',

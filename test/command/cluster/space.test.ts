@@ -49,6 +49,7 @@ Space('status reports deleted data in a large log without a limit, if compaction
   node.statusPatch = { logBytes: 2e9, compaction: { ...node.status().compaction!, heldBackBy: 'setting' } };
   const { code, out, err } = await run([url], ['status']);
   assert.is(code, 0);
+  assert.not.match(out, 'reclaimable');
   assert.match(out, /^Compaction is turned off at node 1.*COMPACTION=0/m);
   assert.match(err, /2\.00 GB is deleted data.*\n.* retention --gb 0\.5\n.*streams that are not kept/);
   await run([url], ['retention', '--gb', '0.5', '--yes']);

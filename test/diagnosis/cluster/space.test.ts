@@ -37,19 +37,18 @@ const reportOf = (report: Partial<Report>): Report => ({
 const healthAt = async ({ url }: HttpWorld, headers = {}): Promise<string> =>
   (await fetch(`${url}/health`, { headers })).text();
 
-Space('advises no removal on a full disk if compaction is sure to free enough', async (world) => {
+Space('advises no removal on a full disk if compaction will free enough', async (world) => {
   const hintFor = (report: Partial<Report>): Promise<string> => {
     fillDisks(world, 2e6);
-    world.node.statusPatch = { diskFull: true, compaction: reportOf(report) };
+    world.node.statusPatch = { diskFull: true, logBytes: 2e6, compaction: reportOf(report) };
     return healthAt(world);
   };
   const mostlyDead = { liveBytes: 1e5, reclaimableBytes: 1.9e6 };
   assert.match(await hintFor(mostlyDead), 'you need not remove anything');
   assert.not.match(await hintFor(mostlyDead), 'distributed-log retention');
-  // Each file may be less than half dead.
   assert.match(
-    await hintFor({ liveBytes: 1.1e6, reclaimableBytes: 0.9e6 }),
-    /may free some.*distributed-log retention/,
+    await hintFor({ liveBytes: 1.7e6, reclaimableBytes: 3e5 }),
+    /probably not enough.*distributed-log retention/,
   );
   assert.match(await hintFor({ ...mostlyDead, heldBackBy: 'snapshot' }), /waits for a backup.*need not remove/);
   for (const stuck of [{ heldBackBy: 'setting' }, { heldBackBy: 'space' }, { failure: 'EIO' }] as const)

@@ -3,6 +3,11 @@ import type { Reason } from './change.ts';
 
 export const reasons: readonly Reason[] = [
   {
+    lines: ['forget the keys that the library and the Python file make up'],
+    reason:
+      "In the release, such a call has failed with `TIMEOUT` and the same unknown outcome. The release's library makes no short-lived keys.",
+  },
+  {
     lines: ['could have the `unique` key of a newer job'],
     reason: 'Only a wrong holder changes. The tests of backups check that a job without a rival keeps its key.',
   },
