@@ -71,9 +71,15 @@ export function recoveredOf({ recovered }: NodeContext): Recovered {
   if (!recovered) throw new Error('the actor tree was built before the log was recovered');
   return recovered;
 }
-/** A temporary copy of the recovered log, used to build actor inputs. The pipeline has its own. */
-export const logOf = (context: NodeContext): LogicalLog =>
-  new LogicalLog(recoveredOf(context).log, context.tailBytes, recoveredOf(context).identity.roster);
+const recoveredLogs = new WeakMap<Recovered, LogicalLog>();
+/** The log as it was recovered, for the actors' inputs. The pipeline has its own. Building it decodes every configuration. */
+export function logOf(context: NodeContext): LogicalLog {
+  const recovered = recoveredOf(context);
+  const log =
+    recoveredLogs.get(recovered) ?? new LogicalLog(recovered.log, context.tailBytes, recovered.identity.roster);
+  recoveredLogs.set(recovered, log);
+  return log;
+}
 
 const committedIn = ({ configurations, commit }: LogicalLog) => configurations.committedAt(commit);
 export const metricsInput = (context: NodeContext) => ({

@@ -111,6 +111,7 @@ export class LogicalLog {
       if (batch.endIndex <= recovered.commit) this.#commit = this.#end;
     }
     this.durable = this.last.index;
+    this.configurations.commitTo(recovered.commit);
     invariant(
       this.#commit.position.index === recovered.commit,
       'log tail',
@@ -318,6 +319,7 @@ export class LogicalLog {
     const newest = committed[committed.length - 1];
     invariant(newest?.endIndex === index, 'R8', `commit ${index} is not the end of a batch after ${this.commit}`);
     this.#commit = markAfter(newest);
+    this.configurations.commitTo(index);
     this.#shrink();
     return committed;
   }

@@ -2,7 +2,8 @@
  * The configurations in a log. The newest one applies, whether or not it is committed. If its entry is truncated, the previous
  * one applies again (R26).
  *
- * - Every `config` entry in the log is kept in memory. Each checkpoint adds one, so nothing that runs often may go through all.
+ * - Each checkpoint adds a `config` entry, and compaction removes none. So of those that a committed one has superseded, only the
+ *   dates and the id gaps stay in memory.
  * - Message ids are contiguous, except where the log says otherwise: before its start, and where a rescue skipped some (R42).
  */
 
@@ -43,8 +44,10 @@ function idsAmong(id: number, firstId: number, gaps: readonly IdGap[]): Ids {
 export class Configurations {
   #first: Configuration;
   readonly #entries: Entry[] = [];
+  /** The index and the leader time of each entry that has one (R37). */
+  readonly #dates: { readonly index: Index; readonly time: number }[] = [];
   /** The first entry that names each id gap. */
-  #gapEntries: Entry[] = [];
+  readonly #gapEntries: Entry[] = [];
 
   /** `batches` are the log's `config` entries, in log order. */
   constructor(roster: Roster | null, batches: readonly Batch[] = []) {
@@ -68,31 +71,35 @@ export class Configurations {
   get previousTableFrom(): Index {
     return this.#entries.at(-1)?.previousTableFrom ?? 0;
   }
-  /** The newest committed configuration. */
+  /** The newest committed configuration. `commit` must not be lower than in the last call of `commitTo`. */
   committedAt(commit: Index): Configuration {
     return this.#entries.findLast(({ index }) => index <= commit)?.configuration ?? this.#first;
   }
 
   /** The index of the newest entry written within the first `time` seconds of leader time (R37), or 0 if there is none. */
   datedBy(time: number): Index {
-    return (
-      this.#entries.findLast(({ configuration }) => configuration.time > 0 && configuration.time <= time)?.index ?? 0
-    );
+    return this.#dates.findLast((date) => date.time <= time)?.index ?? 0;
   }
 
-  /** Drops the entries before `index` except the last, which applies until a newer one arrives. That can take a while (R35). */
+  /** Drops the entries that can never apply again. */
+  commitTo(commit: Index): void {
+    const newest = this.#entries.findLastIndex(({ index }) => index <= commit);
+    if (newest > 0) this.#entries.splice(0, newest);
+  }
+
+  /** Forgets the entries before `index` except the last, which applies until a newer one arrives. That can take a while (R35). */
   forgetBefore(index: Index): void {
-    const gone = this.#entries.filter((entry) => entry.index < index).length;
-    this.#entries.splice(0, Math.max(0, gone - 1));
-    this.#gapEntries = [];
-    for (const entry of this.#entries) this.#noteGap(entry);
+    for (const list of [this.#entries, this.#dates, this.#gapEntries])
+      list.splice(
+        0,
+        list.findLastIndex((each) => each.index < index),
+      );
   }
 
   /** Called when the whole log is replaced (R34). The voters are unknown until the next `config` entry arrives (R26). */
   forget(): void {
     this.#first = emptyConfiguration;
-    this.#entries.length = 0;
-    this.#gapEntries = [];
+    this.cutAfter(0);
   }
 
   /** Whether one of the entries up to this index names a rescue, and has a format of release 0.7.1. */
@@ -125,14 +132,11 @@ export class Configurations {
     const previousTableFrom = agreed.tableFrom > tableFrom ? tableFrom : this.previousTableFrom;
     const entry = { index, configuration: agreed, previousTableFrom };
     this.#entries.push(entry);
-    this.#noteGap(entry);
-  }
-  #noteGap(entry: Entry): void {
-    const known = this.#gapEntries.at(-1)?.configuration.gap.nextId ?? 0;
-    if (entry.configuration.gap.nextId > known) this.#gapEntries.push(entry);
+    if (agreed.time > 0) this.#dates.push({ index, time: agreed.time });
+    if (agreed.gap.nextId > (this.#gapEntries.at(-1)?.configuration.gap.nextId ?? 0)) this.#gapEntries.push(entry);
   }
   cutAfter(index: Index): void {
-    while (this.newestIndex > index) this.#entries.pop();
-    this.#gapEntries = this.#gapEntries.filter((entry) => entry.index <= index);
+    for (const list of [this.#entries, this.#dates, this.#gapEntries])
+      while ((list.at(-1)?.index ?? 0) > index) list.pop();
   }
 }

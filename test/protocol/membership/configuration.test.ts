@@ -182,6 +182,18 @@ Entries('once committed, exclude the ids before the start and in a gap (R42)', (
   assert.equal([seen(0, 12), seen(9, 12)], [[10, 19, 'trimmed'], [10, 19, null]]); // biome-ignore format: one line
 });
 
+Entries('leave their dates, their gaps and the previous checkpoint when a committed one supersedes them', () => {
+  const log = new Configurations(null);
+  const gap = { firstId: 20, nextId: 1000, wallTime: 1 };
+  log.append(entry(5, new Configuration({ ...exchange, time: 10, tableFrom: 4, gap })));
+  log.append(entry(9, new Configuration({ ...log.newest, time: 20, tableFrom: 8 })));
+  log.append(entry(12, new Configuration({ ...log.newest, time: 30 })));
+  log.append(entry(15, new Configuration({ ...log.newest, time: 40, tableFrom: 14 })));
+  log.commitTo(12);
+  log.cutAfter(12);
+  assert.equal([log.datedBy(19), log.datedBy(99), log.gapsUpTo(12), log.previousTableFrom], [5, 12, [gap], 4]);
+});
+
 Entries('have no voters before the cluster is formed', () => {
   const log = new Configurations(null);
   assert.is(log.newest, emptyConfiguration);

@@ -14,8 +14,8 @@ import { formatOfCompaction } from '../../../protocol/formats/logFormats.ts';
 import type { CheckpointSizes } from '../../../protocol/membership/compactionState.ts';
 import type { Core } from '../../core.ts';
 
-/** A log is quiet if a period adds at most this share to its backlog. So any steady load gets at most one pair in 128 periods. */
-const quietGrowthShare = 1 / 128;
+/** A log is quiet if a period adds at most this share to its backlog. So any steady load gets at most one pair in 512 periods. */
+const quietGrowthShare = 1 / 512;
 /** Disks that are filling up cannot wait for a whole period. */
 const looksPerPeriodIfShort = 10;
 /** The size of a checkpoint is only an estimate. */
