@@ -135,6 +135,7 @@ export function fileDisk(
         hasSyncFlag,
         fence,
         openCopy: stats.nlink > 1 ? openCopy : undefined,
+        writing: () => spares.noteWrite(),
         closed: endUse,
       });
       done({ ok: true, value: file });

@@ -23,6 +23,7 @@ export interface OpenFileOptions {
   readonly fence: Fence;
   /** It is given only if the file has a second name. */
   readonly openCopy: ((done: DiskCallback<{ readonly fd: number }>) => void) | undefined;
+  writing(): void;
   closed(): void;
 }
 
@@ -62,7 +63,8 @@ export class OpenFile implements DiskFile {
 
   write(offset: number, parts: readonly Uint8Array[], done: DiskCallback): void {
     const finish = this.#begin(done);
-    const { openCopy } = this.#options;
+    const { openCopy, writing } = this.#options;
+    writing();
     if (!openCopy || this.#fd !== this.#firstFd) return this.#write(offset, parts, finish);
     openCopy((opened) => {
       if (!opened.ok) return finish(opened);

@@ -3,6 +3,7 @@
  * (ext4 with `discard`) stalls every write while it does so, and a busy log deletes or replaces one file for each that it creates.
  *
  * - Up to `sparesMax` files are kept. Any more are freed within about ten minutes, in small pieces so that no write stalls long.
+ *   While nothing is written, they are freed at once.
  * - A spare takes space and still holds its old messages, so one that is not needed soon is freed too (R78).
  * - When the disk is nearly full, no new spares are kept and surplus ones are deleted at once, because the space is needed.
  * - Spares are named like unfinished files, so `list` hides them and every release ignores them.
@@ -19,6 +20,8 @@ const leastBytes = 1024 * 1024;
 const leastFree = 0.1;
 const leastPiece = 1024 * 1024;
 const restMs = 100;
+/** After this long without a write, no write is likely to be stalled. */
+const idleMs = 2_000;
 /** The backlog is freed in about this many pieces, `restMs` apart, which takes ten minutes. */
 const piecesMax = 6_000;
 
@@ -33,6 +36,7 @@ export class SpareFiles {
   readonly #expired = new Set<string>();
   #mayFind = true;
   #isGivingBack = false;
+  #wroteAt = performance.now();
 
   constructor(fence: Fence, keepMs: number) {
     this.#fence = fence;
@@ -42,6 +46,10 @@ export class SpareFiles {
   /** The space that the spares take. It counts as free, because the next large files will use it. */
   get bytes(): number {
     return this.#names.reduce((sum, name) => sum + (this.#sizes.get(name) ?? 0), 0);
+  }
+
+  noteWrite(): void {
+    this.#wroteAt = performance.now();
   }
 
   /** Picks up the spares that an earlier process left. Runs only once: any later spare is already known or is being freed. */
@@ -138,7 +146,7 @@ export class SpareFiles {
     this.#hasRoom((hasRoom) => (hasRoom ? this.#shorten(name, remove) : remove()));
   }
 
-  /** Truncates the file piece by piece until almost nothing is left. */
+  /** Truncates the file piece by piece until almost nothing is left, or until the disk is idle. */
   #shorten(name: string, done: () => void): void {
     open(this.#path(name), 'r+', (error, fd) => {
       if (error) return done();
@@ -147,7 +155,7 @@ export class SpareFiles {
         if (unknown) return end();
         const piece = Math.max(leastPiece, Math.ceil((size * this.#names.length) / piecesMax));
         const next = (bytes: number): void => {
-          if (bytes <= 0) return end();
+          if (bytes <= 0 || performance.now() > this.#wroteAt + idleMs) return end();
           // Sync each piece before the next, or the file system would free them all at once.
           this.#resize(name, bytes, (isResized) =>
             isResized ? fsync(fd, () => setTimeout(next, restMs, bytes - piece).unref()) : end(),

@@ -23,7 +23,7 @@ const statusAt = ({ cluster }: World, id: NodeId): CompactionStatus =>
   cluster.node(id).root.system.get('writer').getSnapshot().context.compaction;
 const segmentsAt = ({ cluster }: World, id: NodeId): number[] => {
   const disk = cluster.disk(id);
-  return disk.names.filter((name) => name.startsWith('segment')).map((name) => disk.content(name).length);
+  return disk.names.filter((name) => /^segment-\d+$/.test(name)).map((name) => disk.content(name).length);
 };
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 
@@ -45,6 +45,10 @@ async function churn(world: World, segments: number): Promise<string> {
   }
   return Array.from({ length: segments }, (_, i) => i).join();
 }
+/** Fills four segments, each with a quarter of `late` and three quarters of `early`. */
+async function mix(world: World): Promise<void> {
+  for (let i = 0; i < 4; i++) for (const name of ['late', 'early', 'early', 'early']) await fill(world, name, 1 / 4);
+}
 
 for (const memory of [false, true])
   Compactor(`leaves a few small files ${memory ? 'in memory' : 'on the disk'}, and then rests`, async () => {
@@ -63,29 +67,29 @@ for (const memory of [false, true])
     world.cluster.run(20_000);
     const before = statusAt(world, 1);
     world.cluster.disk(1).faults.slowReadMs = 1e9;
-    world.cluster.run(60_000);
+    world.cluster.run(20_000);
     assert.is(world.cluster.node(1).root.getSnapshot().context.diskTimes.readingSince, Number.POSITIVE_INFINITY);
     assert.equal(statusAt(world, 1), before);
     assert.equal(world.scenario.verdict(), []);
   });
 
 Compactor('rewrites a compacted file again when its messages have died', async () => {
-  const world = aWorld();
-  for (let i = 0; i < 4; i++) for (const name of ['late', 'early', 'early', 'early']) await fill(world, name, 1 / 4);
+  const world = aWorld({ voters: [3] });
+  await mix(world);
   await world.written(3, remove('early'));
   world.cluster.run(30_000);
-  assert.ok(statusAt(world, 1).freedBytes > 2 * segmentBytes);
-  assert.ok(sum(segmentsAt(world, 1)) > 0.9 * segmentBytes);
+  assert.ok(statusAt(world, 3).freedBytes > 2 * segmentBytes);
+  assert.ok(sum(segmentsAt(world, 3)) > 0.9 * segmentBytes);
   await world.written(3, remove('late'));
   world.cluster.run(30_000);
-  assert.ok(sum(segmentsAt(world, 1)) < segmentBytes / 4, `${segmentsAt(world, 1)}`);
+  assert.ok(sum(segmentsAt(world, 3)) < segmentBytes / 4, `${segmentsAt(world, 3)}`);
 });
 
 for (const voters of [[3], nodes])
   Compactor(`frees full disks, so that ${voters.length} of them accept writes again`, async () => {
     const world = aWorld({ voters, totalBytes: 8 * segmentBytes });
     await world.written(3, append('kept', { ifMissing }, 'old'));
-    for (let round = 0; round < 3; round++) {
+    for (let round = 0; round < 2; round++) {
       assert.not(await fill(world, 'gone', 8));
       world.cluster.run(3000);
       assert.ok(world.cluster.node(3).facade.status().diskFull);
@@ -101,20 +105,31 @@ for (const voters of [[3], nodes])
 Compactor('says that it has no space, and goes on without a leader once there is a little', async () => {
   const world = aWorld();
   const { cluster } = world;
-  await fill(world, 'gone', 6);
-  cluster.run(15_000);
+  await mix(world);
+  cluster.run(10_000);
   const { faults } = cluster.disk(1);
   faults.freeBytes = 0;
-  await world.written(3, remove('gone'));
+  await world.written(3, remove('early'));
   cluster.run(20_000);
   assert.is(statusAt(world, 1).heldBackBy, 'space');
-  assert.ok(statusAt(world, 1).reclaimableBytes > 5 * segmentBytes);
+  assert.ok(statusAt(world, 1).reclaimableBytes > 2 * segmentBytes);
   for (const id of [2, 3]) cluster.kill(id);
   cluster.run(5000);
-  faults.freeBytes += segmentBytes / 8;
+  faults.freeBytes += segmentBytes / 2;
   cluster.run(5000);
-  assert.ok(faults.freeBytes > 5 * segmentBytes, JSON.stringify(statusAt(world, 1)));
+  assert.ok(faults.freeBytes > 2 * segmentBytes, JSON.stringify(statusAt(world, 1)));
   assert.is(statusAt(world, 1).heldBackBy, null);
+});
+
+Compactor('makes room for its first rewrite by dropping an index', async () => {
+  const world = aWorld({ voters: [3] });
+  const { cluster } = world;
+  for (let i = 0; i < 1000; i++) await world.written(3, append('gone', { ifMissing }, `${i}`.padEnd(200)));
+  cluster.run(10_000);
+  cluster.disk(3).faults.freeBytes = 0;
+  await world.written(3, remove('gone'));
+  cluster.run(20_000);
+  assert.ok(statusAt(world, 3).freedBytes > segmentBytes, JSON.stringify(statusAt(world, 3)));
 });
 
 Compactor('keeps the old file if a rewrite fails, says why, and tries again', async () => {

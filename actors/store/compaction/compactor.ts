@@ -8,7 +8,6 @@
  * - It judges by one complete table (R132), and gives up a rewrite if that table is discarded.
  * - Nothing here can stop the node. After a disk error the old files stay, and it tries again later.
  */
-import { type NamedParts, sweepNamedParts } from '../../database/compaction/namedParts.ts';
 import type { StreamSizes } from '../../database/schema/limits.ts';
 import { lastRoomOf } from '../../database/table/space.ts';
 import type { Clock, Disk, DiskError, DiskOutcome, Failpoints, LogLines } from '../../ports.ts';
@@ -24,6 +23,7 @@ import type { ReadOutcome, SegmentedLog } from '../segments/segments.ts';
 import { Estimates } from './estimates.ts';
 import { compactRun, type Judging, sampleLiveBytes } from './judging.ts';
 import { Pacer } from './pacer.ts';
+import { deathsIn, PartSweeper } from './partSweeper.ts';
 import { isWorthRewriting, planRewrite } from './planner.ts';
 
 export interface CompactorInput {
@@ -45,21 +45,14 @@ export interface NodeCondition {
 /** The horizon usually passes two or three segments at a time. With more garbage than that before it, compaction hurries. */
 const backlogSegments = 3;
 const restAfterFailureMs = 10_000;
-/** A sweep reads the whole table, so the next one waits this many times as long as it took. */
-const sweepRestShare = 20;
 const commitPollMs = 20;
 
 const sum = <T>(items: readonly T[], of: (item: T) => number): number => items.reduce((n, item) => n + of(item), 0);
 
-/** Nothing in a file can die without a change to this. The horizon stands for the copies that later ones have replaced. */
-function deathsIn({ streams, keys, horizon }: TableReport): string {
-  const { all, shortLived } = keys.policy.floors;
-  return [streams.table.erasures.at(-1)?.to, all.index, shortLived.index, horizon].join();
-}
-
 export class Compactor {
   readonly #input: CompactorInput;
   readonly #pacer: Pacer;
+  readonly #sweeper: PartSweeper;
   readonly #estimates = new Estimates();
   #report: TableReport | null = null;
   #condition: NodeCondition = { isDamaged: false, isSpaceShort: false };
@@ -67,8 +60,8 @@ export class Compactor {
   /** The state of the log in which the last pass left nothing to do. */
   #settledAt = '';
   #restsUntil = 0;
-  /** The result of the last sweep, the version at which that began, and the time before which no other may begin. */
-  #sweep: { readonly parts: NamedParts; readonly version: string; readonly restsUntil: number } | null = null;
+  /** The segments whose index files have been dropped since the last rewrite. */
+  readonly #unindexed = new Set<number>();
   #obstacle: CompactionObstacle | null = null;
   #failure: string | null = null;
   #deadBytes = 0;
@@ -81,6 +74,7 @@ export class Compactor {
   constructor(input: CompactorInput) {
     this.#input = input;
     this.#pacer = new Pacer(input.clock);
+    this.#sweeper = new PartSweeper(input.clock, this.#pacer);
   }
 
   get status(): CompactionStatus {
@@ -99,8 +93,7 @@ export class Compactor {
     const { segments, clock } = this.#input;
     this.#report = report;
     this.#condition = condition;
-    this.#estimates.version = this.#versionOf(report);
-    const state = `${this.#estimates.version} ${report.commit()} ${segments.recordedCommit} ${segments.bytes}`;
+    const state = `${deathsIn(report)} ${report.commit()} ${segments.recordedCommit} ${segments.bytes}`;
     if (this.#isRunning || !this.#mayGoOn(report) || state === this.#settledAt) return;
     if (clock.now() < this.#restsUntil) return;
     this.#isRunning = true;
@@ -132,17 +125,19 @@ export class Compactor {
   *#pass(): Task<boolean> {
     const { clock } = this.#input;
     const estimates = this.#estimates;
-    this.#obstacle = null;
     for (;;) {
       const report = this.#report as TableReport;
       if (!this.#mayGoOn(report) || clock.now() < this.#restsUntil) return false;
-      yield* this.#sweepParts(report);
+      yield* this.#sweeper.sweepIfDue(report, () => this.#mayGoOn(report));
+      estimates.version = `${deathsIn(report)} ${this.#sweeper.sweptAt}`;
       const hasFoundNew = yield* this.#sample(estimates.nextUnsampled(this.#filesOf(report)), report);
       const hasFoundOld = yield* this.#sample(estimates.nextOutdated(this.#filesOf(report), clock.now()), report);
       this.#takeStock(report);
       const hasTried = yield* this.#rewriteNext(report);
       if (!hasFoundNew && !hasFoundOld && !hasTried)
-        return this.#obstacle === null && !this.#isSweepDue(report) && estimates.isUpToDate(this.#filesOf(report));
+        return (
+          this.#obstacle === null && !this.#sweeper.isOutdated(report) && estimates.isUpToDate(this.#filesOf(report))
+        );
     }
   }
 
@@ -203,15 +198,27 @@ export class Compactor {
   /** Returns whether it has tried a rewrite. */
   *#rewriteNext(report: TableReport): Task<boolean> {
     if (!this.#mayGoOn(report)) return false;
-    if (!this.#plan(report)) {
+    const wanted = this.#plan(report);
+    if (!wanted) {
+      this.#obstacle = null;
       this.#failure = null;
       return false;
     }
     if (report.snapshots.oldest < report.commit()) return this.#holdBack('snapshot');
     const roomBytes = yield* this.#measureRoom();
     const files = this.#plan(report, roomBytes);
-    if (!files) return this.#holdBack('space');
+    if (!files) return (yield* this.#dropIndexes(wanted)) || this.#holdBack('space');
+    this.#obstacle = null;
     return yield* this.#rewrite(files, report, roomBytes);
+  }
+  /** A stream index can be built again, and may leave the space that a rewrite needs. Returns whether it has dropped any. */
+  *#dropIndexes(files: readonly FullFile[]): Task<boolean> {
+    const indexed = files.filter(({ segment }) => !this.#unindexed.has(segment));
+    for (const { segment } of indexed) {
+      this.#unindexed.add(segment);
+      yield* wait((done) => this.#input.segments.streams.remove(segment, () => done()));
+    }
+    return indexed.length > 0;
   }
   #holdBack(obstacle: CompactionObstacle): false {
     this.#obstacle = obstacle;
@@ -277,6 +284,7 @@ export class Compactor {
 
   #noteRewritten(files: readonly FullFile[], oldBytes: number, bytes: number): void {
     this.#failure = null;
+    this.#unindexed.clear();
     this.#freedBytes += Math.max(0, oldBytes - bytes);
     this.#writtenBytes += bytes;
     const fields = { segment: files[0]?.segment ?? 0, files: files.length, old_bytes: oldBytes, bytes };
@@ -300,7 +308,7 @@ export class Compactor {
       judge: () => ({
         table: report.streams.table,
         asOf: report.commit(),
-        namedParts: this.#sweep?.parts ?? null,
+        namedParts: this.#sweeper.parts,
         keys: report.keys.policy,
       }),
     };
@@ -317,26 +325,5 @@ export class Compactor {
       yield* wait((done) => segments.surveys.distrust(read.at.segment, done));
     }
     return read.kind === 'batches' ? read.batches : [];
-  }
-
-  /** Only a trim makes copies. An old sweep is safe, because it can only count a dead part as live (R145). */
-  *#sweepParts(report: TableReport): Task {
-    const { clock } = this.#input;
-    const version = deathsIn(report);
-    if (!this.#isSweepDue(report) || clock.now() < (this.#sweep?.restsUntil ?? 0)) return;
-    const begunAt = clock.now();
-    const sweep = sweepNamedParts(report.streams.table, report.horizon);
-    let step = sweep.next();
-    while (!step.done && this.#mayGoOn(report)) step = yield* this.#pacer.work(() => sweep.next());
-    if (!step.done) return;
-    const restsUntil = clock.now() + (clock.now() - begunAt) * sweepRestShare;
-    this.#sweep = { parts: step.value, version, restsUntil };
-    this.#estimates.version = this.#versionOf(this.#report as TableReport);
-  }
-  #isSweepDue(report: TableReport): boolean {
-    return report.start > 1 && report.horizon > report.start && this.#sweep?.version !== deathsIn(report);
-  }
-  #versionOf(report: TableReport): string {
-    return `${deathsIn(report)} ${this.#sweep?.version}`;
   }
 }
