@@ -15,7 +15,7 @@ const streamSizes = {
   quietGarbageBytes: segmentBytes / 4,
   quietMs: 2000,
   compactedBatchBytes: 4096,
-  fileOverheadBytes: 512,
+  fileOverheadBytes: 2048,
 };
 const aWorld = (options: ClusterOptions = {}): World => new World(1, { segmentBytes, streamSizes, ...options });
 
@@ -23,7 +23,7 @@ const statusAt = ({ cluster }: World, id: NodeId): CompactionStatus =>
   cluster.node(id).root.system.get('writer').getSnapshot().context.compaction;
 const segmentsAt = ({ cluster }: World, id: NodeId): number[] => {
   const disk = cluster.disk(id);
-  return disk.names.filter((name) => /^segment-\d+$/.test(name)).map((name) => disk.content(name).length);
+  return disk.names.filter((name) => /^segment-\d{10}$/.test(name)).map((name) => disk.content(name).length);
 };
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 

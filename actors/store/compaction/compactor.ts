@@ -157,23 +157,23 @@ export class Compactor {
 
   /** Adds up the garbage, and sets the pace by it. */
   #takeStock(report: TableReport): void {
-    const { segments, sizes } = this.#input;
+    const { segments } = this.#input;
     const estimates = this.#estimates;
     const files = this.#filesOf(report);
     estimates.keepOnly(files);
     const deadBytesOf = (file: FullFile): number => Math.max(0, file.usedBytes - estimates.liveBytesOf(file));
-    const worthwhile = files.filter((file) =>
-      isWorthRewriting(
-        { files: 1, bytes: file.bytes, liveBytes: estimates.liveBytesOf(file) },
-        sizes.fileOverheadBytes,
-      ),
-    );
+    const worthwhile = files.filter((file) => this.#isHalfDead(file));
     // A sample counts every checkpoint as dead, but the log always keeps some.
     const { checkpointBytes } = report.streams.table;
     this.#deadBytes = Math.max(0, sum(files, deadBytesOf) - checkpointBytes);
     this.#reclaimableBytes = Math.min(this.#deadBytes, sum(worthwhile, deadBytesOf));
     const backlogBytes = sum(worthwhile, (file) => (file.endIndex < report.horizon ? deadBytesOf(file) : 0));
     this.#pacer.isHurried = this.#condition.isSpaceShort || backlogBytes > backlogSegments * segments.segmentBytes;
+  }
+
+  #isHalfDead(file: FullFile): boolean {
+    const size = { files: 1, bytes: file.bytes, liveBytes: this.#estimates.liveBytesOf(file) };
+    return isWorthRewriting(size, this.#input.sizes.fileOverheadBytes);
   }
 
   /** Only the files before the committed horizon are candidates (R131). */
@@ -198,8 +198,7 @@ export class Compactor {
   /** Returns whether it has tried a rewrite. */
   *#rewriteNext(report: TableReport): Task<boolean> {
     if (!this.#mayGoOn(report)) return false;
-    const wanted = this.#plan(report);
-    if (!wanted) {
+    if (!this.#plan(report)) {
       this.#obstacle = null;
       this.#failure = null;
       return false;
@@ -207,18 +206,19 @@ export class Compactor {
     if (report.snapshots.oldest < report.commit()) return this.#holdBack('snapshot');
     const roomBytes = yield* this.#measureRoom();
     const files = this.#plan(report, roomBytes);
-    if (!files) return (yield* this.#dropIndexes(wanted)) || this.#holdBack('space');
+    if (!files) return (yield* this.#dropAnIndex(report)) || this.#holdBack('space');
     this.#obstacle = null;
     return yield* this.#rewrite(files, report, roomBytes);
   }
-  /** A stream index can be built again, and may leave the space that a rewrite needs. Returns whether it has dropped any. */
-  *#dropIndexes(files: readonly FullFile[]): Task<boolean> {
-    const indexed = files.filter(({ segment }) => !this.#unindexed.has(segment));
-    for (const { segment } of indexed) {
-      this.#unindexed.add(segment);
-      yield* wait((done) => this.#input.segments.streams.remove(segment, () => done()));
-    }
-    return indexed.length > 0;
+  /** A stream index can be built again, and may leave the space that a rewrite needs. Returns whether one was left to drop. */
+  *#dropAnIndex(report: TableReport): Task<boolean> {
+    const isDroppable = (file: FullFile): boolean =>
+      file.endIndex < report.horizon && this.#isHalfDead(file) && !this.#unindexed.has(file.segment);
+    const file = this.#filesOf(report).find(isDroppable);
+    if (!file) return false;
+    this.#unindexed.add(file.segment);
+    yield* wait((done) => this.#input.segments.streams.remove(file.segment, () => done()));
+    return true;
   }
   #holdBack(obstacle: CompactionObstacle): false {
     this.#obstacle = obstacle;
