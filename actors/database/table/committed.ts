@@ -22,6 +22,12 @@ export function streamWritesOf(batch: Batch): readonly LoggedWrite[] {
 export const hasClockReading = ({ storedSteps }: LoggedWrite): boolean =>
   storedSteps.some(({ head }) => (head.kind === 'position' ? !!head.charge : 'usedAt' in head && head.usedAt > 0));
 
+/** Whether this is the first part of a checkpoint, in format 6 or later. */
+export function beginsCheckpoint(batch: Batch): boolean {
+  const head = streamWritesOf(batch)[0]?.storedSteps[0]?.head;
+  return head?.kind === 'checkpoint' && head.summary !== null;
+}
+
 /** Names a batch by its end and its checksum. */
 export interface BatchName extends Position {
   readonly crc: number;

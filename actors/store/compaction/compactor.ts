@@ -188,7 +188,7 @@ export class Compactor {
     }));
     const found = planRewrite(candidates, {
       fileOverheadBytes: sizes.fileOverheadBytes,
-      maxBytes: Math.min(segments.segmentBytes / 2, roomBytes),
+      maxBytes: Math.min(segments.segmentBytes / 2, roomBytes - sizes.fileOverheadBytes),
       // An age limit deletes only whole files, so a merged one would delay erasure (R78). That limit also bounds their number.
       maxMergedBytes: report.keepSeconds > 0 ? -1 : segments.segmentBytes / 4,
     });

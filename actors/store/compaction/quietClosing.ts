@@ -4,17 +4,12 @@
  * Only full segments are compacted, and a quiet log might never fill its last one. So that segment is closed at a checkpoint's first
  * part, which is where the horizon will be. A busy log fills its segments by itself, and would have to wait for small ones to grow.
  */
-import { streamWritesOf } from '../../database/table/committed.ts';
+import { beginsCheckpoint } from '../../database/table/committed.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 
 /** A log is quiet if this window and the one before have seen less than a share of `quietGarbageBytes`. */
 const windowMs = 1000;
 const quietShare = 1 / 4;
-
-function beginsCheckpoint(batch: Batch): boolean {
-  const head = streamWritesOf(batch)[0]?.storedSteps[0]?.head;
-  return head?.kind === 'checkpoint' && head.summary !== null;
-}
 
 export class QuietClosing {
   readonly #quietGarbageBytes: number;
