@@ -8,7 +8,7 @@
 
 import type { Clock, Failpoints, RandomSource } from '../ports.ts';
 import { type ArchiveState, clusterOfTimeline, newestTimeline, type Timeline } from '../protocol/archive/state.ts';
-import { KeyAge } from '../protocol/dedup/keyAge.ts';
+import { KeyAge, ShortKeyAge } from '../protocol/dedup/keyAge.ts';
 import { KeyRateLimiter } from '../protocol/dedup/keyRoom.ts';
 import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
@@ -54,6 +54,7 @@ export class Core {
   readonly keys: KeyTable;
   readonly keyRoom: KeyRateLimiter;
   readonly keyAge: KeyAge;
+  readonly shortKeyAge: ShortKeyAge;
   readonly applier: Applier;
   readonly compacts: boolean;
   readonly peerCommits = new PeerCommits();
@@ -109,6 +110,7 @@ export class Core {
     this.archiveRandom = input.archiveRandom;
     this.clusterId = identity.clusterId;
     this.keyRoom = new KeyRateLimiter(keys.memory, keys.count, this.clock.now());
+    this.shortKeyAge = new ShortKeyAge(keys.memory);
     this.keyAge = new KeyAge(keys.memory);
     this.keyAge.note({ index: log.commit, lamport: log.commitLamport }, this.clock.now());
     this.#datedAt = this.clock.now();
@@ -205,6 +207,12 @@ export class Core {
       epochBeforeStart: log.epochAt(configuration.start.index - 1),
       ownTimeline: this.ownTimeline(configuration.archive),
     };
+  }
+
+  /** The cluster has been able to commit for another `intervalMs`. */
+  tick(intervalMs: number): void {
+    this.applier.tick(intervalMs);
+    this.shortKeyAge.tick(intervalMs, { index: this.log.commit, lamport: this.log.commitLamport });
   }
 
   get storeIdle(): boolean {

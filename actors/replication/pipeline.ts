@@ -68,7 +68,7 @@ export class Pipeline {
         break;
       case 'ping.fill':
         // Each heartbeat counts for its interval, so a pause of this node does not count as elapsed time.
-        if (event.hasLeader && role.kind !== 'halted' && !core.diskFull) core.applier.tick(event.intervalMs);
+        if (event.hasLeader && role.kind !== 'halted' && !core.diskFull) core.tick(event.intervalMs);
         break;
       case 'ping.noted':
         core.noteStart(event.ping.start);

@@ -3,7 +3,6 @@
  * Old keys are dropped when their messages are trimmed. Otherwise a log with a small retention would fill up with keys.
  */
 import type { LogPlace } from './keyedWrites.ts';
-import { noFloor } from './keyPolicy.ts';
 import type { KeyMemory } from './keyTable.ts';
 
 /** The number of samples per deduplication window, which sets the precision of an age. */
@@ -13,9 +12,6 @@ export class KeyAge {
   readonly #lastMs: number;
   /** Samples of the commit, oldest first. Of those older than the window, only the newest is kept. */
   readonly #noted: { readonly at: number; readonly end: LogPlace }[] = [];
-  /** The latest commit, which need not be a sample. */
-  #latestAt = Number.POSITIVE_INFINITY;
-  #latest = noFloor;
 
   constructor({ lastMs }: Pick<KeyMemory, 'lastMs'>) {
     this.#lastMs = lastMs;
@@ -23,8 +19,6 @@ export class KeyAge {
 
   /** Records that the log is now committed up to `end`. */
   note(end: LogPlace, now: number): void {
-    this.#latestAt = now;
-    this.#latest = end;
     const newest = this.#noted.at(-1);
     if (newest && now - newest.at < this.#lastMs / notes) return;
     this.#noted.push({ at: now, end });
@@ -33,11 +27,30 @@ export class KeyAge {
 
   /** The last entry whose keys are old. */
   oldTo(now: number): LogPlace {
-    return this.#noted.findLast(({ at }) => at <= now - this.#lastMs)?.end ?? noFloor;
+    return this.#noted.findLast(({ at }) => at <= now - this.#lastMs)?.end ?? { index: 0, lamport: 0 };
+  }
+}
+
+/**
+ * Tracks which short-lived keys have expired (R153). Like leases, they age only while the cluster can commit. So the calls that
+ * have waited through a long outage, or have slept with their node, can still be repeated after it.
+ */
+export class ShortKeyAge {
+  readonly #age: KeyAge;
+  #servedMs = 0;
+
+  constructor(memory: Pick<KeyMemory, 'lastMs'>) {
+    this.#age = new KeyAge(memory);
   }
 
-  /** The last entry whose short-lived keys may be forgotten (R153). Unlike `oldTo`, it reaches the very end of a log that is quiet. */
-  expiredTo(now: number): LogPlace {
-    return this.#latestAt <= now - this.#lastMs ? this.#latest : this.oldTo(now);
+  /** The cluster has been able to commit for another `intervalMs`, and the log is now committed up to `end`. */
+  tick(intervalMs: number, end: LogPlace): void {
+    this.#servedMs += intervalMs;
+    this.#age.note(end, this.#servedMs);
+  }
+
+  /** The last entry whose short-lived keys may be forgotten. */
+  get expiredTo(): LogPlace {
+    return this.#age.oldTo(this.#servedMs);
   }
 }

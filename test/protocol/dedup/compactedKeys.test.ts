@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { Compaction } from '../../../actors/database/compaction/compaction.ts';
 import { operationCodec } from '../../../actors/database/schema/operations.ts';
 import { StreamTable } from '../../../actors/database/table/table.ts';
-import { KeyAge } from '../../../actors/protocol/dedup/keyAge.ts';
+import { ShortKeyAge } from '../../../actors/protocol/dedup/keyAge.ts';
 import { KeyCheckpoint, keyRecordsOf } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
 import type { LogPlace } from '../../../actors/protocol/dedup/keyedWrites.ts';
 import { isShortLived, type KeyPolicy } from '../../../actors/protocol/dedup/keyPolicy.ts';
@@ -30,7 +30,12 @@ function keyed(before: Batch | undefined, keys: readonly string[], format = form
     const tag = { origin: 1, boot: 1, n };
     const key = { key: text, bodyHash: Buffer.alloc(16, text) };
     const contents = operationCodec.encode([{ head: { kind: 'reply' }, messages: [] }]);
-    return { bytes: encodeWrite({ tag, key, stream: defaultStream, seen: 0, physicalSeconds: 1, contents }), tag, key, count: 1 };
+    return {
+      bytes: encodeWrite({ tag, key, stream: defaultStream, seen: 0, physicalSeconds: 1, contents }),
+      tag,
+      key,
+      count: 1,
+    };
   });
   const place = { baseIndex: (before?.endIndex ?? 0) + 1, baseLamport: (before?.endLamport ?? 0) + 1 + gap };
   return encodeBatch(
@@ -167,14 +172,14 @@ Keys('the memory of short-lived keys levels off under a steady load, and is free
   assert.equal([table.bytes, table.shortLivedEnd], [0, 0]);
 });
 
-Keys('the last short-lived keys of a quiet log expire too, but none before its time', () => {
-  const age = new KeyAge({ lastMs: 6400 });
-  age.note({ index: 1, lamport: 1 }, 0);
-  age.note({ index: 2, lamport: 2 }, 50);
-  assert.equal(
-    [6399, 6400, 6450].map((now) => age.expiredTo(now).index),
-    [0, 1, 2],
-  );
+Keys('short-lived keys expire once the cluster has been able to commit for the whole window', () => {
+  const age = new ShortKeyAge({ lastMs: 1000 });
+  const expiredAfter = (intervalMs: number, index: number): number => {
+    age.tick(intervalMs, { index, lamport: index });
+    return age.expiredTo.index;
+  };
+  assert.equal([expiredAfter(50, 1), expiredAfter(50, 2), expiredAfter(949, 2)], [0, 0, 0]);
+  assert.equal([expiredAfter(1, 2), expiredAfter(50, 2)], [1, 2]);
 });
 
 Keys.run();

@@ -82,8 +82,8 @@ export class Horizon {
   }
 
   get #shortKeyFloor(): LogPlace {
-    const { configuration, keyAge, clock } = this.#core;
-    const expired = keyAge.expiredTo(clock.now());
+    const { configuration, shortKeyAge } = this.#core;
+    const expired = shortKeyAge.expiredTo;
     return expired.index > configuration.shortKeyFloor.index ? expired : configuration.shortKeyFloor;
   }
 
