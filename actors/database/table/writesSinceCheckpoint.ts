@@ -9,7 +9,7 @@ export class WritesSinceCheckpoint {
   #begun: { readonly index: Index; readonly bytes: number } | null = null;
 
   commit(batch: Batch, [first]: readonly LoggedWrite[]): void {
-    const head = first?.storedSteps[0]?.head;
+    const head = first?.firstStep.head;
     if (head?.kind === 'checkpoint') {
       if (head.summary) this.#begun = { index: batch.baseIndex, bytes: this.bytes };
     } else if (head) this.bytes += batch.bytes.length;
