@@ -10,7 +10,7 @@ import { cutOf } from '../../actors/database/reading/reading.ts';
 import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
-import { type Batch, compactedAfter } from '../../actors/protocol/formats/batch.ts';
+import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { CompactedBody } from '../../actors/protocol/formats/compactedBatch.ts';
 import { HttpError, refusalOf } from '../errors.ts';
 import { SkippingReader, unreadable } from './reader.ts';
@@ -40,9 +40,8 @@ async function searchLog(streams: StreamsFacade, view: StreamsView, time: number
   let firstNewer: Batch | undefined;
   for (let high = view.commitIndex; low < high; ) {
     const middle = Math.floor((low + high) / 2);
-    const found = await firstTelling(streams, middle, high, time);
-    if (found instanceof HttpError) return found;
-    const probe = found?.compacted ? compactedAfter(found, view.startIndex - 1) : found;
+    const probe = await firstTelling(streams, middle, high, time);
+    if (probe instanceof HttpError) return probe;
     const end = probe ? olderUpTo(probe, time) : 0;
     offset = Math.max(offset, end);
     if (probe && end === probe.endLamport) low = probe.endIndex;
@@ -89,7 +88,10 @@ function olderUpTo(batch: Batch, time: number): Lamport {
   return end < batch.baseLamport ? 0 : end;
 }
 
-/** The offset before the first live step from `time` or later, or the batch's end. */
+/**
+ * The offset before the first live step from `time` or later, or the batch's end. If the log's start lies inside the batch, that step may
+ * have been trimmed. Its readers then find the gap, or its copy.
+ */
 function beforeNewerSteps(body: CompactedBody, time: number): Lamport {
   const newer = body.lastTime < time ? undefined : body.steps.find((step) => step.time >= time);
   return newer ? newer.at - 1 : body.endLamport;

@@ -71,27 +71,32 @@ Compacted(
 Compacted(
   'gives the same messages since a time',
   inRandomLogs(async (logs, _, random) => {
-    const { view, original, compacted } = logs;
-    const startTime =
-      1000 *
-      (original.batches.find((b) => b.baseIndex >= view.startIndex && b.writeCount > 0)?.outlines()[0]
-        ?.physicalSeconds ?? 0);
-    const firstLive = compacted.batches.flatMap((batch) => holdingsOf(batch).steps).find(({ at }) => at >= view.start);
-    for (const row of [null, ...readableRows(logs)]) {
-      const time = 1_000_000 + random.int(logs.now - 999_998);
-      const since = async ({ streams }: Log): Promise<string[]> => {
-        const after = orThrow(await offsetBefore(streams, view, row, time));
-        return readAll(row ? new StreamReader(streams, view, row, after) : new PrefixReader(streams, view, '', after));
-      };
-      const [expected, found] = [await since(original), await since(compacted)];
-      // Nothing says how old the dead entries are: neither truncated messages, nor those at the log's start.
-      const isJustAfterStart = view.start > 0 && time > startTime - 1 && time <= (firstLive?.time ?? logs.now);
-      if (expected[0] === 'OFFSET_GONE' && found[0] !== 'OFFSET_GONE') {
-        assert.ok(row && cutOf(logs.table, row) > 0, `seed ${random.seed}: a trim went unnoticed`);
-        assert.equal(found, await readAll(new StreamReader(original.streams, view, row, cutOf(logs.table, row))));
-      } else if (!(isJustAfterStart && found[0] === 'OFFSET_GONE'))
-        assert.equal(found, expected, `seed ${random.seed}`);
-    }
+    const { original, compacted, untrimmed, start } = logs;
+    const readAfter = ({ streams, view }: Log, row: StreamRow | null, after: number): Promise<string[]> =>
+      readAll(row ? new StreamReader(streams, view(), row, after) : new PrefixReader(streams, view(), '', after));
+    const [oldest] = compacted.batches as [Batch];
+    // A batch that was split at the log's start does not know when it begins.
+    const unknownUpTo = start.index > 1 && oldest.baseIndex === start.index ? (oldest.compacted?.firstTime ?? 0) : 0;
+    const startTime = holdingsOf(original.batches.find(({ baseIndex }) => baseIndex >= start.index) as Batch).firstTime;
+    for (const row of [null, ...readableRows(logs)])
+      for (const time of [1_000_000 + random.int(logs.now - 999_998), Math.max(1, startTime + random.int(20) - 10)]) {
+        const since = async (log: Log): Promise<string[]> =>
+          readAfter(log, row, orThrow(await offsetBefore(log.streams, log.view(), row, time)));
+        const expected = await since(original);
+        const found = await since(compacted);
+        if (found[0] === 'OFFSET_GONE' && time <= unknownUpTo) continue;
+        if (found[0] === 'OFFSET_GONE' || expected[0] !== 'OFFSET_GONE') {
+          assert.equal(found, expected, `seed ${random.seed}`);
+          continue;
+        }
+        // The read may succeed where it was refused, but only with every live message since that time (R146).
+        const live = await readAfter(untrimmed, row, row ? cutOf(logs.table, row) : 0);
+        assert.equal(
+          found,
+          live.filter((line) => Number(line.split(' ')[3]) >= time),
+          `seed ${random.seed}`,
+        );
+      }
   }),
 );
 

@@ -49,9 +49,9 @@ class File {
 export class Log {
   files: File[] = [];
   readonly streams: StreamsFacade;
+  readonly view: () => StreamsView;
   /** Runs once, when the next read of a stream has begun. */
   overtake: (() => void) | undefined;
-  scans = 0;
 
   constructor(view: () => StreamsView) {
     const streams: Partial<StreamsFacade> = {
@@ -60,6 +60,7 @@ export class Log {
       scan: async (after, maxBytes) => this.#scan(after, maxBytes),
     };
     this.streams = streams as StreamsFacade;
+    this.view = view;
   }
 
   get batches(): Batch[] {
@@ -88,7 +89,6 @@ export class Log {
     );
   }
   #scan(after: number, maxBytes: number): Batch[] {
-    this.scans++;
     const found: Batch[] = [];
     let bytes = 0;
     for (const batch of this.batches) {
@@ -104,6 +104,8 @@ export class TwoLogs {
   readonly table = new StreamTable({ ...streamSizes, sweepRows: 3, cachedRows: 8, slotsInBlock: 16 });
   readonly original = new Log(() => this.view);
   readonly compacted = new Log(() => this.view);
+  /** The original log as if it had never been trimmed. */
+  readonly untrimmed = new Log(() => ({ ...this.view, start: 0, startIndex: 1, localStart: 0, localStartIndex: 1 }));
   keys = new KeyPolicy();
   now = 1_000_000;
   epoch = 1;
@@ -163,7 +165,7 @@ export class TwoLogs {
     }
     const header = { epoch: this.epoch, type, baseIndex: this.commitIndex + 1, baseLamport: this.at - count, count };
     const batch = encodeBatch({ ...header, firstId: 1 }, writes, null, newestFormat);
-    for (const log of [this.original, this.compacted]) {
+    for (const log of [this.original, this.compacted, this.untrimmed]) {
       const { length } = log.files;
       const last = beginsFile ? undefined : log.files.at(-1);
       log.replace(last ? length - 1 : length, length, [...(last?.batches ?? []), batch]);

@@ -22,7 +22,7 @@ export class Workload {
     logs.write(putGroup('g', 's/*'));
   }
 
-  /** Commits one batch. Now and then, it also compacts, trims or forgets keys. */
+  /** Commits one batch. Now and then, it also compacts, splits, trims or forgets keys. */
   step(): void {
     const logs = this.#logs;
     const random = this.#random;
@@ -34,6 +34,7 @@ export class Workload {
     logs.commit({ beginsFile: random.chance(0.2), skippedTimes: random.int(4) });
     if (random.chance(0.03)) this.#trim();
     if (random.chance(0.03)) this.#forgetKeys();
+    if (random.chance(0.1)) this.#split();
     if (!random.chance(0.15)) return;
     const from = random.int(logs.compacted.files.length);
     logs.compact(from, from + 1 + random.int(2), random.pick([150, 400, 5000]));
@@ -127,6 +128,19 @@ export class Workload {
       const [oldest, ...rest] = log.files[0]!.batches.filter(({ endIndex }) => endIndex >= first.baseIndex);
       log.replace(0, 1, [compactedAfter(oldest!, first.baseIndex - 1), ...rest]);
     }
+  }
+
+  /** A follower keeps the originals that it has, and stores the rest of a compacted batch (R136). */
+  #split(): void {
+    const { original, compacted } = this.#logs;
+    const at = this.#random.int(compacted.files.length);
+    const batches = compacted.files[at]!.batches.flatMap((batch) => {
+      const own = original.batches.filter(({ baseIndex }) => baseIndex >= batch.baseIndex);
+      const first = own.filter(({ endIndex }) => endIndex < batch.endIndex).slice(0, 1 + this.#random.int(3));
+      const canSplit = first[0]?.baseIndex === batch.baseIndex;
+      return canSplit ? [...first, compactedAfter(batch, first.at(-1)!.endIndex)] : [batch];
+    });
+    compacted.replace(at, at + 1, batches);
   }
 
   #forgetKeys(): void {
