@@ -4,7 +4,7 @@
  * - It writes one slot of the identity file, beside the writer. No batch waits for it, unless that batch begins a segment.
  * - Its timer runs on the pulse, and only until the extent is saved. So it never wakes an idle process.
  * - It saves the extent that it noted a round earlier. So a quick copy of a running node's folder is whole, in whichever order its
- *   files were copied.
+ *   files were copied, unless a trim or a rewrite deletes one meanwhile.
  * - On a slow disk it skips rounds while the log is busy, because the disk may do only one write at a time.
  */
 import type { Clock, DiskError } from '../ports.ts';

@@ -18,6 +18,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Disk, DiskFile } from '../../actors/ports.ts';
+import { unfinishedRewriteName } from '../../actors/protocol/formats/fileNames.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';
 import { type HeldFolder, type HoldOptions, holdFolder } from '../../storage/lock/heldFolder.ts';
 import { captureOutput, type ScriptProcess } from '../support/clusterScript.ts';
@@ -156,6 +157,14 @@ test('a released socket proves nothing in a folder that Windows uses too', async
   events.length = 0;
   await hold();
   assert.equal(events, ['folder_taken_over']);
+});
+
+test('a takeover deletes an unfinished rewrite, to which the last holder may still write', async ({ hold, path }) => {
+  await (await hold()).held.release();
+  writeFileSync(path('.lock'), '');
+  writeFileSync(path(unfinishedRewriteName), Buffer.alloc(fileBytes));
+  await hold();
+  assert.not.ok(readdirSync(path('.')).includes(unfinishedRewriteName));
 });
 
 test('the holder of a new folder does not use a log that another process has begun there', async ({ hold, path }) => {

@@ -1,7 +1,7 @@
 /**
  * Replaces a run of full files with one compacted file (R139).
  *
- *   write `unfinished-rewrite` > wait for leave > rename it over the first file > switch the indexes > delete the covered files
+ *   write `unfinished-rewrite` > wait until it is due > rename it over the first file > switch the indexes > delete the covered files
  *
  * - The rename is the only step that changes the log. A start deletes an unfinished file, and any covered ones.
  * - Until the rename, the old files keep their summaries and indexes, so a cancelled rewrite costs nothing. Those name the version

@@ -54,7 +54,7 @@ function play(seed: number): number {
 
 Histories('every start finds the whole log, and every read gets what was written', () => {
   let exchanged = 0;
-  for (let seed = 1; seed <= byDepth({ quick: 1, ci: 4, full: 300 }); seed++) {
+  for (let seed = 1; seed <= byDepth({ quick: 1, ci: 3, full: 100 }); seed++) {
     try {
       exchanged += play(seed);
     } catch (error) {

@@ -5,7 +5,7 @@ import type { Disk } from '../../../actors/ports.ts';
 import { unfinishedRewriteName } from '../../../actors/protocol/formats/fileNames.ts';
 import { indexName, segmentName, summaryName } from '../../../actors/store/segments/segmentFiles.ts';
 import { call } from '../../support/logWorld.ts';
-import { seeds } from '../../support/seeds.ts';
+import { seeds, slow } from '../../support/seeds.ts';
 import { aFullLog, RewriteWorld } from './rewriteWorld.ts';
 
 const Rewrite = suite('rewriting files');
@@ -218,7 +218,7 @@ Rewrite('readers, the scrubber and the rebuilding of indexes never mix two versi
   }
 });
 
-Rewrite('a crash or a power cut at any step leaves the old files or the new one, and no leftovers', () => {
+slow(Rewrite)('a crash or a power cut at any step leaves the old files or the new one, and no leftovers', () => {
   for (const seed of seeds(20))
     for (const kind of ['kill', 'power'] as const) {
       const outcomes = new Set<string>();
@@ -290,7 +290,7 @@ Damage('covered files that are still there, whole or in part, are never read, an
   );
 });
 
-Damage('a flipped bit or a cut anywhere in the file is found, and the batches before it stay', () => {
+slow(Damage)('a flipped bit or a cut anywhere in the file is found, and the batches before it stay', () => {
   const kept = new Set<number>();
   const { length } = aCompactedLog().world.platter.content(segmentName(2));
   for (let offset = 4; offset < length - 8; offset += 64) {
@@ -337,7 +337,7 @@ Damage('the scrubber finds rot that the summary hides from a start', () => {
   expectRepair(world);
 });
 
-Damage('a power cut at any step of the quarantine leaves a log that can be repaired', () => {
+slow(Damage)('a power cut at any step of the quarantine leaves a log that can be repaired', () => {
   for (let steps = 0, isOver = false; !isOver; steps++) {
     const { world } = aCompactedLog();
     world.platter.flip(segmentName(2), 600);
