@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { CompactionStatus } from '../../actors/store/compaction/status.ts';
+import type { CompactionStatus } from '../../actors/status.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 import { append, remove } from '../support/streamWorld.ts';
 import { ifMissing, nodes, World } from './namedStreamsWorld.ts';
