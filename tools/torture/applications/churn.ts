@@ -7,7 +7,7 @@ import type { Violation } from '../../../test/history/history.ts';
 import { call } from '../../../test/support/httpCall.ts';
 import type { Target } from '../../../test/support/loadClient.ts';
 import type { SeededRandom } from '../../../test/support/seededRandom.ts';
-import { pause } from '../../../test/support/waiting.ts';
+import { pause, until } from '../../../test/support/waiting.ts';
 import type { SharedClientState } from '../clients.ts';
 import { isTrouble, usualMs } from '../libraryUser.ts';
 import { urlsOf } from './calls.ts';
@@ -44,6 +44,12 @@ export function judgeChurn(node: number, { written }: ChurnHistory, { lasting, r
   });
   if (revived.length > 0) faults.push(`deleted streams are back: ${revived.slice(0, 5).map(passing).join(', ')}`);
   return faults.map((fault) => ({ invariant: 'T21', words: `at node ${node}, ${fault}` }));
+}
+
+/** Returns undefined if the node cannot say. */
+async function existsAt({ port }: Target, stream: string): Promise<boolean | undefined> {
+  const { status } = await call(port, `/v1/stream/${stream}`, { method: 'HEAD' });
+  return status === 200 || status === 404 ? status === 200 : undefined;
 }
 
 export class Churn {
@@ -85,8 +91,8 @@ export class Churn {
       await log.close();
     }
     for (const number of this.history.deleted) {
-      const { status } = await call(target.port, `/v1/stream/${passing(number)}`, { method: 'HEAD' });
-      if (status !== 404) revived.push(number);
+      const name = passing(number);
+      if (await until(`node ${target.id} to look up ${name}`, () => existsAt(target, name))) revived.push(number);
     }
     return judgeChurn(target.id, this.history, { lasting, revived });
   }

@@ -3,7 +3,7 @@ import type { Envelope, Outcome } from '../../../client/node.ts';
 
 /** Whether a stream belongs to the applications. The users of named streams leave these out of their history. */
 export const isApplicationStream = (name: string): boolean =>
-  /^(jobs|results|dead|accounts|snapshots|_sessions)\//.test(name);
+  /^(churn|jobs|results|dead|accounts|snapshots|_sessions)\//.test(name);
 
 /** A job or a transfer, and what the library reported about its write. */
 export interface Sent {
