@@ -242,7 +242,7 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
   ],
 };
 
-/** The invariants that only a whole run checks: those of liveness, streams, groups and the archive. Seeded bugs cover them (bugs/table.ts). */
+/** The invariants that only a whole run checks: those of liveness, streams, groups, the archive and compaction. Seeded bugs cover them (bugs/table.ts). */
 const ofTheRun: readonly InvariantNumber[] = [
   'I16',
   'I17',
@@ -265,6 +265,11 @@ const ofTheRun: readonly InvariantNumber[] = [
   'I37',
   'I38',
   'I39',
+  'I41',
+  'I42',
+  'I43',
+  'I44',
+  'I46',
 ];
 
 Forged('report nothing for a healthy run', () => {
@@ -311,8 +316,7 @@ Forged('allow uncommitted entries to be overwritten', () => {
 });
 
 Forged('are each violated here or by a seeded bug', () => {
-  const ofTheTwin = ['I41', 'I42', 'I43', 'I44', 'I46'];
-  assert.equal(Object.keys(forgeries).concat(ofTheRun, ofTheTwin).sort(), Object.keys(invariants).sort());
+  assert.equal(Object.keys(forgeries).concat(ofTheRun).sort(), Object.keys(invariants).sort());
   for (const invariant of ofTheRun)
     assert.ok(
       [...seededBugs, ...slotBugs].some(({ shows }) => shows.source.split(':')[0] === `^${invariant}`),

@@ -212,7 +212,8 @@ const drawGroups = (random: SeededRandom): GroupsPlan => ({
 });
 
 /** Garbage needs deletions, and only full segments are compacted. */
-function withCompaction(plan: Plan, { compacts, faults }: PlanOptions, random: SeededRandom): Plan {
+function withCompaction(plan: Plan, options: PlanOptions, random: SeededRandom): Plan {
+  const { compacts, faults, safetyMs, faultEveryMs } = options;
   const { namedStreams: streams, clients } = plan;
   if (!streams || !(compacts ?? (!faults && random.chance(0.7)))) return plan;
   const sizes = { ...streams.sizes, ...drawCompactionSizes(random) };
@@ -220,7 +221,10 @@ function withCompaction(plan: Plan, { compacts, faults }: PlanOptions, random: S
     ...plan,
     compacts: true,
     segmentBytes: 32 * 1024,
-    safetyMs: Math.max(plan.safetyMs, 10_000),
+    safetyMs: safetyMs ?? Math.max(plan.safetyMs, 10_000),
+    // A cluster that is down most of the time makes no garbage.
+    faultEveryMs: faultEveryMs ?? Math.max(plan.faultEveryMs, 1000),
+    downMs: [plan.downMs[0], Math.min(plan.downMs[1], 2000)],
     clients: {
       ...clients,
       writers: Math.min(clients.writers, 2),

@@ -256,6 +256,7 @@ class Run implements FaultContext {
     this.#streams?.start();
     this.#workers?.start();
     this.#archive?.start(this.rotten);
+    this.#compaction?.garbage.writeWhile(() => this.#phase !== 'liveness', this.later.bind(this));
     this.#compaction?.start();
     const { faults, safetyMs } = this.plan;
     if (!faults.includes('rescue')) this.#break(safetyMs);

@@ -6,7 +6,7 @@
  * simulator has become weaker. That seed is tried first, and the tests print a note when it is out of date.
  *
  * Where a row lists a few kinds of faults, those find the bug sooner than all kinds together. Other rows name a scripted scenario
- * (directed.ts, deposed.ts, trimmed.ts, foundDisk.ts, ../archive/stories.ts, ../fitness/stories.ts), because random faults would need minutes to hit the
+ * (directed.ts, deposed.ts, trimmed.ts, foundDisk.ts, and stories.ts in ../archive, ../compaction and ../fitness), because random faults would need minutes to hit the
  * critical moment, if they ever did.
  *
  * Two bugs are not listed, because other rules mask them. Each ran for over a hundred seeds without a violation:
@@ -180,6 +180,15 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['outageIsGone', 'R67', 'archive/history', 'outage', 1, /^I34/]),
   bug(['expiresEarlier', 'R68', 'archive/cleaner', 'restoredEarlier', 1, /^I32/]),
   bug(['leapsFromPoint', 'R69', 'restore/timelines', 'restoredEarlier', 1, /^I35/]),
+  // Compaction
+  bug(['horizonPassesCheckpoint', 'R131', 'replication/leader/trimming/horizon', 'slowBackup', 1, /^I41/]),
+  bug(['forksForgotten', 'R132', 'database/compaction/judge', 'readsEverywhere', 1, /^I42/]),
+  bug(['tableSurvivesCompaction', 'R134', 'database/table/committed', 'missedDeletion', 1, /^I26/]),
+  bug(['overlapTakenAsHeld', 'R136', 'protocol/logicalLog', 'missedDeletion', 1, /R8: cannot advance/]),
+  bug(['keysCompactedAway', 'R138', 'database/compaction/judge', 'missedDeletion', 1, /^I43/]),
+  bug(['renamedBeforeDurable', 'R139', 'store/segments/rewriting', 'interruptedRewrites', 1, /^I45/]),
+  bug(['snapshotsIgnored', 'R141', 'database/compaction/openSnapshots', 'slowBackup', 1, /^I44/]),
+  bug(['garbageCountsAsLive', 'R143', 'database/compaction/compaction', 'slowBackup', 1, /^I46/]),
   // A sick node
   bug(['believesOwnClock', 'R101', 'runtime/agreedClock', 'clockAhead', 1, /^R101.*early/]),
   bug(['alwaysFit', 'R100', 'protocol/election/fitness', 'slowLeader', 1, /^R100: after 15 s/]),

@@ -1,6 +1,7 @@
 /** A world is what runs to expose a bug, and again as the control: either a random simulation or a scripted scenario. */
 import type { Broken } from '../../support/invariants.ts';
 import * as archiveStories from '../archive/stories.ts';
+import * as compactionStories from '../compaction/stories.ts';
 import type { FaultName } from '../faults.ts';
 import { leasesThroughFailovers, slowDisk, unsteadyNode, wrongClock } from '../fitness/stories.ts';
 import { smallControlledRun, smallGroupRun } from '../groups/smallRun.ts';
@@ -13,6 +14,7 @@ import { beginsAnew, copiesStreams, endsAtStart, fullDisks, keptForAWhile, leads
 
 const scripts = {
   ...archiveStories,
+  ...compactionStories,
   beginsAnew,
   clockAhead: (seed: number) => wrongClock({ seed }, 7_200_000, 'step'),
   copiesStreams,

@@ -6,7 +6,6 @@ import type { Pipeline } from '../../../actors/replication/pipeline.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { batchesIn } from '../../support/twin/compactionAudit.ts';
 
-const restMs = 8000;
 const maxRestlessRounds = 12;
 /** What a compacted batch needs for a message or a key, besides its text. */
 const overheadBytes = 100;
@@ -17,8 +16,8 @@ const sumOf = <T>(list: readonly T[], numberOf: (each: T) => number): number =>
 const coreOf = (cluster: SimulatedCluster, node: NodeId): Pipeline['core'] =>
   cluster.node(node).root.system.get('pipeline').getSnapshot().context.core;
 
-/** Runs until no node rewrites a file and the leader writes no checkpoint. */
-export function checkRest(cluster: SimulatedCluster): void {
+/** Runs until no node rewrites a file and the leader writes no checkpoint for `restMs`. */
+export function checkRest(cluster: SimulatedCluster, restMs = 8000): void {
   const { invariants, compaction } = cluster;
   const activity = (): string =>
     `${compaction.counts.rewrites} rewrites and a checkpoint at ${invariants.configurations.at(-1)?.tableFrom}`;

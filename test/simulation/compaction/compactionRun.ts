@@ -1,15 +1,22 @@
-/** Compaction's part of a random run: faults that are aimed at it, and the checks after healing. */
+/** Compaction's part of a random run: garbage, faults that are aimed at it, and the checks after healing. */
 import type { FailpointName } from '../../../actors/ports.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { formatOfCompaction } from '../../../actors/protocol/formats/logFormats.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { FaultContext, Wire } from '../faults.ts';
 import { checkGarbage, checkKeys, checkRest } from './checks.ts';
+import { GarbageWriter } from './garbage.ts';
 
-const steps: readonly FailpointName[] = ['rewrite.created', 'rewrite.written', 'rewrite.renamed', 'rewrite.exchanged'];
+export const rewriteSteps: readonly FailpointName[] = [
+  'rewrite.created',
+  'rewrite.written',
+  'rewrite.renamed',
+  'rewrite.exchanged',
+];
 const aimEveryMs = 2500;
 
 export class CompactionRun {
+  readonly garbage: GarbageWriter;
   readonly #place: FaultContext;
   readonly #random: SeededRandom;
   readonly #note: (words: string) => void;
@@ -19,11 +26,13 @@ export class CompactionRun {
     this.#place = place;
     this.#random = random;
     this.#note = note;
+    this.garbage = new GarbageWriter(place.cluster, random.fork('garbage'));
   }
 
   start(): void {
     this.#isAiming = true;
     this.#aimLater();
+    this.#upgrade();
   }
   heal(): void {
     this.#isAiming = false;
@@ -34,21 +43,24 @@ export class CompactionRun {
     this.#place.later(random.between(0, 2 * aimEveryMs), () => {
       if (!this.#isAiming) return;
       const node = random.pick(this.#place.cluster.nodes);
-      this.#upgrade(node);
       if (random.chance(0.5)) this.#leaveBehind(node);
       else this.#crashInRewrite(node);
       this.#aimLater();
     });
   }
   /** A cluster may have an older format if its founders were older (R40). */
-  #upgrade(node: NodeId): void {
+  #upgrade(): void {
     const { cluster } = this.#place;
-    if (!cluster.serves(node) || cluster.node(node).facade.cluster().format.agreed >= formatOfCompaction) return;
-    const order = { revision: null, change: { format: formatOfCompaction } };
-    cluster.ask(node, 'council', { type: 'order.given', order, settle: () => undefined });
+    this.#place.later(this.#random.between(0, aimEveryMs), () => {
+      if (!this.#isAiming || (cluster.invariants.configurations.at(-1)?.format ?? 0) >= formatOfCompaction) return;
+      const { leader } = cluster;
+      const order = { revision: null, change: { format: formatOfCompaction } };
+      if (leader !== null) cluster.ask(leader, 'council', { type: 'order.given', order, settle: () => undefined });
+      this.#upgrade();
+    });
   }
   #crashInRewrite(node: NodeId): void {
-    const step = this.#random.pick(steps);
+    const step = this.#random.pick(rewriteSteps);
     this.#place.cluster.crashAtFailpoint(node, step, 1 + this.#random.int(2));
     this.#note(`crash of ${node} at ${step}`);
   }

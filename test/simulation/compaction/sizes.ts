@@ -2,7 +2,7 @@
 import type { StreamSizes } from '../../../actors/database/schema/limits.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 
-export const drawCompactionSizes = (random: SeededRandom): Partial<StreamSizes> & Record<string, number> => ({
+export const drawCompactionSizes = (random: SeededRandom): Partial<StreamSizes> => ({
   checkpointGapBytes: random.pick([4, 8, 24]) * 1024,
   quietGarbageBytes: random.pick([4, 16]) * 1024,
   quietMs: random.pick([300, 1000]),

@@ -74,6 +74,7 @@ export const libraryFaultNames = [
   ...strikeNames,
   ...conditionNames,
   'highLamport',
+  'compaction',
   ...batchFaultNames,
   ...takeFaultNames,
   ...embeddedFaultNames,
@@ -152,6 +153,7 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     ...random.shuffle([...commonStrikeNames, ...conditionNames]).slice(0, count),
     ...diskStrikeNames.filter(() => count > 0 && disks.chance(0.1)),
     ...(['highLamport', 'leap'] as const).filter(() => leaps.chance(0.15)),
+    ...(random.fork('compaction').chance(0.5) ? (['compaction'] as const) : []),
   ];
   const plan: Plan = {
     faults: wanted ?? drawn,

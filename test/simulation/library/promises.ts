@@ -1,6 +1,8 @@
 /** What the library promises to applications, and what the checks need to know about the faults. */
+
 import type { VirtualClock } from '../../../testing/virtualClock.ts';
 import type { Broken } from '../../support/invariants.ts';
+import { noCompactionCounts } from '../../support/twin/compactionAudit.ts';
 import { EventTrace } from '../spaceTime.ts';
 
 export const promises = {
@@ -173,6 +175,7 @@ export const noCounts = {
   /** The appends whose order of sending was checked, and the jobs that a flooding process has run. */
   outboxAppendsInOrder: 0,
   outboxChores: 0,
+  ...noCompactionCounts,
 };
 export type Counts = typeof noCounts;
 

@@ -50,7 +50,7 @@ export async function resultOf(
     seed: `${seed}`,
     hash: ((journal.hash ^ cluster.trace ^ cluster.clock.fired) >>> 0).toString(16).padStart(8, '0'),
     broken: [...cluster.invariants.broken, ...journal.broken],
-    counts: journal.counts,
+    counts: { ...journal.counts, ...cluster.compaction.counts },
     faults,
     simulatedMs: cluster.clock.now(),
     steps: cluster.clock.fired,

@@ -20,6 +20,8 @@
  * - Long absences (absences.ts). A client is idle for hours, or its machine sleeps.
  * - The outbox (outbox/run.ts). Bursts, long lists and floods of jobs must have true outcomes.
  *
+ * Half of the runs compact every few kilobytes, while a reader compares each kind of read with the twin (../compaction/).
+ *
  * In further stories (sickNode.ts), the clients must leave a node whose disk is slow or hangs.
  */
 
@@ -28,6 +30,9 @@ import type { DeadLetter } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
+import { GarbageWriter } from '../compaction/garbage.ts';
+import { drawCompactionSizes } from '../compaction/sizes.ts';
+import { TwinReader } from '../compaction/twinReader.ts';
 import { drawNearLimit } from '../leaps.ts';
 import { AbsenceRun } from './absences.ts';
 import { AimedFaults, type AimedTarget } from './aimedFaults.ts';
@@ -82,6 +87,14 @@ const smallStreamSizes = {
   imageGapBytes: 48 * 1024,
 };
 
+/** A segment must hold the largest batch, and only full ones are compacted. */
+function fileSizesFor({ faults, arrivals }: Plan): { readonly segmentBytes: number; readonly tailBytes: number } {
+  const areSmall = faults.includes('compaction') && !arrivals.includes('bulky');
+  return areSmall
+    ? { segmentBytes: 128 * 1024, tailBytes: 16 * 1024 }
+    : { segmentBytes: 8 * 1024 * 1024, tailBytes: 2 * 1024 * 1024 };
+}
+
 export function runLibrary(options: LibraryOptions): Promise<LibraryResult> {
   const root = new SeededRandom(`library ${options.seed}`);
   const drawn = drawPlan(root.fork('plan'), options.faults);
@@ -124,11 +137,15 @@ class Run implements Application, Target, AimedTarget {
     this.#root = root;
     this.plan = withRoomForQueue(plan);
     this.random = this.#root.fork('faults');
-    const sizes = { segmentBytes: 8 * 1024 * 1024, tailBytes: 2 * 1024 * 1024 };
+    const compacts = this.plan.faults.includes('compaction');
     this.nodes = new Nodes(
       {
-        ...sizes,
-        streamSizes: { ...(this.plan.hasLimits && smallStreamSizes), ...(this.plan.hasSmallSteps && { sweepRows: 3 }) },
+        ...fileSizesFor(this.plan),
+        streamSizes: {
+          ...(this.plan.hasLimits && smallStreamSizes),
+          ...(this.plan.hasSmallSteps && { sweepRows: 3 }),
+          ...(compacts && drawCompactionSizes(root.fork('compaction'))),
+        },
         seed: this.#root.seed,
         latencyMs: this.plan.peerLatencyMs,
         foundersFormat: this.plan.formats[0],
@@ -272,6 +289,12 @@ class Run implements Application, Target, AimedTarget {
     const clerks = plan.hasQueue ? this.#startClerks(goesOn) : [];
     const visitors = plan.hasShop ? this.shop.visit(producerMachine, goesOn) : [];
     if (plan.hasBursts) this.#startWebServer(goesOn);
+    const reader = plan.faults.includes('compaction')
+      ? new TwinReader(this.nodes.cluster, this.#root.fork('twin'))
+      : null;
+    const reading = reader?.readWhile(goesOn, 200);
+    if (reader)
+      new GarbageWriter(this.nodes.cluster, this.#root.fork('garbage')).writeWhile(goesOn, reader.host.setTimer);
     const upgrading = this.#upgrade();
     await this.#strike(observer);
 
@@ -292,6 +315,11 @@ class Run implements Application, Target, AimedTarget {
       await observer.host.sleep(200);
     for (const worker of this.workers) if (worker.version < this.version) worker.replace(maxFaultMs);
     if (await this.#finishes(observer)) await this.#check(observer, operator);
+    if (reader) {
+      await reading;
+      await reader.readEveryKind(this.nodes.cluster.nodes);
+      await observer.host.sleep(0);
+    }
 
     const processes = [producer, ...clerks, ...visitors, ...this.workers.map(({ process }) => process)];
     for (const process of processes) process.host.soon(() => void process.close(5000));

@@ -1,4 +1,5 @@
 /** Sums up the statistics of many runs of the library's simulation, and formats them. */
+import { describeCompaction } from '../../support/twin/compactionAudit.ts';
 import { libraryFaultNames } from './plan.ts';
 import { type Counts, noCounts } from './promises.ts';
 import type { LibraryResult } from './result.ts';
@@ -58,6 +59,7 @@ export class LibraryTotals {
       `outbox       ${n('outboxJobs')} jobs, ${n('outboxDuplicates')} duplicates; ${n('outboxCallsNotDone')} calls not done (${n('outboxCallsNeverSent')} held back in a flood), ` +
         `${n('outboxCallsInDoubt')} in doubt (${n('outboxPartialLists')} added in part); ${n('outboxAppendsInOrder')} appends behind adds, ${n('outboxChores')} jobs run in a flood`,
       `rare runs    ${n('queueLateReplays')} after a cleanup (${n('queueRenamedReplays')} with a reused id), ${n('queueOldRuns')} with the library of 0.10.0`,
+      describeCompaction(n),
       `faults       ${faults.join(', ') || 'none'}`,
     ];
   }
