@@ -27,6 +27,8 @@ interface Entry {
   readonly configuration: Configuration;
   /** Where the checkpoint before that of this entry begins, or 0 if that is not known. */
   readonly previousTableFrom: Index;
+  /** Where the oldest checkpoint begins that this node has seen, or 0. */
+  readonly firstTableFrom: Index;
 }
 
 function idsAmong(id: number, firstId: number, gaps: readonly IdGap[]): Ids {
@@ -70,6 +72,10 @@ export class Configurations {
   /** Where the checkpoint before the newest one begins, or 0 if the log names none (R131). */
   get previousTableFrom(): Index {
     return this.#entries.at(-1)?.previousTableFrom ?? 0;
+  }
+  /** In a log that has never been trimmed, no stream write precedes this index. */
+  get firstTableFrom(): Index {
+    return this.#entries.at(-1)?.firstTableFrom ?? 0;
   }
   /** The newest committed configuration. `commit` must not be lower than in the last call of `commitTo`. */
   committedAt(commit: Index): Configuration {
@@ -130,7 +136,8 @@ export class Configurations {
     const agreed = configuration ?? new Configuration({ ...this.newest, format: 2 });
     const { tableFrom } = this.newest;
     const previousTableFrom = agreed.tableFrom > tableFrom ? tableFrom : this.previousTableFrom;
-    const entry = { index, configuration: agreed, previousTableFrom };
+    const firstTableFrom = this.firstTableFrom || agreed.tableFrom;
+    const entry = { index, configuration: agreed, previousTableFrom, firstTableFrom };
     this.#entries.push(entry);
     if (agreed.time > 0) this.#dates.push({ index, time: agreed.time });
     if (agreed.gap.nextId > (this.#gapEntries.at(-1)?.configuration.gap.nextId ?? 0)) this.#gapEntries.push(entry);

@@ -57,9 +57,12 @@ export class Horizon {
 
   /** Moves as far towards `target` as is allowed now. The result must go into the next entry. */
   towards(target: Index): Move {
-    const { horizon } = this.#core.configuration;
+    const { configuration, log } = this.#core;
+    const { horizon, start } = configuration;
     const shortKeyFloor = this.#shortKeyFloor;
-    if (target <= horizon) return { horizon, horizonHold: null, shortKeyFloor };
+    // A move that passes no stream write would free nothing, but might cost the archive a chunk.
+    const streamsFrom = start.index > 1 ? start.index : log.configurations.firstTableFrom;
+    if (target <= Math.max(horizon, streamsFrom)) return { horizon, horizonHold: null, shortKeyFloor };
     const { index, hold } = this.#limitOf(target);
     return { horizon: Math.max(horizon, index), horizonHold: hold, shortKeyFloor };
   }
