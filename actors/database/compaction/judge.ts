@@ -11,6 +11,7 @@
  * All else only changes the table, so a later checkpoint has its effect.
  */
 import { keyRecordsOf } from '../../protocol/dedup/keyCheckpoint.ts';
+import type { KeyedWrite } from '../../protocol/dedup/keyedWrites.ts';
 import type { KeyPolicy, KeyRecord } from '../../protocol/dedup/keyPolicy.ts';
 import type { Index, Lamport } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
@@ -77,22 +78,27 @@ export function holdingsOf(batch: Batch): Holdings {
 export function liveIn(batch: Batch, judge: Judge, all: Holdings = holdingsOf(batch)): Holdings {
   const hasApplied = judge.asOf >= batch.endIndex && judge.table.appliedTo >= batch.endLamport;
   invariant(hasApplied, 'R132', 'a batch was judged by a table that is older than it');
-  const keyRecords = all.keyRecords.flatMap((record) => liveKeysOf(record, judge.keys));
+  const keyRecords = all.keyRecords
+    .map((record) => liveKeysOf(record, judge.keys))
+    .filter(({ writes }) => writes.size > 0);
   const hasLiveKey = keyFinderOf(keyRecords);
-  const steps = all.steps.flatMap((step) => liveStepsOf(step, judge, hasLiveKey));
+  const steps: LiveStep[] = [];
+  for (const step of all.steps) steps.push(...liveStepsOf(step, judge, hasLiveKey));
   return { steps, keyRecords, firstTime: all.firstTime, lastTime: all.lastTime };
 }
 
-function liveKeysOf(record: KeyRecord, policy: KeyPolicy): KeyRecord[] {
-  const writes = [...record.writes].filter(([key]) => policy.keeps(key, record));
-  if (writes.length === 0) return [];
-  return [writes.length === record.writes.size ? record : { ...record, writes: new Map(writes) }];
+function liveKeysOf(record: KeyRecord, policy: KeyPolicy): KeyRecord {
+  const { baseIndex, endIndex, endLamport, version } = record;
+  const writes = new Map<string, KeyedWrite>();
+  for (const [key, write] of record.writes) if (policy.keeps(key, record)) writes.set(key, write);
+  return { baseIndex, endIndex, endLamport, version, writes };
 }
 
 /** Returns a test of whether one of these writes has a Lamport time. It must be asked in ascending order. */
 function keyFinderOf(records: readonly KeyRecord[]): (at: Lamport) => boolean {
-  const ahead = records.flatMap(({ writes }) => [...writes.values()]).reverse();
+  let ahead: KeyedWrite[] | undefined;
   return (at) => {
+    ahead ??= records.flatMap(({ writes }) => [...writes.values()]).reverse();
     for (let write = ahead.at(-1); write && write.firstLamport <= at; write = ahead.at(-1)) {
       if (at < write.firstLamport + write.count) return true;
       ahead.pop();

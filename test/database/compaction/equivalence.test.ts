@@ -14,6 +14,7 @@ import { messagesBefore } from '../../../http/streams/scrollback.ts';
 import { offsetBefore } from '../../../http/streams/timeSearch.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { byDepth } from '../../support/seeds.ts';
+import { append } from '../../support/streamWorld.ts';
 import { linesOf, readAll, readPrefixBackwards } from './reads.ts';
 import { type Log, TwoLogs, valid } from './twoLogs.ts';
 import { timerValue, Workload } from './workload.ts';
@@ -99,6 +100,23 @@ Compacted(
       }
   }),
 );
+
+Compacted('neither skips nor refuses a read since a time if a batch was split among its dead entries', async () => {
+  const logs = new TwoLogs();
+  for (const [i, name] of [...'abaaaa'].entries()) {
+    logs.now = 10 * (i + 1);
+    logs.write(append(name, { ifMissing: { keep: false } }, `${logs.now}`));
+  }
+  logs.truncate('a', 10, 4);
+  logs.compact();
+  const { original, compacted, view } = logs;
+  compacted.replace(0, 1, [...original.batches.slice(0, 2), compactedAfter(compacted.batches[0] as Batch, 4)]);
+  const since = async (name: string, time: number): Promise<string[]> => {
+    const after = orThrow(await offsetBefore(compacted.streams, view, logs.row(name), time));
+    return readAll(new StreamReader(compacted.streams, view, logs.row(name), after));
+  };
+  assert.equal([await since('b', 15), await since('a', 55)], [['b 4 1 20 20'], ['a 12 5 60 60']]);
+});
 
 Compacted(
   'has the keys that the key table keeps, with their replies',
