@@ -117,7 +117,8 @@ Archive('no node misses a file or a chunk that retention has deleted (R-D3, R64)
   const story = new ArchiveStory({ writeMs: [1, 10] }).begin();
   story.order(3, { keep: { bytes: 0, seconds: 10 } });
   story.order(3, { archive: { seconds: 10 } });
-  while (story.now < 40_000) {
+  // Leader time counts whole seconds, so the first trim comes with the second or the third of retention's checks.
+  while (story.now < 45_000) {
     story.fill(3, 5);
     story.run(200);
   }
