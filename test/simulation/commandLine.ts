@@ -24,6 +24,8 @@ export interface SimulateOptions {
   readonly groups?: boolean;
   /** Archive and trim the log in every run. */
   readonly archive?: boolean;
+  /** Compact the log often in every run. */
+  readonly compacts?: boolean;
   /** Run without faults and with a light workload (plan.ts). */
   readonly calm?: boolean;
   /** How many lines of events to print after a violation. */
@@ -34,7 +36,7 @@ export interface SimulateOptions {
 const listed = (names: readonly string[]): string =>
   names.join(', ').replace(/(.{60}[^,]*), /g, '$1,\n                 ');
 
-export const usage = `npm run simulate -- [--seeds N] [--minutes M] [--from K] [--jobs N] [--nodes n] [--faults a,b | --calm] [--streams] [--groups] [--archive] [--story lines] [--json FILE]
+export const usage = `npm run simulate -- [--seeds N] [--minutes M] [--from K] [--jobs N] [--nodes n] [--faults a,b | --calm] [--streams] [--groups] [--archive] [--compaction] [--story lines] [--json FILE]
 npm run simulate -- --library [--seeds N] [--minutes M] [--from K] [--jobs N] [--faults a,b] [--story lines] [--json FILE]
 SEED=x npm run simulate        replays one seed exactly
 
@@ -49,6 +51,7 @@ SEED=x npm run simulate        replays one seed exactly
   --streams      uses named streams in every run (default: in two runs of five)
   --groups       uses consumer groups too in every run (default: in half of the runs with streams)
   --archive      archives the log in every run (default: in a third of the runs that trim, unless --faults is given)
+  --compaction   uses named streams and compacts often in every run (default: in most runs with streams, unless --faults is given)
   --library      runs an application with the real library instead; its faults are:
                  ${listed(libraryFaultNames)}
   --story n      number of events to print before a violation (default: 80)
@@ -66,7 +69,7 @@ export const parseArguments = (
   seed: string | undefined,
   randomSeed: () => number,
 ): Parsed<SimulateOptions> =>
-  parse(args, { flags: ['calm', 'streams', 'groups', 'archive', 'library'], values }, (given) => {
+  parse(args, { flags: ['calm', 'streams', 'groups', 'archive', 'compaction', 'library'], values }, (given) => {
     const seeds = given.integer('seeds', { min: 1 });
     const minutes = given.number('minutes', 'a number above 0, up to 100000', (n) => n > 0 && n <= 100_000);
     const nodes = given.number('nodes', '3, 5 or 7', (count) => [3, 5, 7].includes(count));
@@ -76,7 +79,7 @@ export const parseArguments = (
     const libraryFaults = isLibrary ? given.someOf('faults', libraryFaultNames) : undefined;
     const json = given.text('json');
     given.exclude('calm', 'faults');
-    for (const name of ['nodes', 'calm', 'streams', 'groups', 'archive']) given.exclude('library', name);
+    for (const name of ['nodes', 'calm', 'streams', 'groups', 'archive', 'compaction']) given.exclude('library', name);
     if ([diskLosses, fragileFaults].every((names) => faults?.some((name) => names.includes(name))))
       given.faults.push(`--faults: ${diskLosses.join(' and ')} cannot be used with ${fragileFaults.join(', ')}`);
     if (seed === '') given.faults.push('SEED: (nothing given); accepted: the seed to replay');
@@ -95,6 +98,7 @@ export const parseArguments = (
       ...(given.has('streams') && { streams: true }),
       ...(given.has('groups') && { groups: true }),
       ...(given.has('archive') && { archive: true }),
+      ...(given.has('compaction') && { streams: true, compacts: true }),
       storyLines,
       ...(json !== undefined && { json }),
     };
@@ -102,7 +106,7 @@ export const parseArguments = (
 
 /** Returns the arguments that, together with the seed, determine a run. */
 export function runArguments(options: Partial<SimulateOptions>): string[] {
-  const { library, nodes, faults = library?.faults, calm, streams, groups, archive } = options;
+  const { library, nodes, faults = library?.faults, calm, streams, groups, archive, compacts } = options;
   return [
     ...(library ? ['--library'] : []),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
@@ -111,6 +115,7 @@ export function runArguments(options: Partial<SimulateOptions>): string[] {
     ...(streams ? ['--streams'] : []),
     ...(groups ? ['--groups'] : []),
     ...(archive ? ['--archive'] : []),
+    ...(compacts ? ['--compaction'] : []),
   ];
 }
 

@@ -219,6 +219,7 @@ Simulation('builds the command that replays a run', () => {
   assert.is(replayCommand('8', { calm: true }), 'SEED=8 npm run simulate -- --calm');
   assert.is(replayCommand('8', wantedOf(['--archive'])), 'SEED=8 npm run simulate -- --archive');
   assert.is(replayCommand('8', wantedOf(['--groups'])), 'SEED=8 npm run simulate -- --groups');
+  assert.is(replayCommand('8', wantedOf(['--compaction'])), 'SEED=8 npm run simulate -- --streams --compaction');
 });
 
 Simulation.run();

@@ -225,8 +225,11 @@ export class StreamClients {
     const surviving = this.#decided.filter(
       ({ outcome: { at } }) => !lost.some(({ after, before }) => after < at && at < before),
     );
+    // A trim on full disks may forget keys, and only a client that says when it first tried is told so (R10d).
+    const floor = this.#plan.saysSince ? 0 : this.#cluster.compaction.keyFloors.all.lamport;
+    const repeatable = surviving.filter(({ outcome }) => outcome.at > floor);
     let open = 0;
-    for (const { send, outcome: first } of this.#random.shuffle(surviving).slice(0, maxOldRepeats)) {
+    for (const { send, outcome: first } of this.#random.shuffle(repeatable).slice(0, maxOldRepeats)) {
       open++;
       send(this.#random.pick(nodes), 3000, (outcome) => {
         open--;
