@@ -45,6 +45,8 @@ export interface NodeCondition {
 /** The horizon usually passes two or three segments at a time. With more garbage than that before it, compaction hurries. */
 const backlogSegments = 3;
 const restAfterFailureMs = 10_000;
+/** A pass looks at every file, so a very large log has fewer passes. */
+const restPerFileMs = 0.1;
 const commitPollMs = 20;
 
 const sum = <T>(items: readonly T[], of: (item: T) => number): number => items.reduce((n, item) => n + of(item), 0);
@@ -90,12 +92,11 @@ export class Compactor {
   }
 
   report(report: TableReport, condition: NodeCondition): void {
-    const { segments, clock } = this.#input;
+    const { segments } = this.#input;
     this.#report = report;
     this.#condition = condition;
     const state = `${deathsIn(report)} ${report.commit()} ${segments.recordedCommit} ${segments.bytes}`;
     if (this.#isRunning || !this.#mayGoOn(report) || state === this.#settledAt) return;
-    if (clock.now() < this.#restsUntil) return;
     this.#isRunning = true;
     run(this.#pass(), (isSettled) => {
       this.#isRunning = false;
@@ -115,7 +116,8 @@ export class Compactor {
   }
   /** Whether work that began with this report is still wanted. */
   #mayGoOn({ streams }: TableReport): boolean {
-    return !this.#pacer.isStopped && this.#barrier === null && this.#report?.streams === streams;
+    const isResting = this.#input.clock.now() < this.#restsUntil;
+    return !isResting && !this.#pacer.isStopped && this.#barrier === null && this.#report?.streams === streams;
   }
 
   /**
@@ -123,27 +125,25 @@ export class Compactor {
    * Returns whether nothing is left to do.
    */
   *#pass(): Task<boolean> {
-    const { clock } = this.#input;
+    const { segments, clock } = this.#input;
     const estimates = this.#estimates;
     for (;;) {
       const report = this.#report as TableReport;
-      if (!this.#mayGoOn(report) || clock.now() < this.#restsUntil) return false;
+      if (!this.#mayGoOn(report)) return false;
       yield* this.#sweeper.sweepIfDue(report, () => this.#mayGoOn(report));
       estimates.version = `${deathsIn(report)} ${this.#sweeper.sweptAt}`;
-      const hasFoundNew = yield* this.#sample(estimates.nextUnsampled(this.#filesOf(report)), report);
-      const hasFoundOld = yield* this.#sample(estimates.nextOutdated(this.#filesOf(report), clock.now()), report);
-      this.#takeStock(report);
-      const hasTried = yield* this.#rewriteNext(report);
-      if (!hasFoundNew && !hasFoundOld && !hasTried)
-        return (
-          this.#obstacle === null && !this.#sweeper.isOutdated(report) && estimates.isUpToDate(this.#filesOf(report))
-        );
+      // The table can judge only what it has applied. The files after the horizon are sampled, but not rewritten (R131).
+      const files = segments.fullFilesBefore((report.streams.lastBatch?.index ?? 0) + 1);
+      const hasFoundNew = yield* this.#sample(estimates.nextUnsampled(files), report);
+      const hasFoundOld = yield* this.#sample(estimates.nextOutdated(files, clock.now()), report);
+      yield* this.#pacer.work(() => this.#takeStock(files, report));
+      const beforeHorizon = files.filter(({ endIndex }) => endIndex < report.horizon);
+      const hasTried = yield* this.#rewriteNext(beforeHorizon, report);
+      if (hasFoundNew || hasFoundOld || hasTried) continue;
+      this.#restsUntil = Math.max(this.#restsUntil, clock.now() + restPerFileMs * files.length);
+      const isWaiting = this.#obstacle !== null || this.#failure !== null || this.#sweeper.isOutdated(report);
+      return !isWaiting && estimates.isUpToDate(files);
     }
-  }
-
-  /** The full files that this report's table can judge. Those after the horizon are only sampled. */
-  #filesOf({ streams }: TableReport): readonly FullFile[] {
-    return this.#input.segments.fullFilesBefore((streams.lastBatch?.index ?? 0) + 1);
   }
 
   /** Returns whether it has found new garbage. */
@@ -156,10 +156,9 @@ export class Compactor {
   }
 
   /** Adds up the garbage, and sets the pace by it. */
-  #takeStock(report: TableReport): void {
+  #takeStock(files: readonly FullFile[], report: TableReport): void {
     const { segments } = this.#input;
     const estimates = this.#estimates;
-    const files = this.#filesOf(report);
     estimates.keepOnly(files);
     const deadBytesOf = (file: FullFile): number => Math.max(0, file.usedBytes - estimates.liveBytesOf(file));
     const worthwhile = files.filter((file) => this.#isHalfDead(file));
@@ -176,11 +175,13 @@ export class Compactor {
     return isWorthRewriting(size, this.#input.sizes.fileOverheadBytes);
   }
 
-  /** Only the files before the committed horizon are candidates (R131). */
-  #plan(report: TableReport, roomBytes = Number.POSITIVE_INFINITY): readonly FullFile[] | null {
+  #plan(
+    files: readonly FullFile[],
+    report: TableReport,
+    roomBytes = Number.POSITIVE_INFINITY,
+  ): readonly FullFile[] | null {
     const { segments, sizes } = this.#input;
     const estimates = this.#estimates;
-    const files = this.#filesOf(report).filter(({ endIndex }) => endIndex < report.horizon);
     const candidates = files.map((file) => ({
       ...file,
       liveBytes: estimates.liveBytesOf(file),
@@ -196,25 +197,23 @@ export class Compactor {
   }
 
   /** Returns whether it has tried a rewrite. */
-  *#rewriteNext(report: TableReport): Task<boolean> {
+  *#rewriteNext(files: readonly FullFile[], report: TableReport): Task<boolean> {
     if (!this.#mayGoOn(report)) return false;
-    if (!this.#plan(report)) {
+    if (!this.#plan(files, report)) {
       this.#obstacle = null;
       this.#failure = null;
       return false;
     }
     if (report.snapshots.oldest < report.commit()) return this.#holdBack('snapshot');
     const roomBytes = yield* this.#measureRoom();
-    const files = this.#plan(report, roomBytes);
-    if (!files) return (yield* this.#dropAnIndex(report)) || this.#holdBack('space');
+    const chosen = this.#plan(files, report, roomBytes);
+    if (!chosen) return (yield* this.#dropAnIndex(files)) || this.#holdBack('space');
     this.#obstacle = null;
-    return yield* this.#rewrite(files, report, roomBytes);
+    return yield* this.#rewrite(chosen, report, roomBytes);
   }
   /** A stream index can be built again, and may leave the space that a rewrite needs. Returns whether one was left to drop. */
-  *#dropAnIndex(report: TableReport): Task<boolean> {
-    const isDroppable = (file: FullFile): boolean =>
-      file.endIndex < report.horizon && this.#isHalfDead(file) && !this.#unindexed.has(file.segment);
-    const file = this.#filesOf(report).find(isDroppable);
+  *#dropAnIndex(files: readonly FullFile[]): Task<boolean> {
+    const file = files.find((each) => this.#isHalfDead(each) && !this.#unindexed.has(each.segment));
     if (!file) return false;
     this.#unindexed.add(file.segment);
     yield* wait((done) => this.#input.segments.streams.remove(file.segment, () => done()));
@@ -318,7 +317,7 @@ export class Compactor {
     const { segments, log } = this.#input;
     if (!this.#mayGoOn(report)) return [];
     const read = yield* wait<ReadOutcome>((done) => segments.read(after, maxBytes, done));
-    if (this.#pacer.isStopped) return [];
+    if (!this.#mayGoOn(report)) return [];
     if (read.kind === 'failed') this.#fail(read.error);
     if (read.kind === 'damaged') {
       reportDamage(log, read.at.segment, read.why);
