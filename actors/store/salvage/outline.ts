@@ -15,6 +15,8 @@ export interface SegmentFile {
   readonly segment: number;
 }
 
+export type Frame = FrameHeader & { readonly offset: number };
+
 /** The entries from `firstIndex` to `endIndex` have one epoch, and are in the frames between two offsets of a file. */
 export interface Span {
   readonly file: SegmentFile;
@@ -72,7 +74,7 @@ export class Outline {
   /** What is lost before the horizon may have been compacted too. */
   get isCompacted(): boolean {
     const horizon = this.configuration?.horizon ?? 0;
-    return this.asOf > 0 || this.holes.some(({ from }) => from < horizon);
+    return this.asOf > 0 || (this.checkpoint > 0 && this.holes.some(({ from }) => from < horizon));
   }
   /** Whether a node that commits this whole log has its table, and all messages that the table names (R135). */
   get isComplete(): boolean {
@@ -80,14 +82,14 @@ export class Outline {
   }
 
   /** Takes the valid frames in the order of the files. */
-  add(file: SegmentFile, frame: FrameHeader & { readonly offset: number }, batch: Batch | null): void {
+  add(file: SegmentFile, frame: Frame, batch: Batch | null): void {
     if (frame.begins) this.droppedTo = Math.max(this.droppedTo, frame.previous.index);
     if (batch) this.#addBatch(file, frame, batch);
     const commit = Math.max(frame.commit, batch?.type === 'compacted' ? batch.endIndex : 0);
     this.commit = Math.max(this.commit, Math.min(commit, this.last.index));
   }
 
-  #addBatch(file: SegmentFile, frame: FrameHeader & { readonly offset: number }, batch: Batch): void {
+  #addBatch(file: SegmentFile, frame: Frame, batch: Batch): void {
     const { type, epoch, baseIndex, endIndex, configuration } = batch;
     this.nextId = Math.max(this.nextId, batch.nextId);
     this.lamport = Math.max(this.lamport, batch.endLamport);

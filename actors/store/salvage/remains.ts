@@ -4,23 +4,42 @@ import { comparePositions, type Epoch, type Index } from '../../protocol/epoch.t
 import { type Batch, compactedAfter } from '../../protocol/formats/batch.ts';
 import type { Identity } from '../../protocol/formats/identityRecord.ts';
 import { formatOfCompaction } from '../../protocol/formats/logFormats.ts';
-import { decodeFrameBatch, findFrames } from '../../protocol/formats/record.ts';
+import { decodeFrameBatch, decodeSegmentHeader, findFrames, segmentHeaderBytes } from '../../protocol/formats/record.ts';
 import type { Task } from '../../protocol/task.ts';
 import { quarantinesAmong, segmentName, segmentsAmong } from '../segments/segmentFiles.ts';
 import { listFiles, namesUnder, readFile } from './files.ts';
-import { Outline, type SegmentFile } from './outline.ts';
+import { type Frame, Outline, type SegmentFile } from './outline.ts';
 
 const filesUnder = (prefix: string, names: readonly string[]): SegmentFile[] =>
   segmentsAmong(namesUnder(prefix, names)).map((segment) => ({ name: prefix + segmentName(segment), segment }));
 
+/** How many of an ordinary file's frames precede the first gap in its last write. */
+function countBeforeTear(frames: readonly Frame[]): number {
+  const torn = frames.findIndex(({ write, writeStart, offset }, i) => {
+    const before = frames[i - 1];
+    const expected = before?.write === write ? before.offset + before.bytes : writeStart || segmentHeaderBytes;
+    return write === frames.at(-1)?.write && offset !== expected;
+  });
+  return torn < 0 ? frames.length : torn;
+}
+
+/** A power cut can leave any frames of the log's last write. That is no damage, so those after a gap are left out (R-D3). */
 function* outlineOf(disk: Disk, files: readonly SegmentFile[]): Task<Outline> {
   const outline = new Outline();
+  let addRest = (): void => {};
   for (const file of files) {
     const bytes = yield* readFile(disk, file.name);
-    for (const frame of findFrames(bytes, { segment: file.segment, offset: 0 })) {
+    const frames = [...findFrames(bytes, { segment: file.segment, offset: 0 })];
+    if (frames.length === 0) continue;
+    const add = (frame: Frame): void => {
       const batch = decodeFrameBatch(bytes, frame.offset, frame);
       if (typeof batch !== 'string') outline.add(file, frame, batch);
-    }
+    };
+    const header = decodeSegmentHeader(bytes, file.segment);
+    const count = typeof header === 'object' && header.compacted ? frames.length : countBeforeTear(frames);
+    addRest();
+    frames.slice(0, count).forEach(add);
+    addRest = () => frames.slice(count).forEach(add);
   }
   return outline;
 }

@@ -1,0 +1,54 @@
+/** An embedded log that has been compacted is damaged, and its owner follows the error's advice (R155, R156). */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as assert from 'uvu/assert';
+import { decodeSegmentHeader } from '../../../actors/protocol/formats/record.ts';
+import { segmentName, segmentsAmong } from '../../../actors/store/segments/segmentFiles.ts';
+import { all, failureOf } from '../../client/outcomes.ts';
+import { run } from '../../command/running.ts';
+import { until } from '../../support/waiting.ts';
+import { embeddedSuite } from './world.ts';
+
+const test = embeddedSuite('a damaged compacted log');
+
+test('is left alone until a rescue has said which streams lose messages', async ({ open, dir }) => {
+  const filesOfLog = () =>
+    segmentsAmong(readdirSync(dir)).map((segment) => {
+      const path = join(dir, segmentName(segment));
+      return { segment, path, bytes: readFileSync(path) };
+    });
+  const compacted = () =>
+    filesOfLog().find(
+      ({ segment, bytes }) => Object(decodeSegmentHeader(bytes, segment)).compacted && bytes.includes('the first order'),
+    );
+  const log = await open();
+  for (let i = 0; i < 8; i++) {
+    await log.stream('garbage').append('x'.repeat(1_000_000));
+    await log.stream('garbage').delete();
+    if (i === 3) await log.stream('orders').append('the first order');
+  }
+  await until('the log is compacted', () => compacted() !== undefined, 120_000);
+  await log.stream('orders').append('the second order');
+  await log.stream('notes').append('a note');
+  await log.close();
+
+  const { path, bytes } = compacted()!;
+  writeFileSync(path, bytes.fill(0, bytes.indexOf('the first order'), bytes.indexOf('first order')));
+  // Without summaries, a start reads every file.
+  for (const name of readdirSync(dir)) if (/^segment-\d{20}$/.test(name)) writeFileSync(join(dir, name), '');
+  const before = filesOfLog();
+  const refusal = await failureOf(open());
+  assert.is(refusal.code, 'NODE_FAILED');
+  assert.match(refusal.message, /nothing has been changed\. Run "distributed-log rescue FOLDER"/);
+  const asked = await run([], ['rescue', dir]);
+  assert.match(asked.err, /lack messages.*:\n {2}orders loses 1 message\nThe old files stay/);
+  assert.ok(filesOfLog().every((file, i) => before[i]?.bytes.equals(file.bytes)));
+
+  const done = await run([], ['rescue', dir, '--last-id', '0']);
+  assert.is(done.code, 0, done.err);
+  const again = await open();
+  const valuesOf = async (name: string) => (await all(again.stream(name).read())).map(({ value }) => value);
+  assert.equal([await valuesOf('orders'), await valuesOf('notes')], [['the second order'], ['a note']]);
+});
+
+test.run();
