@@ -4,7 +4,12 @@ import { comparePositions, type Epoch, type Index } from '../../protocol/epoch.t
 import { type Batch, compactedAfter } from '../../protocol/formats/batch.ts';
 import type { Identity } from '../../protocol/formats/identityRecord.ts';
 import { formatOfCompaction } from '../../protocol/formats/logFormats.ts';
-import { decodeFrameBatch, decodeSegmentHeader, findFrames, segmentHeaderBytes } from '../../protocol/formats/record.ts';
+import {
+  decodeFrameBatch,
+  decodeSegmentHeader,
+  findFrames,
+  segmentHeaderBytes,
+} from '../../protocol/formats/record.ts';
 import type { Task } from '../../protocol/task.ts';
 import { quarantinesAmong, segmentName, segmentsAmong } from '../segments/segmentFiles.ts';
 import { listFiles, namesUnder, readFile } from './files.ts';

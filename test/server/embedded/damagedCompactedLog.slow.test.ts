@@ -6,7 +6,7 @@ import { decodeSegmentHeader } from '../../../actors/protocol/formats/record.ts'
 import { segmentName, segmentsAmong } from '../../../actors/store/segments/segmentFiles.ts';
 import { all, failureOf } from '../../client/outcomes.ts';
 import { run } from '../../command/running.ts';
-import { until } from '../../support/waiting.ts';
+import { untilTrue } from '../../support/waiting.ts';
 import { embeddedSuite } from './world.ts';
 
 const test = embeddedSuite('a damaged compacted log');
@@ -19,17 +19,18 @@ test('is left alone until a rescue has said which streams lose messages', async 
     });
   const compacted = () =>
     filesOfLog().find(
-      ({ segment, bytes }) => Object(decodeSegmentHeader(bytes, segment)).compacted && bytes.includes('the first order'),
+      ({ segment, bytes }) =>
+        Object(decodeSegmentHeader(bytes, segment)).compacted && bytes.includes('the first order'),
     );
   const log = await open();
   for (let i = 0; i < 8; i++) {
-    await log.stream('garbage').append('x'.repeat(1_000_000));
+    await log.stream('garbage').append(['x'.repeat(1_000_000)]);
     await log.stream('garbage').delete();
-    if (i === 3) await log.stream('orders').append('the first order');
+    if (i === 3) await log.stream('orders').append(['the first order']);
   }
-  await until('the log is compacted', () => compacted() !== undefined, 120_000);
-  await log.stream('orders').append('the second order');
-  await log.stream('notes').append('a note');
+  await untilTrue('the log is compacted', () => compacted() !== undefined, 120_000);
+  await log.stream('orders').append(['the second order']);
+  await log.stream('notes').append(['a note']);
   await log.close();
 
   const { path, bytes } = compacted()!;

@@ -46,7 +46,9 @@ class LateArchive extends RescueStory {
     const disk = new CrashDisk({ clock, random: () => random.next() });
     const input = { before, disk: disk.disk, nodeId: 1, segmentBytes, random, wallTime: 1 };
     const outcome = this.withBucket((source, timeline) => restore(source, { ...input, timeline }));
-    return outcome instanceof ArchiveError ? outcome : this.successorOn(disk, { archive: { objects: new Map(bucket.objects) } }).begin();
+    return outcome instanceof ArchiveError
+      ? outcome
+      : this.successorOn(disk, { archive: { objects: new Map(bucket.objects) } }).begin();
   }
   assertRestores(at: NodeId): void {
     this.run(5000);
@@ -82,7 +84,11 @@ Late('serves trimmed streams from compacted batches', () => {
 });
 
 Late('begins inside a compacted batch if the log starts there', () => {
-  const story = new LateArchive({ voters: [1, 2, 3], totalBytes: 2 ** 21, streamSizes: { ...sizes, compactedBatchBytes: 4000 } }).open();
+  const story = new LateArchive({
+    voters: [1, 2, 3],
+    totalBytes: 2 ** 21,
+    streamSizes: { ...sizes, compactedBatchBytes: 4000 },
+  }).open();
   const { cluster } = story;
   // Retention starts the log where one of the leader's files begins. The files of a node that was down begin elsewhere.
   cluster.kill(2);
@@ -96,7 +102,10 @@ Late('begins inside a compacted batch if the log starts there', () => {
   story.work(36, false).compact(2);
   const { startIndex } = story.view(2);
   const stored = batchesOn(cluster.disk(2));
-  assert.ok(stored.some(({ batch }) => batch.baseIndex < startIndex && startIndex <= batch.endIndex), `DBG ${startIndex} ${stored.slice(0,25).map(({name,batch})=>`${name.slice(-2)}${batch.type[2]}${batch.baseIndex}`)}`);
+  assert.ok(
+    stored.some(({ batch }) => batch.baseIndex < startIndex && startIndex <= batch.endIndex),
+    `DBG ${startIndex} ${stored.slice(0, 25).map(({ name, batch }) => `${name.slice(-2)}${batch.type[2]}${batch.baseIndex}`)}`,
+  );
   for (const id of cluster.voters) cluster.kill(id);
   cluster.withoutArchive.clear();
   cluster.start(1, 2);
