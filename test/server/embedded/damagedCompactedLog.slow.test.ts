@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { decodeSegmentHeader } from '../../../actors/protocol/formats/record.ts';
 import { segmentName, segmentsAmong } from '../../../actors/store/segments/segmentFiles.ts';
+import { accessFileIn } from '../../../server/embedded/access.ts';
 import { all, failureOf } from '../../client/outcomes.ts';
 import { run } from '../../command/running.ts';
 import { untilTrue } from '../../support/waiting.ts';
@@ -31,6 +32,7 @@ test('is left alone until a rescue has said which streams lose messages', async 
   await untilTrue('the log is compacted', () => compacted() !== undefined, 120_000);
   await log.stream('orders').append(['the second order']);
   await log.stream('notes').append(['a note']);
+  const { url } = JSON.parse(readFileSync(accessFileIn(dir), 'utf8'));
   await log.close();
 
   const { path, bytes } = compacted()!;
@@ -41,14 +43,15 @@ test('is left alone until a rescue has said which streams lose messages', async 
   const refusal = await failureOf(open());
   assert.is(refusal.code, 'NODE_FAILED');
   assert.match(refusal.message, /nothing has been changed\. Run "distributed-log rescue FOLDER"/);
-  const asked = await run([], ['rescue', dir]);
+  const asked = await run([url], ['rescue', dir]);
   assert.match(asked.err, /lack messages.*:\n {2}orders loses 1 message\nThe old files stay/);
   assert.ok(filesOfLog().every((file, i) => before[i]?.bytes.equals(file.bytes)));
 
-  const done = await run([], ['rescue', dir, '--last-id', '0']);
+  const done = await run([url], ['rescue', dir, '--last-id', '0']);
   assert.is(done.code, 0, done.err);
   const again = await open();
-  const valuesOf = async (name: string) => (await all(again.stream(name).read())).map(({ value }) => value);
+  assert.is((await failureOf(all(again.stream('orders').read()))).code, 'OFFSET_GONE');
+  const valuesOf = async (name: string) => (await all(again.stream(name).read({ last: 5 }))).map(({ value }) => value);
   assert.equal([await valuesOf('orders'), await valuesOf('notes')], [['the second order'], ['a note']]);
 });
 

@@ -92,20 +92,24 @@ Late('begins inside a compacted batch if the log starts there', () => {
   const { cluster } = story;
   // Retention starts the log where one of the leader's files begins. The files of a node that was down begin elsewhere.
   cluster.kill(2);
-  story.work(7, false);
+  for (let round = 0; round < 400; round++) {
+    story.add('long');
+    if (round < 20) story.run(300);
+  }
   cluster.start(2);
-  for (let round = 0; round < 20; round++) story.add('long', true);
-  story.order({ keep: { bytes: 6 * cluster.segmentBytes, seconds: 0 } });
-  while (story.view(3).startIndex === 1) for (let i = 0; i < 10; i++) story.add('long');
+  story.run(3000);
+  story.order({ keep: { bytes: 2 * cluster.segmentBytes, seconds: 0 } });
+  for (let round = 0; story.view(3).startIndex === 1; round++) {
+    assert.ok(round < 2000, 'nothing is trimmed');
+    story.add('long');
+    story.run(20);
+  }
   story.order({ keep: { bytes: 0, seconds: 0 } });
   story.toStreams(remove('long'));
   story.work(36, false).compact(2);
   const { startIndex } = story.view(2);
   const stored = batchesOn(cluster.disk(2));
-  assert.ok(
-    stored.some(({ batch }) => batch.baseIndex < startIndex && startIndex <= batch.endIndex),
-    `DBG ${startIndex} ${stored.slice(0, 25).map(({ name, batch }) => `${name.slice(-2)}${batch.type[2]}${batch.baseIndex}`)}`,
-  );
+  assert.ok(stored.some(({ batch }) => batch.baseIndex < startIndex && startIndex <= batch.endIndex));
   for (const id of cluster.voters) cluster.kill(id);
   cluster.withoutArchive.clear();
   cluster.start(1, 2);

@@ -9,7 +9,8 @@ import type { Losses } from '../../../actors/store/salvage/salvage.ts';
 import { segmentsAmong } from '../../../actors/store/segments/segmentFiles.ts';
 import type { Survivor } from '../../../actors/store/survivor.ts';
 import type { CrashDisk } from '../../support/crashDisk.ts';
-import { someOf } from '../../support/seeds.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
+import { heavy, isSoak, seeds } from '../../support/seeds.ts';
 import { create, remove } from '../../support/streamWorld.ts';
 import { batchesOn, corrupt, logFilesOn, RescueStory, type StoredBatch } from './rescueStory.ts';
 
@@ -54,10 +55,11 @@ function rescued(story: RescueStory, disk: CrashDisk, what = ''): { next: Rescue
     const lost = (loss?.messages ?? 0) + (loss?.losesInherited ? inherited : 0);
     assert.equal(texts, story.history.get(name)?.slice(lost, inherited + table.named(name)!.count), `${what}: ${name}`);
   }
-  const ids = next.cluster.messages(1).map(({ id }) => id);
+  const { firstId } = next.cluster.node(1).facade.cluster();
+  const ids = next.cluster.messages(1, firstId).map(({ id }) => id);
   assert.equal(
     ids,
-    Array.from({ length: survivor.lastId }, (_, i) => i + 1),
+    Array.from({ length: survivor.lastId - firstId + 1 }, (_, i) => firstId + i),
     what,
   );
   assert.equal(next.troubles, [], what);
@@ -164,7 +166,7 @@ Rescue('goes back to the previous checkpoint if the newest one is damaged', () =
 
 Rescue('serves no stream with a hole, whichever batch or file is lost', () => {
   const { story, stored } = aCopy();
-  for (const hit of someOf(stored)) {
+  for (const hit of stored.filter((_, i) => isSoak || i % 16 === 0)) {
     const { disk } = aCopy();
     corrupt(disk, hit);
     rescued(story, disk, `${hit.batch.type} ${hit.batch.baseIndex}`);
@@ -206,7 +208,7 @@ Rescue('is needed before a node without peers starts again, which sets nothing a
 
 Rescue('has either happened or not, whenever the power fails', () => {
   const ends = new Set<string>();
-  for (let ms = 0, isDone = false; !isDone; ms += 4) {
+  for (let ms = 0, isDone = false; !isDone; ms += isSoak ? 1 : 4) {
     const { story, disk, stored } = aCopy();
     corrupt(disk, stored.find(holds('diary 3'))!);
     disk.wipeSummaries();
@@ -276,24 +278,50 @@ Rescue('uses the files that a voter has set aside', () => {
   assert.equal([next.streams(1).size, survivor.lastId], [story.history.size, story.done().length]);
 });
 
-Rescue('finds the messages of a kept stream in its copy, and misses a part of that', () => {
+/** A stopped node whose log has been trimmed, so that its kept streams have copies. */
+function aTrimmedNode(): RescueStory {
   const story = new RescueStory().open().work(20);
   story.order({ first_id: story.done().length });
-  for (const name of [...story.history.keys()].filter((each) => each.startsWith('note/')))
-    story.toStreams(remove(name));
+  for (const name of story.history.keys()) if (name.startsWith('note/')) story.toStreams(remove(name));
   story.work(30).compact(1);
   story.cluster.kill(1);
+  return story;
+}
+
+Rescue('finds the messages of a kept stream in its copy, and misses a part of that', () => {
+  const story = aTrimmedNode();
   const stored = batchesOn(story.cluster.disk(1));
-  const lossOfDiary = (hit: StoredBatch): number => {
+  const isDiaryCut = (hit: StoredBatch): boolean => {
     const disk = story.copyOf(story.cluster.disk(1));
     corrupt(disk, hit);
-    const { losses } = story.rescue(disk) as Survivor;
-    const messages = losses?.streams.find(({ name }) => name === 'diary')?.messages ?? 0;
-    assert.equal(story.successorOn(disk).begin().streams(1).get('diary'), story.history.get('diary')?.slice(messages));
-    return messages;
+    return lossesIn(rescued(story, disk).survivor).streams.some(({ name }) => name === 'diary');
   };
-  assert.is(lossOfDiary(stored.findLast(({ batch }) => batch.type === 'data')!), 0);
-  assert.ok(lossOfDiary(stored.findLast(holds('diary 0'))!) > 0);
+  assert.not.ok(isDiaryCut(stored.findLast(({ batch }) => batch.type === 'data')!));
+  assert.ok(isDiaryCut(stored.findLast(holds('diary 0'))!));
+});
+
+heavy(Rescue)('copes with several bad sectors, also in a trimmed log, and can be repeated', () => {
+  const stories = [aLoneNode(), aTrimmedNode()];
+  for (const seed of seeds(40)) {
+    const random = new SeededRandom(`sectors ${seed}`);
+    const story = random.pick(stories);
+    const disk = story.copyOf(story.cluster.disk(1));
+    const stored = batchesOn(disk);
+    // The checkpoint at the horizon stays, so that there is something to rescue.
+    const spared = stored.findLast(({ batch }) => batch.configuration)!.batch.configuration!.horizon;
+    for (const _ of [1, 2, 3]) {
+      const { name, offset } = random.pick(stored.filter(({ batch }) => batch.endIndex < spared));
+      disk.overwrite(name, offset, Buffer.alloc(Math.min(100, disk.content(name).length - offset)));
+    }
+    corrupt(disk, stored.at(-1 - random.int(10))!);
+    const { next } = rescued(story, disk, `seed ${seed}`);
+    const streams = next.streams(1);
+    next.cluster.kill(1);
+    const again = next.copyOf(next.cluster.disk(1));
+    again.flip('segment-0000000001', 20);
+    assert.equal((next.rescue(again) as Survivor).losses?.streams, [], `seed ${seed}`);
+    assert.equal(next.successorOn(again).begin().streams(1), streams, `seed ${seed}`);
+  }
 });
 
 Rescue.run();
