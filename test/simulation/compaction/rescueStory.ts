@@ -168,10 +168,10 @@ export class RescueStory extends Scenario {
     return all;
   }
 
-  /** What has gone wrong in a successor. It has never seen the originals of its compacted batches, so it cannot check against those. */
+  /** What has gone wrong in a successor. It has not seen its log being committed, so the invariants that compare with that do not apply. */
   get troubles(): readonly unknown[] {
     const { violations, failures } = this.cluster;
-    return [...violations.filter((words) => !/^I(2|9|4[0-3]):/.test(words)), ...failures];
+    return [...violations.filter((words) => !/^I(2|9|23|4[0-3]):/.test(words)), ...failures];
   }
   order(change: Change): void {
     const outcome = this.ordered(this.leader, change);
