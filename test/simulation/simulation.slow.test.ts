@@ -95,7 +95,7 @@ Simulation(
 );
 
 Simulation('finishes streams under leases, and cleans them up across failovers', () => {
-  const result = runSimulation({ seed: 1, faults: ['stop'], ...smallFinishedRun });
+  const result = runSimulation({ seed: 7, faults: ['stop'], ...smallFinishedRun });
   assert.equal(result.broken, [], wrongWith(result));
   for (const name of ['leasesFinished', 'cleanedByAge', 'cleanedByCount'] as const)
     assert.ok(result.counts[name] > 0, name);
