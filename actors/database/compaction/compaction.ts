@@ -11,7 +11,7 @@ import { type Holdings, holdingsOf, type Judge, liveIn } from './judge.ts';
 /** A batch counts its entries in 32 bits. */
 const maxEntries = 2 ** 31 - 1;
 /** The usual sizes of a step without its contents, and of a key's record without its stem. */
-const usualBytes = { step: 6, key: 32 };
+const usualBytes = { step: 6, key: 35 };
 
 const isCompactable = ({ type }: Batch): boolean => type === 'streams' || type === 'compacted';
 

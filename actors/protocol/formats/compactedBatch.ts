@@ -4,12 +4,13 @@
  *
  *   last Lamport time, asOf, first and last wall time, f64 each | bytes of the steps u32 | steps | key floors | key records
  *   step:        place | wall time | contents, as they stand in a write, after their length
- *   key record:  place | version u8 | writes | each: stem | digits text | hash of the body | first entry | entries | origin | seen | wall time
+ *   key record:  place | version u8 | writes | each: stem | digits text | hash of the body | first entry | entries | origin | seen
+ *                | is whole bool | if so: wall time | if not, as it may be in format 5: physical seconds f64
  *   place:       entries skipped since the previous place | Lamport times skipped besides those | entries
  *
  * The other numbers are varints. A wall time is the signed distance from the previous one, in milliseconds. A key is split before the
  * digits at its end. Its stem is spelled out once in each batch, after a 0, and later ones give its number. So the key of a session
- * takes about 32 bytes.
+ * takes about 35 bytes.
  */
 import type { KeyedWrite, LogPlace } from '../dedup/keyedWrites.ts';
 import type { KeyFloors, KeyRecord } from '../dedup/keyPolicy.ts';
@@ -142,7 +143,10 @@ export class CompactedWriter {
       this.#writeKey(key);
       out.raw(Buffer.from(bodyHash, 'latin1')).varint(firstLamport - place.at);
       out.varint(count).varint(origin).varint(seen);
-      this.#recordCursor.writeTime(out, wholeMsOf(physicalSeconds));
+      const time = wholeMsOf(physicalSeconds);
+      const isWhole = time / 1000 === physicalSeconds;
+      if (isWhole) this.#recordCursor.writeTime(out.bool(true), time);
+      else out.bool(false).f64(physicalSeconds);
     }
   }
   #writeKey(key: string): void {
@@ -263,7 +267,7 @@ export class CompactedBody implements CompactedFacts {
     const origin = from.varint();
     const seen = from.varint();
     if (count === 0 || first + count > original.count || origin > 0xffff) from.fail();
-    const physicalSeconds = cursor.readTime(from) / 1000;
+    const physicalSeconds = from.bool() ? cursor.readTime(from) / 1000 : from.finite();
     const { firstId } = this.#header;
     return { firstId, firstLamport: original.at + first, count, origin, seen, physicalSeconds, bodyHash };
   }

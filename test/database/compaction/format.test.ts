@@ -55,6 +55,15 @@ Format('takes at most 36 bytes for the key of a session, even if many sessions t
   assert.ok(batch.bytes.length <= 36_000, `${batch.bytes.length}`);
 });
 
+Format('keeps the exact time of a keyed write from before format 6', () => {
+  const logs = new TwoLogs();
+  logs.now = 0;
+  logs.decide([create('a')], 'key');
+  logs.commit();
+  logs.compact();
+  assert.is(logs.compacted.batches[0]?.keyRecords[0]?.writes.get('key')?.physicalSeconds, 1 / 3);
+});
+
 Format('is never larger than its target size, unless it stands for one batch that was larger still', () => {
   const logs = new TwoLogs();
   logs.write(create('a'));

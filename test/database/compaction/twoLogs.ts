@@ -135,7 +135,7 @@ export class TwoLogs {
 
   /** Adds a write to the next batch. */
   log(steps: readonly Step<Operation>[], key?: string): void {
-    const submitted = { tag: { origin: 8001, boot: 1, n: 1 }, seen: 7, physicalSeconds: 0 };
+    const submitted = { tag: { origin: 8001, boot: 1, n: 1 }, seen: 7, physicalSeconds: 1 / 3 };
     const ownKey = key === undefined ? undefined : { key, bodyHash: bodyHashOf([Buffer.from(key)]) };
     const write = encodedWriteOf(submitted, ownKey, steps, this.moment);
     this.table.apply(write.decided!.storedSteps, this.at);
