@@ -102,6 +102,8 @@ export interface Torture {
 const mendWithinMs = 60_000;
 /** The time limit for a fault itself, which may have to wait for processes to exit. */
 const breakWithinMs = 120_000;
+/** With an archive, compaction waits for a whole chunk (R142), which the churn takes minutes to fill on a busy machine. */
+const rewriteWithinMs = 300_000;
 const servedAfterMend = 20;
 const writeKinds: readonly CallKind[] = ['append', 'batch', 'libraryWrite'];
 
@@ -174,7 +176,7 @@ class Run {
     this.#crowd = crowd;
     if (crowd.churn) this.#rewrites = new Rewrites(this.#cluster);
     await this.#torment(beganAt);
-    if (this.#rewrites && !this.#isHung) this.#violations.push(...(await this.#rewrites.judge(mendWithinMs)));
+    if (this.#rewrites && !this.#isHung) this.#violations.push(...(await this.#rewrites.judge(rewriteWithinMs)));
     const stoppedAt = now();
     await crowd.stop();
     // The shops wait for their last results after the other clients have stopped. That silence is no outage.

@@ -45,8 +45,7 @@ export const spaceWords = dictionary(
       snapshot: () => 'La compactación espera a una copia de seguridad o a un listado de flujos que sigue en curso.',
       follower: (node) =>
         `La compactación espera a que el nodo ${node} se ponga al día, salvo que falte diez minutos o escasee el espacio.`,
-      archive: () =>
-        'La compactación espera a que el archivo tenga las entradas más recientes. Si esto dura, revisa sus subidas.',
+      archive: () => 'La compactación espera al siguiente bloque del archivo. Es normal, salvo que sus subidas fallen.',
       trim: () => 'La compactación espera a que un recorte haya copiado los flujos conservados.',
     },
     waiting: {

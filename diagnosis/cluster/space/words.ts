@@ -39,7 +39,7 @@ export const english = {
     snapshot: () => 'Compaction waits for a backup or a listing of streams that is still running.',
     follower: (node: number) =>
       `Compaction waits for node ${node} to catch up, unless that stays away for ten minutes or space gets short.`,
-    archive: () => 'Compaction waits until the archive has the newest entries. If this lasts, check its uploads.',
+    archive: () => 'Compaction waits for the next chunk of the archive. That is normal, unless its uploads fail.',
     trim: () => 'Compaction waits until a trim has copied the kept streams.',
   },
   waiting: {
