@@ -261,6 +261,8 @@ Streams(
     const world = new World(1, {
       segmentBytes: 64 * 1024,
       streamSizes: { checkpointGapBytes: 100_000 },
+      // Once the horizon has moved, a lone node sets nothing aside, and needs another rescue instead.
+      withoutCompaction: nodes,
     });
     await world.written(1, create('a', {}, 'old'));
     world.fill(200);
