@@ -38,7 +38,7 @@ export class Outline {
   readonly spans: Span[] = [];
   /** A record says that the entries up to this index were trimmed. */
   droppedTo: Index = 0;
-  /** The highest `asOf`, id and Lamport time in any frame. */
+  /** The highest `asOf`, id and Lamport time in any frame or header. */
   asOf: Index = 0;
   nextId = 1;
   lamport: Lamport = 0;
@@ -71,10 +71,14 @@ export class Outline {
       .map((span, i) => ({ from: Math.max(firstIndex, (spans[i - 1]?.endIndex ?? 0) + 1), to: span.firstIndex - 1 }))
       .filter(({ from, to }) => from <= to);
   }
-  /** What is lost before the horizon may have been compacted too. */
+  /** A file that is missing before the horizon may have been the only compacted one. */
   get isCompacted(): boolean {
-    const horizon = this.configuration?.horizon ?? 0;
-    return this.asOf > 0 || (this.checkpoint > 0 && this.holes.some(({ from }) => from < horizon));
+    if (this.asOf > 0) return true;
+    const horizon = this.checkpoint > 0 ? (this.configuration?.horizon ?? 0) : 0;
+    return this.holes.some(({ from, to }) => {
+      const at = this.spans.findIndex(({ firstIndex }) => firstIndex === to + 1);
+      return from < horizon && (this.spans[at] as Span).file.segment > (this.spans[at - 1]?.file.segment ?? 0) + 1;
+    });
   }
   /** Whether a node that commits this whole log has its table, and all messages that the table names (R135). */
   get isComplete(): boolean {

@@ -35,13 +35,15 @@ function* outlineOf(disk: Disk, files: readonly SegmentFile[]): Task<Outline> {
   for (const file of files) {
     const bytes = yield* readFile(disk, file.name);
     const frames = [...findFrames(bytes, { segment: file.segment, offset: 0 })];
+    const header = decodeSegmentHeader(bytes, file.segment);
+    const compacted = typeof header === 'object' ? header.compacted : undefined;
+    outline.asOf = Math.max(outline.asOf, compacted?.asOf ?? 0);
     if (frames.length === 0) continue;
     const add = (frame: Frame): void => {
       const batch = decodeFrameBatch(bytes, frame.offset, frame);
       if (typeof batch !== 'string') outline.add(file, frame, batch);
     };
-    const header = decodeSegmentHeader(bytes, file.segment);
-    const count = typeof header === 'object' && header.compacted ? frames.length : countBeforeTear(frames);
+    const count = compacted ? frames.length : countBeforeTear(frames);
     addRest();
     frames.slice(0, count).forEach(add);
     addRest = () => frames.slice(count).forEach(add);
