@@ -50,11 +50,11 @@ for example without the right token.
     ];
     const leader = nodes.find(({ health }) => health?.is_leader)?.health ?? nodes.find(knowsLeader)?.health;
     const archive = formed?.view.archive && (await archiveProgress(formed, target));
-    const members = formed ? `\n${membersOf(formed, nodes, archive)}` : '';
+    const members = formed ? `\n${membersOf(formed, nodes, archive)}${formatCompaction(nodes)}` : '';
     await out.say(
       isJson
         ? `${JSON.stringify({ leader_id: leader?.leader_id ?? null, nodes, advice, cluster, archive, space })}\n`
-        : tableOf(nodes) + members + formatCompaction(nodes) + wordsOfErasure(nodes),
+        : tableOf(nodes) + members + wordsOfErasure(nodes),
     );
     await out.flush();
     const words = (isJson ? fault : advice).join('\n');
