@@ -697,7 +697,7 @@ export const libraryBugs: readonly LibraryBug[] = [
     file: 'batchRekeyed',
     replaces: 'client/streams/calls',
     breaks: 'L23',
-    measured: 6,
+    measured: 18,
     plan: { ...bursts, faults: ['batchFailover'] },
     settings: {},
   },
