@@ -31,6 +31,8 @@ const replacements: readonly (readonly [pattern: RegExp, replacement: string])[]
 
 /** These responses consist of measurements, so only the names of their fields are compared. */
 const measuredPaths = /^\/(?:health|lamport_time|cluster\/space|incidents|metrics)\/?(?:[?#]|$)/i;
+/** The fields that those responses have gained since the release. All others must be the same. */
+const addedFields = ['compaction'];
 /** These change with every release. differential.slow.test.ts checks that they keep their names. */
 const documentPaths = /^\/(?:openapi\.json|docs|dashboard)/i;
 
@@ -39,7 +41,8 @@ function bodyOf(url: string, { status, headers, body }: Answer): string {
   if (status >= 400) return isJson || !headers['content-type'] ? body : '';
   if (documentPaths.test(url) || `${headers['content-type']}`.startsWith('text/html')) return '';
   if (!measuredPaths.test(url) || body === '') return body;
-  return isJson ? Object.keys(JSON.parse(body)).join() : '';
+  const fields = isJson ? Object.keys(JSON.parse(body)) : [];
+  return fields.filter((field) => !addedFields.includes(field)).join();
 }
 
 function headerLines({ headers, body }: Answer): readonly string[] {
