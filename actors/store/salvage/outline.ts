@@ -3,7 +3,8 @@
  * is valid by itself, and so knows which entries have survived, and where they are. Pure.
  *
  * A lost frame may have replaced earlier ones. So of the entries before a hole, it keeps only those that were committed, or that
- * have the epoch of the entry which the next frame follows. One leader wrote all of those.
+ * have the epoch of the entry which the next frame follows. One leader wrote all of those. For the same reason, a frame's
+ * commit index counts only if an unbroken checksum chain leads to it from the last batch that was taken.
  */
 import { type Epoch, type Index, type Lamport, type Position, start } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
@@ -48,6 +49,8 @@ export class Outline {
   #intactFrom: Index = 1;
   /** The span that the next frame may extend. */
   #open: Span | null = null;
+  /** The checksum of the latest frame, or null if a frame has been lost since the last batch that was taken. */
+  #chain: number | null = null;
 
   get last(): Position {
     const span = this.spans.at(-1);
@@ -88,7 +91,9 @@ export class Outline {
   /** Takes the valid frames in the order of the files. */
   add(file: SegmentFile, frame: Frame, batch: Batch | null): void {
     if (frame.begins) this.droppedTo = Math.max(this.droppedTo, frame.previous.index);
+    this.#chain = frame.previousCrc === this.#chain ? frame.crc : null;
     if (batch) this.#addBatch(file, frame, batch);
+    if (this.#chain === null) return;
     const commit = Math.max(frame.commit, batch?.type === 'compacted' ? batch.endIndex : 0);
     this.commit = Math.max(this.commit, Math.min(commit, this.last.index));
   }
@@ -103,6 +108,7 @@ export class Outline {
       return;
     }
     this.#cutAfter(Math.max(this.commit, this.#agreementWith(frame.previous)));
+    this.#chain = frame.crc;
     const firstIndex = Math.max(baseIndex, this.commit + 1);
     const follows = firstIndex === this.last.index + 1;
     const to = frame.offset + frame.bytes;
