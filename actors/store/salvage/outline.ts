@@ -47,6 +47,8 @@ export class Outline {
   readonly #configurations: ConfigurationEntry[] = [];
   /** The first index after the last hole and the last compacted batch. */
   #intactFrom: Index = 1;
+  /** The first index of each compacted batch. */
+  readonly #compacted: Index[] = [];
   /** The span that the next frame may extend. */
   #open: Span | null = null;
   /** The checksum of the latest frame, or null if a frame has been lost since the last batch that was taken. */
@@ -66,6 +68,13 @@ export class Outline {
   /** The first entry of the newest checkpoint that is complete, or 0 if none is. */
   get checkpoint(): Index {
     return this.#configurations.findLast(({ hasCheckpoint }) => hasCheckpoint)?.configuration.tableFrom ?? 0;
+  }
+  /** How far a table gets from that checkpoint: to the first entry that is missing or compacted. It is 0 without a checkpoint. */
+  get tableEnd(): Index {
+    const { checkpoint } = this;
+    if (checkpoint === 0) return 0;
+    const hole = this.holes.find(({ to }) => to >= checkpoint)?.from ?? this.last.index + 1;
+    return Math.min(hole, this.#compacted.find((index) => index >= checkpoint) ?? hole) - 1;
   }
   /** The ranges of entries that are missing before the last one. */
   get holes(): readonly { readonly from: Index; readonly to: Index }[] {
@@ -119,6 +128,7 @@ export class Outline {
     }
     if (!follows) this.#intactFrom = firstIndex;
     if (type === 'compacted') {
+      this.#compacted.push(firstIndex);
       this.#intactFrom = endIndex + 1;
       this.asOf = Math.max(this.asOf, batch.asOf);
     }

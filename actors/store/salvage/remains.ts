@@ -28,8 +28,11 @@ function countBeforeTear(frames: readonly Frame[]): number {
   return torn < 0 ? frames.length : torn;
 }
 
+/** A file to read. With `before`, only the batches that end before that index count. */
+type Source = SegmentFile & { readonly before?: Index };
+
 /** A power cut can leave any frames of the log's last write. That is no damage, so those after a gap are left out (R-D3). */
-function* outlineOf(disk: Disk, files: readonly SegmentFile[]): Task<Outline> {
+function* outlineOf(disk: Disk, files: readonly Source[]): Task<Outline> {
   const outline = new Outline();
   let addRest = (): void => {};
   for (const file of files) {
@@ -41,7 +44,8 @@ function* outlineOf(disk: Disk, files: readonly SegmentFile[]): Task<Outline> {
     if (frames.length === 0) continue;
     const add = (frame: Frame): void => {
       const batch = decodeFrameBatch(bytes, frame.offset, frame);
-      if (typeof batch !== 'string') outline.add(file, frame, batch);
+      if (typeof batch === 'string' || (batch && file.before !== undefined && batch.endIndex >= file.before)) return;
+      outline.add(file, frame, batch);
     };
     const count = compacted ? frames.length : countBeforeTear(frames);
     addRest();
@@ -51,9 +55,13 @@ function* outlineOf(disk: Disk, files: readonly SegmentFile[]): Task<Outline> {
   return outline;
 }
 
-/** A log with a checkpoint is better than one without, and otherwise the newer one is. */
+/** Uncommitted entries do not count, because another outline may have those that replaced them. */
+const tableReach = ({ tableEnd, commit }: Outline): Index => Math.min(tableEnd, commit);
+
+/** A log with a checkpoint is better than one without. Next comes the one whose table reaches further, and then the newer one. */
 function isBetter(a: Outline, b: Outline): boolean {
   if (a.checkpoint > 0 !== b.checkpoint > 0) return a.checkpoint > 0;
+  if (tableReach(a) !== tableReach(b)) return tableReach(a) > tableReach(b);
   return comparePositions(a.last, b.last) > 0;
 }
 
@@ -70,10 +78,15 @@ export function* readCompactedLog(disk: Disk, { format = 1, damaged }: Identity)
     const aside = filesUnder(prefix, names);
     const [first] = aside;
     if (!first) continue;
-    // What the node has fetched since may repair the damage. But it may also be compacted where the checkpoint was.
+    const oldFiles = [...files.filter(({ segment }) => segment < first.segment), ...aside];
+    const old = yield* outlineOf(disk, oldFiles);
+    // What the node has fetched since may repair the damage.
     outlines.push(yield* outlineOf(disk, [...files, ...aside]));
-    files = [...files.filter(({ segment }) => segment < first.segment), ...aside];
-    outlines.push(yield* outlineOf(disk, files));
+    // But it may be compacted where the old checkpoint was. Then it can still supply the entries before that, and after the old end.
+    const beforeCheckpoint = files.map((file) => ({ ...file, before: old.checkpoint }));
+    if (old.checkpoint > 0) outlines.push(yield* outlineOf(disk, [...beforeCheckpoint, ...aside, ...files]));
+    outlines.push(old);
+    files = oldFiles;
   }
   if (!outlines.some(({ isCompacted }) => isCompacted)) return null;
   const best = outlines.reduce((a, b) => (isBetter(b, a) ? b : a));
