@@ -96,12 +96,14 @@ export const store = setup({
   },
   actions: {
     spawnWriter: enqueueActions(
-      ({ context, enqueue }, { queue, image, recovered }: Extract<Events, { type: 'recovery.done' }>) => {
+      ({ context, enqueue, self, system }, { queue, image, recovered }: Extract<Events, { type: 'recovery.done' }>) => {
         const { disk, clock, failpoints, log, segmentBytes, compacts, streamSizes: sizes = streamSizes } = context;
         const images = context.memory
           ? null
           : new ImageKeeper({ disk, clock, log, segmentBytes, sizes, stored: image });
-        const compactor = new Compactor({ segments: queue.segments, disk, clock, log, failpoints, sizes, compacts });
+        const stopNode = (reason: string): void => tell({ self, system }, 'store', { type: 'disk.failed', reason });
+        const { segments } = queue;
+        const compactor = new Compactor({ segments, disk, clock, log, failpoints, sizes, compacts, stopNode });
         const quietClosing = compacts ? new QuietClosing(sizes.quietGarbageBytes) : null;
         enqueue.spawnChild('writer', {
           id: 'writer',

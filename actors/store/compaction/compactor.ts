@@ -6,7 +6,7 @@
  * - It has no timer of its own. A pass begins with a report of the table, which also comes without a leader, and ends when it
  *   finds nothing to do.
  * - It judges by one complete table (R132), and gives up a rewrite if that table is discarded.
- * - Nothing here can stop the node. After a disk error the old files stay, and it tries again later.
+ * - After a disk error the old files stay, and it tries again later. Only a rename whose outcome is unknown stops the node (R-D2).
  */
 import type { StreamSizes } from '../../database/schema/limits.ts';
 import { lastRoomOf } from '../../database/table/space.ts';
@@ -34,6 +34,7 @@ export interface CompactorInput {
   readonly failpoints: Failpoints;
   readonly sizes: StreamSizes;
   readonly compacts: boolean;
+  readonly stopNode: (reason: string) => void;
 }
 
 /** What the writer knows about the node. */
@@ -266,6 +267,10 @@ export class Compactor {
       },
     });
     if (outcome.kind === 'failed') this.#fail(outcome.error);
+    if (outcome.kind === 'inDoubt') {
+      this.stop();
+      this.#input.stopNode(`a compacted file may or may not have replaced the old one: ${outcome.error.message}`);
+    }
     if (outcome.kind !== 'exchanged') return false;
     this.#estimates.noteRewritten({ segment: first.segment, bytes: outcome.bytes }, version, clock.now());
     this.#noteRewritten(files, bytes, outcome.bytes);

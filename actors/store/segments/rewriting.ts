@@ -40,7 +40,9 @@ export type RewriteOutcome =
   | { readonly kind: 'exchanged'; readonly bytes: number }
   /** A trim, a replacement of the log, damage or a stop came first. Nothing has changed. */
   | { readonly kind: 'cancelled' }
-  | { readonly kind: 'failed'; readonly error: DiskError };
+  | { readonly kind: 'failed'; readonly error: DiskError }
+  /** Nobody knows which version the run's name leads to. Its files stay unreadable, and the node must stop (R-D2). */
+  | { readonly kind: 'inDoubt'; readonly error: DiskError };
 type Setback = Exclude<RewriteOutcome, { kind: 'exchanged' }>;
 
 /** The parts of the log, which goes on changing while a rewrite runs. */
@@ -70,6 +72,7 @@ export function* rewrite(
   if (!range) return cancelled;
   log.surveys.exclude(range);
   const outcome = yield* new Rewrite(log, range, pace).run(batches);
+  if (outcome.kind === 'inDoubt') return outcome;
   if (outcome.kind !== 'exchanged') yield* removeUnfinished(log.disk);
   log.surveys.exclude(null);
   return outcome;
@@ -193,10 +196,14 @@ class Rewrite {
     exchanges.begin(range);
     reader.close((segment) => isInRange(segment, range));
     const renamed = yield* wait<DiskOutcome>((done) => disk.rename(unfinishedRewriteName, segmentName(first), done));
-    if (!renamed.ok && (yield* this.#isStillUnfinished())) {
-      exchanges.end();
-      removals.goOn();
-      return { kind: 'failed', error: renamed.error };
+    if (!renamed.ok) {
+      const unfinished = yield* this.#findUnfinished();
+      if (unfinished === 'unknown') return { kind: 'inDoubt', error: renamed.error };
+      if (unfinished === 'present') {
+        exchanges.end();
+        removals.goOn();
+        return { kind: 'failed', error: renamed.error };
+      }
     }
     this.#pace.failpoints.reach('rewrite.renamed');
     this.#switchTo(finished);
@@ -213,10 +220,11 @@ class Rewrite {
   }
 
   /** A rename also fails if it has happened, and the folder could not be synced. */
-  *#isStillUnfinished(): Task<boolean> {
+  *#findUnfinished(): Task<'present' | 'missing' | 'unknown'> {
     const opened = yield* wait<DiskOutcome<DiskFile>>((done) => this.#log.disk.open(unfinishedRewriteName, done));
-    if (opened.ok) opened.value.close();
-    return opened.ok || opened.error.kind !== 'missing';
+    if (!opened.ok) return opened.error.kind === 'missing' ? 'missing' : 'unknown';
+    opened.value.close();
+    return 'present';
   }
 
   #switchTo({ header, sparseIndex, streams: indexed }: FinishedFile): void {

@@ -151,6 +151,27 @@ Rewrite('a rename that fails loses nothing, whether or not it has happened', () 
   }
 });
 
+Rewrite('if nobody can tell whether a rename has happened, the run is not read again before a start', () => {
+  for (const hasHappened of [false, true]) {
+    const world = aFullLog();
+    const failure = { ok: false, error: { kind: 'failed', message: 'EIO' } } as const;
+    world.wrap = (disk): Disk => ({
+      ...disk,
+      rename: (from, to, done) =>
+        hasHappened ? disk.rename(from, to, () => done(failure)) : disk.list(() => done(failure)),
+      open: (name, done) => (name === unfinishedRewriteName ? disk.list(() => done(failure)) : disk.open(name, done)),
+    });
+    world.start();
+    world.wrap = (disk) => disk;
+    assert.is(world.outcomeOf(world.beginRewrite(world.runOf(1, 3))), 'inDoubt');
+    world.log.read(0, 1000, () => assert.unreachable('a file of unknown version was read'));
+    world.clock.advance(100);
+    assert.is(world.start(), 'clean');
+    world.check();
+    assert.is(world.segments[1], hasHappened ? 4 : 2);
+  }
+});
+
 Rewrite('during the rename, writes and reads of other files go on, and reads of the run wait for the new file', () => {
   const world = aFullLog();
   const rename = holdRename(world);

@@ -5,8 +5,10 @@ import { countsOf } from '../../../actors/database/reading/jobState.ts';
 import { requestCodec } from '../../../actors/database/schema/requests.ts';
 import { streamWritesOf } from '../../../actors/database/table/committed.ts';
 import type { Appended, RequestError } from '../../../actors/facade.ts';
+import type { Disk } from '../../../actors/ports.ts';
 import { bodyHashBytes } from '../../../actors/protocol/dedup/keys.ts';
 import { encodeBatch } from '../../../actors/protocol/formats/batch.ts';
+import { unfinishedRewriteName } from '../../../actors/protocol/formats/fileNames.ts';
 import { encodeFrameHeader, frameBytes, frameHeaderBytes } from '../../../actors/protocol/formats/record.ts';
 import type { Losses } from '../../../actors/store/salvage/salvage.ts';
 import { segmentsAmong } from '../../../actors/store/segments/segmentFiles.ts';
@@ -230,6 +232,37 @@ Rescue('is needed before a node without peers starts again, which sets nothing a
   cluster.run(1000);
   assert.match(cluster.failures[0]?.reason ?? '', /nothing has been changed\. Run "distributed-log rescue FOLDER"/);
   assert.equal(logFilesOn(cluster.disk(1)), logFilesOn(disk));
+});
+
+Rescue('is not needed after a rename with an unknown outcome, which stops the node', () => {
+  const story = new RescueStory();
+  const { cluster } = story;
+  const platter = cluster.disk(1);
+  const restart = platter.restart.bind(platter);
+  const failure = { ok: false, error: { kind: 'failed', message: 'EIO' } } as const;
+  platter.restart = (): Disk => {
+    const disk = restart();
+    let hasRenamed = false;
+    return {
+      ...disk,
+      rename: (from, to, done) => {
+        hasRenamed ||= from === unfinishedRewriteName;
+        disk.rename(from, to, (outcome) => done(hasRenamed ? failure : outcome));
+      },
+      open: (name, done) => disk.open(name, (outcome) => done(hasRenamed && !outcome.ok ? failure : outcome)),
+    };
+  };
+  story.open();
+  story.add('diary');
+  for (let round = 0; round < 4; round++) {
+    story.toStreams(create('garbage', {}, 'x'.repeat(6000)));
+    story.toStreams(remove('garbage'));
+  }
+  cluster.runUntil(() => cluster.failures.length > 0, 60_000);
+  assert.match(cluster.failures[0]?.reason ?? '', 'may or may not have replaced');
+  platter.restart = restart;
+  const next = story.successorOn(story.copyOf(platter)).begin();
+  assert.equal(next.streams(1).get('diary'), story.history.get('diary'));
 });
 
 Rescue('has either happened or not, whenever the power fails', () => {
