@@ -14,7 +14,7 @@ export function wordsOfLosses({ holes, streamsEnd, streams }: Losses, last: Inde
   const lines = [`The log is compacted, and damaged or incomplete. What can be read of it ends with entry ${last}.`];
   if (holes.length > 0)
     lines.push(
-      `- These entries cannot be read, and their idempotency keys are forgotten, as older keys may be: ${holes.map(wordsOfRange).join(', ')}.`,
+      `- These entries cannot be read, and their idempotency keys are forgotten: ${holes.map(wordsOfRange).join(', ')}.`,
     );
   const end = streamsEnd
     ? `entry ${streamsEnd.index} (${new Date(streamsEnd.seconds * 1000).toISOString()})`

@@ -23,10 +23,10 @@ import type { LogItem } from '../segments/group.ts';
 const maxFillerEntries = 2 ** 30;
 const noFloor = { index: 0, lamport: 0 };
 
-/** The keys of the missing entries are lost. Its floors make a late retry fail, instead of writing twice (R10d, R153). */
-function fillerOf(header: Omit<BatchHeader, 'type'>, { asOf, keysLostTo }: MendingPlan): Batch {
+/** The keys of the missing entries are lost. Its floor makes a late retry of a short-lived key fail, instead of writing twice (R153). */
+function fillerOf(header: Omit<BatchHeader, 'type'>, asOf: Index): Batch {
   const end = { index: header.baseIndex + header.count - 1, lamport: header.baseLamport + header.count - 1 };
-  const keyFloors = { all: header.baseIndex <= keysLostTo ? end : noFloor, shortLived: end };
+  const keyFloors = { all: noFloor, shortLived: end };
   return encodeCompactedBatch(header, { endLamport: end.lamport, asOf, firstTime: 0, lastTime: 0, keyFloors });
 }
 
@@ -36,8 +36,6 @@ export interface MendingPlan {
   readonly firstId: number | undefined;
   /** The last entry that the table has applied. */
   readonly tableEnd: Index;
-  /** The last missing entry whose effect the table has, or 0. A retry of a later missing write is rightly applied again. */
-  readonly keysLostTo: Index;
   /** The `asOf` of the empty batches. */
   readonly asOf: Index;
 }
@@ -94,7 +92,7 @@ export class Mending {
         count,
         firstId: this.nextId,
       };
-      items.push(this.#itemOf(fillerOf(header, this.#plan)));
+      items.push(this.#itemOf(fillerOf(header, this.#plan.asOf)));
     }
     return [...items, this.#itemOf(batch)];
   }

@@ -37,7 +37,7 @@ export type { Loss };
 
 /** What a salvage loses, besides all that came after the log's last entry. */
 export interface Losses {
-  /** The entries that cannot be read. Their idempotency keys are lost, and before the checkpoint so are all older ones. */
+  /** The entries that cannot be read. Their idempotency keys are lost with them. */
   readonly holes: Outline['holes'];
   /** The last entry whose stream writes are saved, and the wall time then. Null if that is the log's last entry. */
   readonly streamsEnd: { readonly index: Index; readonly seconds: number } | null;
@@ -80,8 +80,7 @@ export function* planSalvage(input: SalvageInput, outline: Outline): Task<Salvag
     throw new SalvageError(noCheckpoint);
   const [table, tableEnd] = yield* rebuildTable(input, outline);
   const firstId = firstIndex === configuration.start.index ? configuration.start.firstId : undefined;
-  const keysLostTo = holes.findLast(({ to }) => to <= tableEnd)?.to ?? 0;
-  const plan = { firstIndex, firstId, tableEnd, keysLostTo, asOf: outline.last.index };
+  const plan = { firstIndex, firstId, tableEnd, asOf: outline.last.index };
   const mending = new Mending(plan);
   const census = new Census(table);
   let committedId = firstId ?? 1;

@@ -2,11 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { countsOf } from '../../../actors/database/reading/jobState.ts';
-import { requestCodec } from '../../../actors/database/schema/requests.ts';
 import { streamWritesOf } from '../../../actors/database/table/committed.ts';
-import type { Appended, RequestError } from '../../../actors/facade.ts';
 import type { Disk } from '../../../actors/ports.ts';
-import { bodyHashBytes } from '../../../actors/protocol/dedup/keys.ts';
 import { encodeBatch } from '../../../actors/protocol/formats/batch.ts';
 import { unfinishedRewriteName } from '../../../actors/protocol/formats/fileNames.ts';
 import { encodeFrameHeader, frameBytes, frameHeaderBytes } from '../../../actors/protocol/formats/record.ts';
@@ -16,7 +13,7 @@ import type { Survivor } from '../../../actors/store/survivor.ts';
 import type { CrashDisk } from '../../support/crashDisk.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { heavy, isSoak, seeds } from '../../support/seeds.ts';
-import { append, create, remove } from '../../support/streamWorld.ts';
+import { create, remove } from '../../support/streamWorld.ts';
 import { batchesOn, corrupt, logFilesOn, RescueStory, type StoredBatch } from './rescueStory.ts';
 
 const Rescue = suite('the rescue of a compacted log');
@@ -140,29 +137,6 @@ Rescue('skips a damaged compacted batch, truncates what it held, and cancels its
     old,
   );
   assertGoesOn(next);
-});
-
-Rescue('refuses the retry of a write whose key was in a hole, and still knows the later keys', () => {
-  const story = new RescueStory().open().work(4);
-  const keySince = story.cluster.node(1).facade.status().lastIndex;
-  const write = (to: RescueStory, key: string): Appended | RequestError => {
-    const contents = requestCodec.encode([append('diary', {}, key)]);
-    const keyed = { key: { key, bodyHash: Buffer.alloc(bodyHashBytes) }, keySince };
-    const request = { contents, ...keyed, timeoutMs: 5000, isStreams: true as const };
-    return to.answerTo((settle) => to.cluster.ask(1, 'ingress', { type: 'write.requested', request, settle }));
-  };
-  assert.is(write(story, 'in the hole').kind, 'done');
-  story.work(4);
-  assert.is(write(story, 'after the hole').kind, 'done');
-  story.work(30).compact(1).cluster.kill(1);
-  const disk = story.copyOf(story.cluster.disk(1));
-  corrupt(disk, batchesOn(disk).find(holds('in the hole'))!);
-  story.rescue(disk);
-  const next = story.successorOn(disk).begin();
-  const diary = next.streams(1).get('diary');
-  assert.is(Object(write(next, 'in the hole')).code, 'KEY_EXPIRED');
-  assert.is(write(next, 'after the hole').kind, 'done');
-  assert.equal(next.streams(1).get('diary'), diary);
 });
 
 Rescue('loses nothing to a damaged header', () => {
