@@ -193,6 +193,7 @@ export const getSpaceAdvice = call({
         needed_bytes: 0,
         kept: null,
         deleted: null,
+        compaction: { live_bytes: 52_000_000, reclaimable_bytes: 0 },
         instead_of_trim: null,
         start_index: 1,
         commit_index: 52,

@@ -88,7 +88,7 @@ Command('lists all options of start when given an unknown one', async () => {
   assert.is(await told.ends(), 2);
   assert.match(
     told.text(),
-    '--jsn: unknown option; accepted: --json, --fresh, --memory, --chaos, --inspect, --help, --nodes,',
+    '--jsn: unknown option; accepted: --json, --fresh, --memory, --no-compaction, --chaos, --inspect, --help, --nodes,',
   );
 });
 
