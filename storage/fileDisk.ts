@@ -44,6 +44,9 @@ import { SpareFiles } from './spareFiles.ts';
 const pieceBytes = 1024 * 1024;
 const zeros = Buffer.alloc(pieceBytes);
 
+/** The name of a summary has more digits. */
+const isSegment = (name: string): boolean => /^segment-\d{1,10}$/.test(name);
+
 /**
  * Creates the folder if it does not exist. Always makes its name durable, because an earlier process may have been killed between
  * creating it and syncing its parent. Throws on failure.
@@ -94,6 +97,8 @@ export function fileDisk(
   const path = (name: string): string => join(fence.path, name);
   const spares = new SpareFiles(fence, spareMs);
   const uses = new FileUses();
+  /** The files that this disk has created, and has not removed yet. */
+  const created = new Set<string>();
 
   /** For a call that has a path. If the folder is lost, that is the real cause of its error. */
   const failureAt = (error: NodeJS.ErrnoException): Failure =>
@@ -202,16 +207,21 @@ export function fileDisk(
         if (fault) return done(failure(fault));
         if (!missing) return done({ ok: false, error: { kind: 'exists', message: `${join(folder, name)} exists` } });
         const unfinished = unfinishedName(name);
-        spares.take(bytes, unfinished, (isRecycled) =>
-          fillAndName(isRecycled, unfinished, name, bytes, (named) => (named.ok ? openFile(name, done) : done(named))),
-        );
+        const openNew: DiskCallback = (named) => {
+          if (!named.ok) return done(named);
+          created.add(name);
+          openFile(name, done);
+        };
+        spares.take(bytes, unfinished, (isRecycled) => fillAndName(isRecycled, unfinished, name, bytes, openNew));
       });
     },
     open: openFile,
     rename,
     remove(name, done) {
-      // Do not recycle a file that is still open, or its reader would see the next segment's data.
-      if (uses.has(name)) return fence.unlink(name, thenSyncFolder(done));
+      // An earlier holder may only be paused, and still write to a file of its own. A takeover protects only the segments (R106).
+      const hasNoOtherWriter = created.delete(name) || isSegment(name);
+      // Do not recycle a file that is still open either, or its reader would see the next segment's data.
+      if (!hasNoOtherWriter || uses.has(name)) return fence.unlink(name, thenSyncFolder(done));
       spares.put(name, (isPut) => (isPut ? syncFolder(done) : fence.unlink(name, thenSyncFolder(done))));
     },
     shorten: (name, bytes, done) => fence.truncate(name, bytes, report(done, name)),

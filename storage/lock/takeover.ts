@@ -2,8 +2,8 @@
  * Takes a folder from a holder that may still be alive, and may have a write under way (R106). That write cannot be stopped, so each
  * file that it could be aimed at is replaced with a copy. It then lands in a file that is no longer the log's.
  *
- * The holder writes only to the anchor and to the newest segments. Images, summaries and indexes have checksums, and can be rebuilt.
- * An unfinished rewrite is deleted outright, because the disk would recycle it as a segment.
+ * Of the log, the holder writes only to the anchor and to the newest segments. Its images, summaries and indexes have checksums, can be
+ * rebuilt, and are never recycled as segments (fileDisk.ts). An unfinished rewrite is deleted outright.
  * A crash at any point leaves every file whole, and the next process begins again.
  */
 import { readdir } from 'node:fs/promises';

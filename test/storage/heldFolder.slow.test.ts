@@ -37,7 +37,7 @@ class World {
   constructor() {
     mkdirSync(this.dir);
     writeFileSync(this.path('identity'), Buffer.alloc(8192));
-    for (const name of ['segment-1', 'segment-2']) writeFileSync(this.path(name), Buffer.alloc(fileBytes));
+    for (const name of ['segment-1', 'segment-2', 'index-1']) writeFileSync(this.path(name), Buffer.alloc(fileBytes));
     writeFileSync(this.path('small'), Buffer.alloc(100));
   }
 
@@ -87,7 +87,7 @@ const createIn = async (disk: Disk, name: string): Promise<void> =>
 const errorOf = (work: Promise<unknown>): Promise<string> => work.then(() => 'no error', String);
 
 const changes = [
-  ...['write the identity', 'write a segment'],
+  ...['write the identity', 'write a segment', 'write an index'],
   ...['create', 'rename', 'recycle', 'remove', 'shorten', 'take over'],
 ];
 
@@ -97,6 +97,7 @@ Held('a change that a paused holder makes after a takeover fails, and harms noth
       const holder = await lateHolder(change);
       deleteLock();
       const { disk } = await hold();
+      await ask<void>((done) => disk.remove('index-1', done));
       await createIn(disk, 'segment-3');
       const names = ['identity', 'segment-1', 'segment-2', 'segment-3', 'small'];
       for (const name of names) await write(disk, name, 'kept');

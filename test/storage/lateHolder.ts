@@ -45,6 +45,7 @@ async function changeNames(call: string, act: (disk: Disk) => Promise<unknown>):
 const changes: Readonly<Record<string, () => Promise<unknown>>> = {
   'write the identity': () => write('identity'),
   'write a segment': () => write('segment-1'),
+  'write an index': () => write('index-1'),
   create: () => changeNames('rename', (disk) => ask((done) => disk.create('segment-3', fileBytes, done))),
   rename: () => changeNames('rename', (disk) => ask<void>((done) => disk.rename('segment-2', 'aside', done))),
   recycle: () => changeNames('rename', (disk) => ask<void>((done) => disk.remove('segment-2', done))),
