@@ -27,7 +27,7 @@ import { PrefixReader } from './prefixReader.ts';
 import { type Reader, StreamReader } from './reader.ts';
 import { type ReadQuery, readQueryOf } from './readQuery.ts';
 import { messagesBefore, prefixMessagesBefore } from './scrollback.ts';
-import { offsetBefore } from './timeSearch.ts';
+import { firstIn, rangeOfTimes } from './timeSearch.ts';
 import { bodyOf, envelopes, type Form } from './values.ts';
 import { rowIn, viewToRead } from './views.ts';
 
@@ -57,7 +57,7 @@ async function answerRead(
 ): Promise<void> {
   const row = name.endsWith('*') ? null : orThrow(rowIn(view, name));
   if (row && ctx.req.method === 'HEAD') return describe(ctx, row);
-  const { offset: start = wanted.offset, upTo } = await rangeOf(streams, view, row, wanted);
+  const { offset: start = wanted.offset, upTo } = await rangeOfTimes(streams, view, row, wanted);
   // Nodes of 0.8.0 ignore `since` and `until`, so a client needs a sign that they were applied.
   if ((wanted.since ?? wanted.until) !== undefined) setHeaders(ctx, { 'Stream-Time-Range': 'true' });
   if (!row && wanted.last !== undefined) {
@@ -93,16 +93,6 @@ function sendLast(ctx: LiveExchange, row: StreamRow | null, messages: readonly S
   const headers = { ...streamHeaders(row, envelopes), ...positionHeaders(Math.max(0, next), false) };
   answer(ctx, 200, headers, bodyOf(envelopes, messages));
 }
-
-/** The offsets that `since` and `until` stand for. */
-async function rangeOf(streams: StreamsFacade, view: StreamsView, row: StreamRow | null, { since, until }: ReadQuery) {
-  const offset = since === undefined ? undefined : orThrow(await offsetBefore(streams, view, row, since));
-  const end = until === undefined ? undefined : orThrow(await offsetBefore(streams, view, row, until));
-  // Nobody knows the times of trimmed messages, so a range that may have some must run into them.
-  return { offset, upTo: end === 0 && !row?.settings.keep ? firstIn(view) : end };
-}
-
-const firstIn = ({ start }: StreamsView): Lamport => Math.max(0, start - 1);
 
 async function startOf(
   streams: StreamsFacade,

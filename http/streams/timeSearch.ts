@@ -2,8 +2,8 @@
  * Turns a wall time into an offset, for `since` and `until` (R75). Both searches are binary, and take times to rise along the log.
  * If the agreed time (R101) was set back, the result can be off by as much.
  *
- * A compacted batch has no times for its dead entries, so the search takes those for older ones (R146). Otherwise a reader could
- * be refused for truncated messages that it has not asked for.
+ * A compacted batch has no times for its dead entries, so the search must choose a side for them (R146). A reader must not be
+ * refused for truncated messages that it may not have asked for.
  */
 
 import { cutOf } from '../../actors/database/reading/reading.ts';
@@ -12,12 +12,36 @@ import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { CompactedBody } from '../../actors/protocol/formats/compactedBatch.ts';
-import { HttpError, refusalOf } from '../errors.ts';
+import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import { SkippingReader, unreadable } from './reader.ts';
+import type { ReadQuery } from './readQuery.ts';
 
 /** A plain message has the time at which it reached its node, which may be a while before the leader appended it. */
 const plainSlackMs = 10_000;
 const probeBytes = 16 * 1024;
+
+/** What the dead entries count as that lie between the last older entry and the first newer one. */
+type DeadEntries = 'older' | 'newer';
+
+export const firstIn = ({ start }: StreamsView): Lamport => Math.max(0, start - 1);
+
+/** The offsets that `since` and `until` stand for. */
+export async function rangeOfTimes(
+  streams: StreamsFacade,
+  view: StreamsView,
+  row: StreamRow | null,
+  wanted: Pick<ReadQuery, 'offset' | 'since' | 'until'>,
+): Promise<{ readonly offset: Lamport | undefined; readonly upTo: Lamport | undefined }> {
+  const { since, until } = wanted;
+  const offset = since === undefined ? undefined : orThrow(await offsetBefore(streams, view, row, since));
+  if (until === undefined) return { offset, upTo: undefined };
+  const start = offset ?? wanted.offset;
+  // A read that starts before a truncation must not run into it needlessly. Any other must end past it, so that it can be continued.
+  const dead = row && typeof start === 'number' && start < cutOf(view.table, row) ? 'newer' : 'older';
+  const end = orThrow(await offsetBefore(streams, view, row, until, dead));
+  // Nobody knows the times of trimmed messages, so a range that may have some must run into them.
+  return { offset, upTo: end === 0 && !row?.settings.keep ? firstIn(view) : end };
+}
 
 /**
  * The offset after which all messages are from `time` or later. It is 0 if that may include trimmed ones, so that the reader reports
@@ -28,13 +52,19 @@ export async function offsetBefore(
   view: StreamsView,
   row: StreamRow | null,
   time: number,
+  dead: DeadEntries = 'older',
 ): Promise<Lamport | HttpError> {
-  const offset = await searchLog(streams, view, time);
+  const offset = await searchLog(streams, view, time, dead);
   return offset === 0 && view.start > 0 && row?.settings.keep ? searchCopy(streams, view, row, time) : offset;
 }
 
 /** Returns the Lamport time of the last content that counts as older, or 0. */
-async function searchLog(streams: StreamsFacade, view: StreamsView, time: number): Promise<Lamport | HttpError> {
+async function searchLog(
+  streams: StreamsFacade,
+  view: StreamsView,
+  time: number,
+  dead: DeadEntries,
+): Promise<Lamport | HttpError> {
   let offset = 0;
   let low = view.startIndex - 1;
   let firstNewer: Batch | undefined;
@@ -42,7 +72,7 @@ async function searchLog(streams: StreamsFacade, view: StreamsView, time: number
     const middle = Math.floor((low + high) / 2);
     const probe = await firstTelling(streams, middle, high, time);
     if (probe instanceof HttpError) return probe;
-    const end = probe ? olderUpTo(probe, time) : 0;
+    const end = probe ? olderUpTo(probe, time, dead) : 0;
     offset = Math.max(offset, end);
     if (probe && end === probe.endLamport) low = probe.endIndex;
     else if (end > 0) return offset;
@@ -52,7 +82,7 @@ async function searchLog(streams: StreamsFacade, view: StreamsView, time: number
     }
   }
   // A batch that has been split (R136) may begin earlier than it says.
-  const next = offset > 0 && firstNewer?.baseIndex === low + 1 ? firstNewer.compacted : null;
+  const next = dead === 'older' && offset > 0 && firstNewer?.baseIndex === low + 1 ? firstNewer.compacted : null;
   return next ? beforeNewerSteps(next, time) : offset;
 }
 
@@ -78,8 +108,10 @@ async function firstTelling(
 }
 
 /** The end of the batch's leading writes that are older than `time`, or 0 if the first one is not. */
-function olderUpTo(batch: Batch, time: number): Lamport {
-  if (batch.compacted) return batch.compacted.firstTime < time ? beforeNewerSteps(batch.compacted, time) : 0;
+function olderUpTo(batch: Batch, time: number, dead: DeadEntries): Lamport {
+  const body = batch.compacted;
+  if (body && body.firstTime >= time) return 0;
+  if (body) return dead === 'older' ? beforeNewerSteps(body, time) : (afterOlderSteps(body, time) ?? batch.baseLamport);
   let end = batch.baseLamport - 1;
   for (const { physicalSeconds, count } of batch.outlines()) {
     if (Math.round(1000 * physicalSeconds) >= time) break;
@@ -95,6 +127,13 @@ function olderUpTo(batch: Batch, time: number): Lamport {
 function beforeNewerSteps(body: CompactedBody, time: number): Lamport {
   const newer = body.lastTime < time ? undefined : body.steps.find((step) => step.time >= time);
   return newer ? newer.at - 1 : body.endLamport;
+}
+
+/** The end of the last live step before `time`, or that of the batch if all of it is older. */
+function afterOlderSteps(body: CompactedBody, time: number): Lamport | undefined {
+  if (body.lastTime < time) return body.endLamport;
+  const older = body.steps.findLast((step) => step.time < time);
+  return older && older.at + older.count - 1;
 }
 
 /** A kept stream also has messages from before the start of the log. Those from before format 6 have no time, and count as older. */

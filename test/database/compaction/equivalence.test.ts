@@ -11,7 +11,7 @@ import { orThrow } from '../../../http/errors.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { messagesBefore } from '../../../http/streams/scrollback.ts';
-import { offsetBefore } from '../../../http/streams/timeSearch.ts';
+import { offsetBefore, rangeOfTimes } from '../../../http/streams/timeSearch.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { byDepth } from '../../support/seeds.ts';
 import { append } from '../../support/streamWorld.ts';
@@ -100,6 +100,44 @@ Compacted(
       }
   }),
 );
+
+async function readBetween(
+  { streams, view }: Log,
+  row: StreamRow,
+  since: number | undefined,
+  until: number,
+): Promise<string[]> {
+  const { offset = 0, upTo = 0 } = await rangeOfTimes(streams, view(), row, { offset: 0, since, until });
+  return readAll(new StreamReader(streams, view(), { ...row, tail: Math.min(upTo, row.tail) }, offset));
+}
+
+Compacted(
+  'gives the same messages until a time, unless the read was refused before',
+  inRandomLogs(async (logs, _, random) => {
+    for (const row of readableRows(logs)) {
+      const until = 1_000_000 + random.int(logs.now - 999_998);
+      const expected = await readBetween(logs.original, row, undefined, until);
+      if (expected.includes('OFFSET_GONE')) continue;
+      assert.equal(await readBetween(logs.compacted, row, undefined, until), expected, `seed ${random.seed}`);
+    }
+  }),
+);
+
+Compacted('does not refuse a read that ends before the truncated messages of its stream were written', async () => {
+  const logs = new TwoLogs();
+  for (const [i, name] of [...'bbaaa'].entries()) {
+    logs.now = 10 * (i + 1);
+    logs.write(append(name, { ifMissing: { keep: false } }, `${logs.now}`));
+  }
+  logs.truncate('a', 8, 2);
+  logs.compact();
+  const row = logs.row('a');
+  const read = (log: Log, since: number | undefined, until: number) => readBetween(log, row, since, until);
+  for (const log of [logs.original, logs.compacted]) {
+    assert.equal([await read(log, undefined, 25), await read(log, 15, 25)], [[], []]);
+    assert.equal([await read(log, 15, 55), await read(log, 45, 55)], [['OFFSET_GONE'], ['a 10 3 50 50']]);
+  }
+});
 
 Compacted('neither skips nor refuses a read since a time if a batch was split among its dead entries', async () => {
   const logs = new TwoLogs();
