@@ -7,6 +7,8 @@ import { minRetainedBytesOf, minRetention } from '../protocol/membership/changes
 import type { Configuration } from '../protocol/membership/configuration.ts';
 
 const smallDiskBytes = 2 ** 30;
+/** The size of a checkpoint is only an estimate. */
+const checkpointMargin = 1.25;
 
 interface Node {
   readonly self: NodeId;
@@ -71,6 +73,10 @@ export class ClusterRoom {
   }
   get last(): number {
     return lastRoomOf(this.segmentBytes);
+  }
+  /** It takes two checkpoints to move the horizon past the newest writes (R151). They may use the reserve, because they free space. */
+  get fitsTwoCheckpoints(): boolean {
+    return this.bytes > this.last + 2 * checkpointMargin * this.#node.applier.table.checkpointBytes;
   }
   /** Whether the disk of any voter could fill up before retention has looked twice more. */
   get isShort(): boolean {

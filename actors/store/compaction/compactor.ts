@@ -163,11 +163,14 @@ export class Compactor {
     estimates.keepOnly(files);
     const deadBytesOf = (file: FullFile): number => Math.max(0, file.usedBytes - estimates.liveBytesOf(file));
     const worthwhile = files.filter((file) => this.#isHalfDead(file));
-    // A sample counts every checkpoint as dead, but the log always keeps some.
-    const { checkpointBytes } = report.streams.table;
-    this.#deadBytes = Math.max(0, sum(files, deadBytesOf) - checkpointBytes);
-    this.#reclaimableBytes = Math.min(this.#deadBytes, sum(worthwhile, deadBytesOf));
-    const backlogBytes = sum(worthwhile, (file) => (file.endIndex < report.horizon ? deadBytesOf(file) : 0));
+    const deadBeforeHorizon = (file: FullFile): number => (file.endIndex < report.horizon ? deadBytesOf(file) : 0);
+    // A sample counts every checkpoint as dead, but the log always keeps two after the horizon.
+    const keptBytes = 2 * report.streams.table.checkpointBytes;
+    const garbageIn = (some: readonly FullFile[]): number =>
+      Math.max(sum(some, deadBeforeHorizon), sum(some, deadBytesOf) - keptBytes);
+    this.#deadBytes = garbageIn(files);
+    this.#reclaimableBytes = garbageIn(worthwhile);
+    const backlogBytes = sum(worthwhile, deadBeforeHorizon);
     this.#pacer.isHurried = this.#condition.isSpaceShort || backlogBytes > backlogSegments * segments.segmentBytes;
   }
 

@@ -6,7 +6,8 @@
  * whenever they die, without another checkpoint. So the *backlog* is all that a pair would put before the horizon: the stream writes since
  * the older checkpoint, plus whatever the last two checkpoints are larger than two new ones.
  *
- * This cannot loop. After a pair, the backlog is 0 until there are new writes, and those must be larger than the next pair.
+ * This cannot loop. After a pair, the backlog is 0 until there are new writes. Unless the disks are full, those must be larger than the
+ * next pair.
  */
 
 import type { Index } from '../../../protocol/epoch.ts';
@@ -18,8 +19,6 @@ import type { Core } from '../../core.ts';
 const quietGrowthShare = 1 / 512;
 /** Disks that are filling up cannot wait for a whole period. */
 const looksPerPeriodIfShort = 10;
-/** The size of a checkpoint is only an estimate. */
-const sizeMargin = 1.25;
 
 export class QuietLog {
   readonly #core: Core;
@@ -58,10 +57,10 @@ export class QuietLog {
 
     const pairBytes = 2 * applier.table.checkpointBytes;
     const backlog = this.#sizes.earlierBytes + this.#sizes.checkpointBytes + writtenBytes - pairBytes;
-    // The pair may use the reserve (R38), because it is what frees space on a full disk.
-    if (backlog <= Math.max(quietGarbageBytes, pairBytes) || room.bytes <= room.last + sizeMargin * pairBytes)
-      return false;
+    if (backlog <= quietGarbageBytes || !room.fitsTwoCheckpoints) return false;
     const isQuiet = tableFrom === seen.tableFrom && writtenBytes - seen.writtenBytes <= quietGrowthShare * backlog;
+    // Full disks get no further writes, so their backlog would never grow to the size of a large pair.
+    if (backlog <= pairBytes) return diskFull && isQuiet;
     return isQuiet || (isShort && backlog > room.segmentBytes);
   }
 }
