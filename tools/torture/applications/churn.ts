@@ -5,7 +5,7 @@
 import { connect, type Log, LogError } from '../../../client/node.ts';
 import type { Violation } from '../../../test/history/history.ts';
 import { call } from '../../../test/support/httpCall.ts';
-import type { Target } from '../../../test/support/loadClient.ts';
+import { now, type Target } from '../../../test/support/loadClient.ts';
 import type { SeededRandom } from '../../../test/support/seededRandom.ts';
 import { pause, until } from '../../../test/support/waiting.ts';
 import type { SharedClientState } from '../clients.ts';
@@ -14,6 +14,11 @@ import { urlsOf } from './calls.ts';
 
 const filler = 'x'.repeat(200_000);
 const restMs = 60;
+/**
+ * The horizon moves only after two gaps between checkpoints, which is over 128 MiB. On a busy machine each write takes long, so it
+ * gets a filler for each such period that the previous one took.
+ */
+const fillers = { everyMs: 100, max: 10 };
 /** A stream is deleted after up to this many later writes, so that its deletion is often in another file. */
 const maxOpenStreams = 30;
 /** Only the first of them is kept, so that trims copy one and leave the other to the archive. */
@@ -65,8 +70,11 @@ export class Churn {
   async run(): Promise<void> {
     const log = connect(urlsOf(this.#random.shuffle(this.#crowd.targets)), { timeoutMs: usualMs });
     const open: number[] = [];
+    let wroteAt = now();
     for (let number = 0; !this.#crowd.stopping; number++) {
-      if (await this.#write(log, number)) open.push(number);
+      const count = Math.min(fillers.max, 1 + Math.floor((now() - wroteAt) / fillers.everyMs));
+      wroteAt = now();
+      if (await this.#write(log, number, count)) open.push(number);
       if (open.length > this.#random.int(maxOpenStreams)) {
         const [doomed] = open.splice(this.#random.int(open.length), 1) as [number];
         if (await this.#succeeds(log.stream(passing(doomed)).delete())) this.history.deleted.push(doomed);
@@ -97,10 +105,11 @@ export class Churn {
     return judgeChurn(target.id, this.history, { lasting, revived });
   }
 
-  async #write(log: Log<string>, number: number): Promise<boolean> {
+  async #write(log: Log<string>, number: number, fillerCount: number): Promise<boolean> {
     const isKept = number % 2 === 0;
     const stays = { stream: lastingStreams[isKept ? 0 : 1], values: [number], ...(isKept && { keep: true }) };
-    const isDone = await this.#succeeds(log.appendAll([stays, { stream: passing(number), values: [filler] }]));
+    const passes = { stream: passing(number), values: Array<string>(fillerCount).fill(filler) };
+    const isDone = await this.#succeeds(log.appendAll([stays, passes]));
     if (isDone) this.history.written.push(number);
     return isDone;
   }

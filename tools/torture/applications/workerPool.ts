@@ -29,8 +29,10 @@ export class WorkerPool {
   pauses = 0;
   readonly #crowd: SharedClientState;
   readonly #random: SeededRandom;
-  /** The running workers that no fault holds. Any other worker's exit is expected. */
+  /** The running workers that no fault holds. */
   readonly #free = new Set<ChildProcess>();
+  /** The workers that were killed or asked to stop. No other may exit. */
+  readonly #ended = new WeakSet<ChildProcess>();
   /** Emits `job` with a worker that has received a healthy job. */
   readonly #events = new EventEmitter();
 
@@ -49,6 +51,7 @@ export class WorkerPool {
   async stop(): Promise<void> {
     const stopping = [...this.#free].map(async (worker) => {
       this.#free.delete(worker);
+      this.#ended.add(worker);
       const timer = setTimeout(() => worker.kill('SIGKILL'), stopWithinMs);
       worker.send('stop');
       const [code, signal] = await once(worker, 'exit');
@@ -76,7 +79,8 @@ export class WorkerPool {
     });
     worker.on('close', (code, signal) => {
       everyChild.delete(worker);
-      if (this.#free.delete(worker)) this.#crowd.recorder.complain(`a worker exited with ${code ?? signal}: ${stderr}`);
+      this.#free.delete(worker);
+      if (!this.#ended.has(worker)) this.#crowd.recorder.complain(`a worker exited with ${code ?? signal}: ${stderr}`);
     });
   }
 
@@ -102,6 +106,7 @@ export class WorkerPool {
   }
 
   readonly #kill = async (worker: ChildProcess): Promise<void> => {
+    this.#ended.add(worker);
     if (worker.kill('SIGKILL')) await once(worker, 'exit');
     this.kills++;
     this.#start();
@@ -112,6 +117,6 @@ export class WorkerPool {
     await pause(groupSettings.leaseMs * random.between(1.1, 2));
     worker.kill('SIGCONT');
     this.pauses++;
-    this.#free.add(worker);
+    if (worker.connected) this.#free.add(worker);
   };
 }
