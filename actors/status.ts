@@ -140,7 +140,7 @@ export type CompactionObstacle =
   | 'damage'
   /** An older snapshot of the table is open, for example that of a backup. */
   | 'snapshot'
-  /** The disk has no space for the new file. */
+  /** The disk has no space for the new file, or for the checkpoints that would move the horizon. */
   | 'space';
 
 /** What a node reports about the compaction of its own files. */

@@ -257,9 +257,13 @@ export class StateReader {
   }
 
   get #compaction(): NodeStatus['compaction'] {
-    const { log } = this;
+    const core = this.inside('pipeline')?.core;
     const own = this.inside('writer')?.compaction;
-    return own && log ? { ...own, horizonHold: log.configurations.committedAt(log.commit).horizonHold } : null;
+    if (!own || !core) return null;
+    const { log, room, diskFull } = core;
+    const lacksRoom = diskFull && own.reclaimableBytes > 0 && room.isKnown && !room.fitsTwoCheckpoints;
+    const { horizonHold } = log.configurations.committedAt(log.commit);
+    return { ...own, heldBackBy: own.heldBackBy ?? (lacksRoom ? 'space' : null), horizonHold };
   }
 
   get #erasureAgeSeconds(): number | null {

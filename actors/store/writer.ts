@@ -233,7 +233,9 @@ export class Writer {
     this.#hasReportedNeed = false;
     this.#freeBytes = free;
     this.#gauge?.measured(free);
-    const room = this.#gauge?.room;
+    const gauged = this.#gauge?.room;
+    // What is left is of no use if the next write does not fit into it.
+    const room = gauged && this.#isRefused ? { ...gauged, bytes: 0 } : gauged;
     this.#input.images?.noteSpace(free, room?.reserve ?? 0);
     tell(this.#scope, 'pipeline', { type: 'space.measured', space: { log: this.bytes, free, ...(room && { room }) } });
     this.#checkFullness();

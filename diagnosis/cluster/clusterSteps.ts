@@ -26,15 +26,19 @@ export function hasMajority({ nodes }: ClusterView): boolean {
   });
 }
 
-/** Returns the steps to take, in order. There are none during a membership change or without a majority. */
-export function stepsFor(view: ClusterView): readonly Step[] {
+/**
+ * Returns the steps to take, in order. There are none during a membership change or without a majority. A log that compaction
+ * `shrinksToFit` needs no size limit, but one that is too high stays a mistake.
+ */
+export function stepsFor(view: ClusterView, shrinksToFit = false): readonly Step[] {
   const { is_changing, format, nodes } = view;
   const voters = nodes.filter(({ role }) => role === 'votes');
   const down = voters.filter(({ is_up }) => !is_up);
   if (is_changing || !hasMajority(view)) return [];
   const replacement = replacementIn(voters, nodes);
   const upgrade = { command: 'upgrade', format: format.known } as const;
-  const less = format.agreed < formatOfTrims ? null : keepLess(view, view.keep);
+  const needsNoLimit = shrinksToFit && view.keep.bytes === 0;
+  const less = format.agreed < formatOfTrims || needsNoLimit ? null : keepLess(view, view.keep);
   const limits = less === null ? [] : [less];
   if (replacement !== null)
     return [

@@ -51,6 +51,9 @@ const room = view<space.RoomAdvice>()('How to make room on disks that are full o
   waiting_helps: optional(
     oneOf('How far compaction makes room by itself, without the steps above.', ['enough', 'partly']),
   ),
+  stalled_nodes: optional(
+    nodeIds('The followers that can store no further entry, so that compaction cannot free them.'),
+  ),
 });
 
 const kept = view<space.KeptAdvice>()('The kept data is too large for the size limit, or for the disks.', {

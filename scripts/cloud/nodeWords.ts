@@ -12,6 +12,7 @@
  *   said the data disk /dev/disk/by-id/google-data is not attached
  */
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import type { CompactionView } from '../../diagnosis/cluster/space/spaceView.ts';
 import { asObject } from './step.ts';
 import { jsonOf } from './world.ts';
 
@@ -29,6 +30,7 @@ export interface ReportedStatus {
   readonly rtts: ReadonlyMap<number, number>;
   /** Null if the node's release does not report it. */
   readonly cluster: ClusterView | null;
+  readonly compaction?: CompactionView;
 }
 
 const line = /^([a-z_]+)(?:\{([^}]*)\})? (\S+)/;
@@ -66,6 +68,7 @@ export function parseReportedStatus(text: string): ReportedStatus | undefined {
     lastMessageId: figure('last_message_id'),
     rtts,
     cluster: Array.isArray(cluster.nodes) ? (cluster as unknown as ClusterView) : null,
+    ...(health.compaction !== undefined && { compaction: asObject(health.compaction) }),
   };
 }
 

@@ -1,5 +1,6 @@
 /** Formats the output of `deploy` and `status`: addresses, nodes, metrics and commands. Pure. */
 import { reasonFor, stepsFor } from '../../diagnosis/cluster/clusterSteps.ts';
+import { shrinksToFit } from '../../diagnosis/cluster/space/compaction.ts';
 import { commitLatencies, type RoundTrips } from '../wan/commitLatency.ts';
 import type { Machine } from './discover.ts';
 import { archiveUrlOf, names } from './layout.ts';
@@ -100,7 +101,8 @@ export function lagOf(seen: readonly Seen[], words: ReportedStatus): number | nu
 export function stepLines(seen: readonly Seen[]): readonly string[] {
   const leader = leaderAmong(seen);
   const words = seen.find(({ machine }) => machine.place.id === leader)?.words;
-  const steps = typeof words === 'object' && words.cluster ? stepsFor(words.cluster) : [];
+  if (leader === null || typeof words !== 'object' || !words.cluster) return [];
+  const steps = stepsFor(words.cluster, shrinksToFit(words.cluster, leader, words.compaction));
   if (steps.length === 0) return [];
   return [
     ...steps.map((step) => `${reasonFor(step)}: distributed-log ${step.command}`),

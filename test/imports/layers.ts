@@ -41,7 +41,7 @@ const atBothEnds = [
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts'],
   ...['actors/protocol/election/fitness.ts', 'diagnosis/cluster/sickness.ts', 'diagnosis/incidents/sickSpells.ts'],
-  ...['size', 'sizeLimit', 'spaceView', 'words'].map((name) => `diagnosis/cluster/space/${name}.ts`),
+  ...['compaction', 'size', 'sizeLimit', 'spaceView', 'words'].map((name) => `diagnosis/cluster/space/${name}.ts`),
   ...['judge', 'leaderTerms', 'causes', 'steps', 'waits', 'problems', 'changes', 'outages', 'reach', 'words'].map(
     (name) => `diagnosis/incidents/${name}.ts`,
   ),

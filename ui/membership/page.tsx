@@ -9,7 +9,7 @@ import { format, wordsOf, words as wordsOfAll } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { adviceFor, copiedShare, votersOf } from './parts.ts';
 import { Retention } from './retention.tsx';
-import { SpaceAdvice } from './space.tsx';
+import { SpaceAdvice, useSpace } from './space.tsx';
 import { clusterWords } from './words.ts';
 
 const everyMs = 500;
@@ -17,6 +17,7 @@ const words = computed(() => ({ ...wordsOfAll.value, ...wordsOf(clusterWords) })
 
 export function ClusterPage() {
   useSubscription({ everyMs });
+  const space = useSpace();
   const w = words.value;
   const self = state.hello.value?.node;
   const cluster = state.cluster.value;
@@ -35,17 +36,19 @@ export function ClusterPage() {
           <>
             <Members self={self} cluster={cluster} />
             <Agreed self={self} cluster={cluster} />
-            {adviceFor(self, cluster, members.value, health.value, w).map(({ text, command }) => (
-              <p key={text} class="waits">
-                {text}
-                {command && ': '}
-                {command && <code>distributed-log {command}</code>}
-              </p>
-            ))}
+            {adviceFor(self, cluster, members.value, health.value, w, space.value?.compaction).map(
+              ({ text, command }) => (
+                <p key={text} class="waits">
+                  {text}
+                  {command && ': '}
+                  {command && <code>distributed-log {command}</code>}
+                </p>
+              ),
+            )}
           </>
         )}
       </section>
-      <SpaceAdvice />
+      <SpaceAdvice {...space} />
       {votersOf(cluster).length > 0 && <Retention {...cluster} />}
     </>
   );

@@ -3,6 +3,8 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
 import { hasMajority, reasonFor, stepsFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import { viewOf } from '../../diagnosis/cluster/clusterView.ts';
+import { shrinksToFit } from '../../diagnosis/cluster/space/compaction.ts';
+import type { CompactionView } from '../../diagnosis/cluster/space/spaceView.ts';
 import type { Member } from '../cluster.ts';
 import type { Health } from '../health.ts';
 import type { clusterWords } from './words.ts';
@@ -22,6 +24,7 @@ export function adviceFor(
   members: readonly Member[],
   health: Health,
   w: (typeof clusterWords)['en'],
+  compaction?: CompactionView,
 ): readonly { readonly text: string; readonly command?: string }[] {
   // A node that has just started has not reached its peers yet, which is no reason for a rescue.
   if (health.kind === 'waiting') return [];
@@ -31,8 +34,9 @@ export function adviceFor(
   const silent = votersOf(cluster)
     .flatMap(({ id, isUp }) => (isUp ? [] : id))
     .join(', ');
-  if (silent && !hasMajority(viewOf(cluster))) return [{ text: w.noMajority(silent, self), command: 'rescue FOLDER' }];
-  const steps = stepsFor(viewOf(cluster));
+  const view = viewOf(cluster);
+  if (silent && !hasMajority(view)) return [{ text: w.noMajority(silent, self), command: 'rescue FOLDER' }];
+  const steps = stepsFor(view, shrinksToFit(view, self, compaction));
   if (steps.length === 0 && silent && !cluster.isChanging) return [{ text: w.lost(silent, self) }];
   return steps.map((step) => ({ text: reasonFor(step, w.steps), command: step.command }));
 }

@@ -4,7 +4,7 @@ import { deletedLines, holdLine, keptLines, type Line, roomLines } from '../../d
 import { call } from '../api.ts';
 import { isLive, members, state } from '../live.ts';
 import { wordsOf } from '../preferences.ts';
-import { usePolled } from '../usePolled.ts';
+import { type Polled, usePolled } from '../usePolled.ts';
 import { spaceWords } from './spaceWords.ts';
 
 /** The node may have to read its disk for a response, so we ask often only while space is short or the sizes can fall. */
@@ -19,13 +19,17 @@ const Sentence = ({ text, command }: Line) => (
   </p>
 );
 
-export function SpaceAdvice() {
-  const w = wordsOf(spaceWords);
+export function useSpace(): Polled<SpaceView> {
   const isAnyFull = members.value.some(({ view }) => view?.status.diskFull);
-  const { value: space, error } = usePolled<SpaceView>(
-    async (signal) => (await call('/cluster/space', { signal })).json(),
-    { pauseMs, retryMs: 10_000, inputs: [state.cluster.value?.revision, isAnyFull] },
-  );
+  return usePolled<SpaceView>(async (signal) => (await call('/cluster/space', { signal })).json(), {
+    pauseMs,
+    retryMs: 10_000,
+    inputs: [state.cluster.value?.revision, isAnyFull],
+  });
+}
+
+export function SpaceAdvice({ value: space, error }: Polled<SpaceView>) {
+  const w = wordsOf(spaceWords);
   if (!space || error || !isLive.value) return null;
   const { full_nodes: full, room, kept, deleted, compaction } = space;
   const notices = [

@@ -40,7 +40,7 @@ export const spaceWords = dictionary(
       failure: () =>
         'La compactación no pudo reescribir un archivo y volverá a intentarlo. No se ha perdido nada, y /health indica el motivo.',
       damage: () => 'La compactación espera a que se repare el registro dañado, como describe /health.',
-      space: () => 'La compactación no tiene sitio para el archivo que debe escribir. Libera otro espacio en el disco.',
+      space: () => 'La compactación no tiene sitio para lo que debe escribir primero. Libera otro espacio en el disco.',
       catching_up: () => 'La compactación espera a que el nodo se ponga al día.',
       snapshot: () => 'La compactación espera a una copia de seguridad o a un listado de flujos que sigue en curso.',
       follower: (node) =>
@@ -52,6 +52,8 @@ export const spaceWords = dictionary(
       enough: 'La compactación libera por sí sola suficientes datos borrados, así que no hace falta eliminar nada.',
       partly: 'La compactación libera por sí sola algunos datos borrados, pero probablemente no los suficientes.',
     },
+    stalled: (nodes) =>
+      `La compactación no puede liberar el disco de ${nodes.join(', ')}, donde no caben ni las entradas que indican qué se ha borrado. Con sitio para todo lo que le falta, un nodo se pone al día y se compacta por sí solo.`,
     limitFits: 'El límite de tamaño cabe en los discos, así que la retención libera espacio por sí sola.',
     trim: 'Para eliminar una sola vez la mitad más antigua de los mensajes simples',
     addSpace: (bytes) =>

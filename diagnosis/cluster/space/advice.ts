@@ -11,7 +11,7 @@ import type { NodeStatus } from '../../../actors/status.ts';
 import type { ClusterView, MemberView } from '../clusterView.ts';
 import { compactionViewOf, goesOnByItself, isTurnedOff, settledBytesOf } from './compaction.ts';
 import { largestPrefixes, type MayRead } from './keptPrefixes.ts';
-import { advisedLimitOf, keepCommand, maxLimitOf, minLimitOf, rounded, voterDisksOf } from './sizeLimit.ts';
+import { advisedLimitOf, isVoter, keepCommand, maxLimitOf, minLimitOf, rounded, voterDisksOf } from './sizeLimit.ts';
 import type { CompactionView, DeletedAdvice, KeptAdvice, LimitStep, RoomAdvice, SpaceAdvice } from './spaceView.ts';
 import type { Survey } from './survey.ts';
 
@@ -43,11 +43,13 @@ export function spaceAdviceOf(facts: SpaceFacts): SpaceAdvice {
   const nodes = [{ id: nodeId, diskFull }, ...peers];
   const full = nodes.flatMap((node) => (node.diskFull ? node.id : [])).sort((a, b) => a - b);
   const isShort = full.length > 0 || (diskUsed ?? 0) >= nearlyFullShare;
-  const kept = keptAdviceOf(facts, isShort);
   const compaction = compactionViewOf(facts.status, facts.cluster);
+  const stalled = compaction && !isTurnedOff(compaction.held_back) ? stalledNodesOf(facts.cluster, full) : [];
+  // The table of a stalled node may have streams that were deleted long ago.
+  const kept = stalled.includes(nodeId) ? null : keptAdviceOf(facts, isShort);
   return {
     full_nodes: full,
-    room: isShort ? roomAdviceOf(facts, full, kept, compaction) : null,
+    room: isShort ? roomAdviceOf(facts, { full, stalled }, kept, compaction) : null,
     needed_bytes: blockedTrim?.neededBytes ?? 0,
     kept,
     deleted: isShort ? null : deletedAdviceOf(facts),
@@ -57,26 +59,44 @@ export function spaceAdviceOf(facts: SpaceFacts): SpaceAdvice {
 
 function roomAdviceOf(
   facts: SpaceFacts,
-  full: readonly number[],
+  { full, stalled }: Record<'full' | 'stalled', readonly number[]>,
   kept: KeptAdvice | null,
   compaction: CompactionView | null,
 ): RoomAdvice {
   const { cluster } = facts;
   const { keep, nodes, format } = cluster;
   const limit = fittingLimitOf(facts);
-  const logBytes = Math.max(0, ...voterDisksOf(cluster).map((disk) => disk.logBytes));
+  // Retention measures the leader's log, which may have shrunk since a follower stalled.
+  const measured = nodes.filter((node) => (stalled.length > 0 ? node.is_leader : isVoter(node)));
+  const logBytes = Math.max(0, ...measured.map((node) => node.log_bytes ?? 0));
   // If other files have filled a disk, its log may be smaller than any limit.
   const helps = (bytes: number): boolean => full.length === 0 || bytes < logBytes;
   const fits = keep.bytes > 0 && keep.bytes <= Math.max(maxLimitOf(cluster), minLimitOf(cluster));
-  const waitingHelps = compaction && gainOfWaiting(facts, full, compaction);
+  const step = limit !== null && !fits && helps(limit) ? limitStepOf(facts, limit) : null;
+  const isUseless = step && keep.bytes === 0 && stalled.length === 0 && freesNothing(step, facts, compaction);
+  const waitingHelps = compaction && stalled.length === 0 && gainOfWaiting(facts, full, compaction);
   return {
     needs_upgrade: format.agreed < formatOfTrims,
-    limit: limit !== null && !fits && helps(limit) ? limitStepOf(facts, limit) : null,
+    limit: isUseless ? null : step,
     limit_fits: fits && helps(keep.bytes) && !kept?.fills_disks && !facts.status.blockedTrim?.neededBytes,
     trim: trimCommandOf(facts),
     missing_bytes: Math.max(0, ...nodes.filter(({ id }) => full.includes(id)).map(missingBytesOf)),
     ...(waitingHelps && { waiting_helps: waitingHelps }),
+    ...(stalled.length > 0 && { stalled_nodes: stalled }),
   };
+}
+
+/** Whether the log has next to no deleted data, and nothing else that a limit would remove. */
+function freesNothing(limit: LimitStep, { status }: SpaceFacts, compaction: CompactionView | null): boolean {
+  if (limit.plain_messages > 0 || limit.has_unkept_streams) return false;
+  if (!compaction || isTurnedOff(compaction.held_back)) return false;
+  return (compaction.live_bytes ?? 0) > (1 - notableShare) * (status.logBytes ?? 0);
+}
+
+/** A node judges by its own table (R132). So a follower that can store nothing keeps all that is deleted from then on. */
+function stalledNodesOf({ nodes }: ClusterView, full: readonly number[]): readonly number[] {
+  if (!nodes.some(({ id, is_leader }) => is_leader && !full.includes(id))) return [];
+  return full.filter((id) => nodes.some((node) => node.id === id && node.room?.bytes === 0));
 }
 
 /** Compares what compaction will free with what each full disk needs, or else this node's nearly full one. */

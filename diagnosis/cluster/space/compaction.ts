@@ -1,6 +1,8 @@
 /** What a node says about compaction: how much of its log is live, and what keeps it from freeing the rest. Pure. */
 import { formatOfCompaction } from '../../../actors/protocol/formats/logFormats.ts';
 import type { ClusterStatus, NodeStatus } from '../../../actors/status.ts';
+import type { ClusterView } from '../clusterView.ts';
+import { advisedShare, voterDisksOf } from './sizeLimit.ts';
 import type { CompactionHold, CompactionView } from './spaceView.ts';
 
 type Status = Pick<NodeStatus, 'nodeId' | 'compaction'>;
@@ -44,3 +46,15 @@ export const settledBytesOf = (
   { logBytes }: Pick<NodeStatus, 'logBytes'>,
   { reclaimable_bytes = 0 }: CompactionView,
 ): number => Math.max(0, (logBytes ?? 0) - reclaimable_bytes);
+
+/**
+ * Whether compaction alone brings the log well below the size of every disk, as the node `self` sees it. The leader's log has all live
+ * data, so no log needs to be larger than that.
+ */
+export function shrinksToFit(view: ClusterView, self: number, compaction: CompactionView | undefined): boolean {
+  if (!compaction || isTurnedOff(compaction.held_back)) return false;
+  const own = view.nodes.find(({ id }) => id === self)?.log_bytes ?? Infinity;
+  const leaders = view.nodes.find(({ is_leader }) => is_leader)?.log_bytes ?? Infinity;
+  const settled = Math.min(leaders, goesOnByItself(compaction) ? settledBytesOf({ logBytes: own }, compaction) : own);
+  return voterDisksOf(view).every(({ bytes }) => settled <= advisedShare * bytes);
+}

@@ -5,8 +5,7 @@ import { named } from '../clusterAdvice.ts';
 import { reasonFor, stepsFor } from '../clusterSteps.ts';
 import { viewOf } from '../clusterView.ts';
 import { nearlyFullShare } from './advice.ts';
-import { goesOnByItself, settledBytesOf } from './compaction.ts';
-import { advisedShare, voterDisksOf } from './sizeLimit.ts';
+import { shrinksToFit } from './compaction.ts';
 import type { SpaceAdvice } from './spaceView.ts';
 import { english, forPeople, holdLine, keptLines, type Line, roomLines } from './words.ts';
 
@@ -49,24 +48,17 @@ function nearlyFullDisk(situation: Situation): readonly SpaceProblem[] {
   return [{ code: 'DISK_NEARLY_FULL', hint }];
 }
 
-/** Whether compaction alone brings the log well below the size of every disk. */
-function shrinksToFit({ status, cluster, advice: { compaction } }: Situation): boolean {
-  if (!compaction || !goesOnByItself(compaction)) return false;
-  return voterDisksOf(viewOf(cluster)).every(({ bytes }) => settledBytesOf(status, compaction) <= advisedShare * bytes);
-}
-
 /** Reports voters whose disks would fill up before retention removes anything. */
-const smallDisks = (situation: Situation): readonly SpaceProblem[] =>
-  stepsFor(viewOf(situation.cluster)).flatMap((usual) => {
+function smallDisks({ status, cluster, advice: { room, compaction } }: Situation): readonly SpaceProblem[] {
+  const view = viewOf(cluster);
+  return stepsFor(view, shrinksToFit(view, status.nodeId, compaction)).flatMap((usual) => {
     if (usual.kind !== 'keepLess') return [];
-    // A size limit that is too high stays a mistake, however small the log is for now.
-    if (situation.cluster.keep.bytes === 0 && shrinksToFit(situation)) return [];
-    const { room } = situation.advice;
     // Two hints must not name different limits.
     const step = room?.limit ? { ...usual, command: forPeople(room.limit.command), gb: room.limit.bytes / 1e9 } : usual;
     const hint = `${reasonFor(step)}: distributed-log ${step.command}. Or move the data folder to a larger disk.`;
     return [{ code: 'DISK_TOO_SMALL', nodes: step.nodes, hint }];
   });
+}
 
 function blockedTrim({
   status: { blockedTrim: blocked },

@@ -61,6 +61,8 @@ export interface RoomAdvice {
   readonly missing_bytes: number;
   /** Whether compaction frees enough without an operator. Absent if it has nothing to free, and before 0.13.0. */
   readonly waiting_helps?: 'enough' | 'partly';
+  /** The followers that can store no further entry, so that compaction cannot free their disks. Absent if there is none. */
+  readonly stalled_nodes?: readonly number[];
 }
 
 /** The kept data is too large for the size limit, or for the disks. */

@@ -34,7 +34,7 @@ export const english = {
       `Compaction is turned off at node ${node}, so deleted data stays on the disk. To free it, restart that node without COMPACTION=0, --no-compaction or compaction: false.`,
     failure: () => 'Compaction could not rewrite a file, and will try again. Nothing is lost, and /health says why.',
     damage: () => 'Compaction waits until the damaged log is repaired, as /health describes.',
-    space: () => 'Compaction has no room for the file that it must write. Free up some other space on the disk.',
+    space: () => 'Compaction has no room for what it must write first. Free up some other space on the disk.',
     catching_up: () => 'Compaction waits until the node has caught up.',
     snapshot: () => 'Compaction waits for a backup or a listing of streams that is still running.',
     follower: (node: number) =>
@@ -46,6 +46,8 @@ export const english = {
     enough: 'Compaction frees enough deleted data by itself, so you need not remove anything.',
     partly: 'Compaction frees some deleted data by itself, but probably not enough.',
   },
+  stalled: (nodes: readonly number[]) =>
+    `Compaction cannot free the disk of ${nodes.join(', ')}, which has no room even for the entries that say what has been deleted. With room for all that it has missed, a node catches up and compacts by itself.`,
   limitFits: 'The size limit fits the disks, so retention makes room by itself.',
   trim: 'To remove the older half of the plain messages just once',
   addSpace: (bytes: number) =>
@@ -85,6 +87,7 @@ export function holdLine({ cause, node = 0 }: CompactionHold, words = english): 
 
 /** The steps that remove live data are left out where waiting is enough. */
 export const roomLines = (room: RoomAdvice, words = english): Line[] => [
+  ...(room.stalled_nodes ? [{ text: words.stalled(room.stalled_nodes) }] : []),
   ...(room.waiting_helps ? [{ text: words.waiting[room.waiting_helps] }] : []),
   ...(room.waiting_helps === 'enough' ? [] : stepsToMakeRoom(room, words)),
 ];

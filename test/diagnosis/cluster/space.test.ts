@@ -4,8 +4,10 @@ import { minRetainedBytesOf } from '../../../actors/protocol/membership/changes.
 import type { NodeStatus } from '../../../actors/status.ts';
 import { connect } from '../../../client/node.ts';
 import { estimateDeletedBytes } from '../../../diagnosis/cluster/space/deletedBytes.ts';
-import type { SpaceView } from '../../../diagnosis/cluster/space/spaceView.ts';
+import type { CompactionView, SpaceView } from '../../../diagnosis/cluster/space/spaceView.ts';
 import { makeToken, tokensIn } from '../../../http/auth/tokenFile.ts';
+import { adviceFor } from '../../../ui/membership/parts.ts';
+import { clusterWords } from '../../../ui/membership/words.ts';
 import { asJson, type HttpWorld, httpSuite } from '../../support/httpWorld.ts';
 import { slow } from '../../support/seeds.ts';
 
@@ -55,6 +57,33 @@ Space('advises no removal on a full disk if compaction will free enough', async 
     assert.match(await hintFor({ ...mostlyDead, ...stuck }), /"DISK_FULL"[^}]*distributed-log retention/);
 });
 
+Space('counts on no compaction at a follower that can store nothing', { nodes: 3 }, async (world) => {
+  await write(world, ['a'], 1, false);
+  const { nodeId } = world.node.status();
+  const spaceOf = (log: number, bytes: number) => ({ log, free: bytes, room: { bytes, reserve: 1e5, segmentBytes } });
+  const nodes = world.node.cluster().nodes.map((each) => {
+    const space = each.id === nodeId ? spaceOf(2e6, 0) : spaceOf(1e5, 1e7);
+    return { ...each, space };
+  });
+  world.node.clusterPatch = { nodes };
+  world.node.statusPatch = { diskFull: true, logBytes: 2e6, compaction: reportOf({ reclaimableBytes: 1.9e6 }) };
+  assert.equal((await adviceAt(world)).room?.stalled_nodes, [nodeId]);
+  assert.match(await healthAt(world), `Compaction cannot free the disk of ${nodeId}`);
+  assert.not.match(await healthAt(world), /need not remove|distributed-log retention/);
+});
+
+Space('the dashboard names a size limit only if compaction will not make the log fit', async ({ node }) => {
+  const space = { log: 9e9, free: 1e9 };
+  const cluster = { ...node.cluster(), nodes: node.cluster().nodes.map((each) => ({ ...each, space })) };
+  const commandsFor = (compaction: CompactionView): unknown =>
+    adviceFor(node.status().nodeId, cluster, [], { kind: 'healthy', reasons: [] }, clusterWords.en, compaction).map(
+      ({ command }) => command,
+    );
+  assert.equal(commandsFor({ reclaimable_bytes: 5e9 }), []);
+  assert.equal(commandsFor({ reclaimable_bytes: 1e8 }), ['retention --gb 8']);
+  assert.equal(commandsFor({ reclaimable_bytes: 5e9, held_back: { cause: 'failure' } }), ['retention --gb 8']);
+});
+
 Space('says what holds compaction back, and first what needs an operator', async (world) => {
   const holdFor = async (report: Partial<Report>): Promise<unknown> => {
     world.node.statusPatch = { compaction: reportOf(report) };
@@ -100,6 +129,7 @@ Space('a follower names a limit that fits, and a trim only for plain messages', 
 });
 
 Space('names no limit that the leader would refuse, or that would free nothing', async (world) => {
+  await write(world, ['unkept'], 1, false);
   fillDisks(world, 300_000);
   assert.ok(Number((await adviceAt(world)).room?.limit?.bytes) >= minRetainedBytesOf(segmentBytes));
   fillDisks(world, 1000);

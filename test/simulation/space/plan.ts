@@ -1,4 +1,5 @@
 /** What a seed decides before its run begins. */
+import type { StreamSizes } from '../../../actors/database/schema/limits.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import { garbageKinds, type Kind, keptKinds } from '../../support/space/application.ts';
 
@@ -26,6 +27,8 @@ export interface Plan {
   readonly trimsFirst: boolean;
   /** How often nodes crash during the recovery. */
   readonly crashes: number;
+  /** Replaces some of the world's sizes. */
+  readonly streamSizes?: Partial<StreamSizes>;
 }
 
 export function drawPlan(random: SeededRandom): Plan {

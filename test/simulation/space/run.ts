@@ -1,9 +1,9 @@
 /** Runs one trial. The same seed gives the same run. */
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { runSteps } from '../library/scheduler.ts';
-import { drawPlan } from './plan.ts';
+import { drawPlan, type Plan } from './plan.ts';
 import { openTerminal } from './terminal.ts';
-import { type TrialName, trials } from './trials.ts';
+import { type Trial, type TrialName, trials } from './trials.ts';
 import { World } from './world.ts';
 
 export interface Outcome {
@@ -16,9 +16,12 @@ export interface Outcome {
 const startMs = 3_000;
 const maxRunMs = 20 * 60_000;
 
-export async function runTrial(name: TrialName, seed: number): Promise<Outcome> {
+export function runTrial(name: TrialName, seed: number): Promise<Outcome> {
   const random = new SeededRandom(`${name} ${seed}`);
-  const plan = drawPlan(random.fork('plan'));
+  return runPlan(drawPlan(random.fork('plan')), random, trials[name]);
+}
+
+export async function runPlan(plan: Plan, random: SeededRandom, trial: Trial): Promise<Outcome> {
   const world = new World(plan, random);
   const { cluster, process } = world;
   const terminal = openTerminal(world);
@@ -27,7 +30,7 @@ export async function runTrial(name: TrialName, seed: number): Promise<Outcome> 
   process.host.setTimer(maxRunMs, () => failed('the trial does not end'));
   process.host.setTimer(startMs, async () => {
     void world.application.work([...plan.kept, ...plan.garbage]);
-    await trials[name](world, terminal).finally(() => world.tellSizes('the trial ends'));
+    await trial(world, terminal).finally(() => world.tellSizes('the trial ends'));
     isPassed = true;
   });
   await runSteps(cluster.clock, () => isPassed || cluster.violations.length > 0, failed).finally(terminal.close);

@@ -49,6 +49,7 @@ async function limit(world: World, terminal: Terminal): Promise<void> {
   await checkEverything(world);
 }
 
+export type Trial = (world: World, terminal: Terminal) => Promise<void>;
 export const trials = { recovery, limit, rest };
 export type TrialName = keyof typeof trials;
 
@@ -107,7 +108,7 @@ async function comesToRest(world: World): Promise<void> {
   assert.unreachable('the nodes keep copying although nothing is written');
 }
 
-async function checkEverything(world: World): Promise<void> {
+export async function checkEverything(world: World): Promise<void> {
   const { application, process } = world;
   await checkKept(process.log, application.receipts);
   await world.restart();

@@ -18,6 +18,9 @@ const streamSizes = {
   partBytes: maxEntryBytes / 2,
   keyEntryBytes: maxEntryBytes / 2,
   checkpointGapBytes: 2 * segmentBytes,
+  quietGarbageBytes: segmentBytes / 8,
+  compactedBatchBytes: segmentBytes / 128,
+  fileOverheadBytes: 512,
   imageGapBytes: segmentBytes,
   sweepRows: 20,
 };
@@ -42,7 +45,13 @@ export class World {
     this.plan = plan;
     this.#random = random;
     this.nodes = new Nodes(
-      { seed: random.seed, voters: [...diskSizes.keys()], diskSizes, segmentBytes, streamSizes },
+      {
+        seed: random.seed,
+        voters: [...diskSizes.keys()],
+        diskSizes,
+        segmentBytes,
+        streamSizes: { ...streamSizes, ...plan.streamSizes },
+      },
       {
         granted: () => {},
         leaseEnded: () => {},
