@@ -7,6 +7,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { rangeOfFirst, type StreamMessage } from '../../../actors/database/reading/reading.ts';
 import { parseOffset } from '../../../actors/database/schema/envelopes.ts';
+import { erasedLetter } from '../../../actors/database/schema/letters.ts';
 import type { StreamRow } from '../../../actors/database/schema/rows.ts';
 import type { StreamsFacade, StreamsView } from '../../../actors/facade.ts';
 import type { Index, Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
@@ -61,12 +62,15 @@ function differenceOf(
   shown: readonly Shown[],
   atFirst: readonly TwinMessage[],
   atLast: readonly TwinMessage[],
+  lastCommit: Index,
 ): string | null {
   const allowed = new Map(atFirst.map((message) => [message.offset, message]));
   for (const [i, { offset, value, time }] of shown.entries()) {
     const original = allowed.get(offset);
     if (!original) return `returns a message at ${offset}, where the twin has none`;
-    if (!original.value.equals(value) || original.time !== time) return `returns another message at ${offset}`;
+    const isErased = value.equals(erasedLetter) && original.stream.mayBeErased(offset, lastCommit);
+    if (!(isErased || value.equals(original.value)) || original.time !== time)
+      return `returns another message at ${offset}`;
     if (offset <= (shown[i - 1]?.offset ?? 0)) return `returns the message ${offset} out of order`;
   }
   const offsets = new Set(shown.map(({ offset }) => offset));
@@ -115,10 +119,11 @@ export class TwinReader {
     if (!finding || isOvertaken) return;
     this.#cluster.compaction.counts.twinReads++;
     const { shown, dueAt } = finding;
+    const lastCommit = Math.min(now.commitIndex, twin.commit);
     const wrong =
       shown instanceof HttpError
         ? this.#unexplained(shown, visit, now.commitIndex)
-        : differenceOf(shown, dueAt(view.commitIndex), dueAt(Math.min(now.commitIndex, twin.commit)));
+        : differenceOf(shown, dueAt(view.commitIndex), dueAt(lastCommit), lastCommit);
     if (wrong)
       invariants.report(
         'I44',

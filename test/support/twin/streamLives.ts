@@ -5,6 +5,8 @@
  * Every question names a commit index, so that a node is judged by what it could know.
  */
 import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
+import type { GroupId } from '../../../actors/database/schema/groupRows.ts';
+import { noStream } from '../../../actors/database/schema/letters.ts';
 import type { Operation } from '../../../actors/database/schema/operations.ts';
 import type { CopyPart, StreamId } from '../../../actors/database/schema/rows.ts';
 import type { Step } from '../../../actors/database/schema/steps.ts';
@@ -31,6 +33,8 @@ export class StreamLife {
   readonly cuts: { readonly index: Index; readonly offset: Lamport }[] = [];
   /** Each copy replaces the one before. A stream that is no longer kept has one without parts. */
   readonly copies: { readonly index: Index; readonly parts: readonly CopyPart[] }[] = [];
+  /** In a stream of dead letters, the index at which each was discarded or its replay ended, by offset. */
+  readonly finishedLetters = new Map<Lamport, Index>();
 
   constructor(id: StreamId, name: string, createdAt: Index) {
     this.id = id;
@@ -56,6 +60,12 @@ export class StreamLife {
   isHeldAt(commit: Index): boolean {
     return this.existsAt(commit) || this.forks.some((fork) => fork.isHeldAt(commit));
   }
+  /** Whether this message is a dead letter that has been copied since it was finished. Such a copy holds a stub instead (R78). */
+  mayBeErased(offset: Lamport, commit: Index): boolean {
+    const finishedAt = this.finishedLetters.get(offset) ?? Number.POSITIVE_INFINITY;
+    const holdsIt = ({ last }: CopyPart): boolean => offset <= last;
+    return this.copies.some(({ index, parts }) => finishedAt < index && index <= commit && parts.some(holdsIt));
+  }
   /** Its own messages that are not truncated. */
   ownAt(commit: Index): TwinMessage[] {
     const cut = this.cutAt(commit);
@@ -74,6 +84,8 @@ export class StreamLives {
   readonly all = new Map<StreamId, StreamLife>();
   /** The stream of each part of a copy, once a `copied` has named it. */
   readonly #owners = new Map<Lamport, StreamLife>();
+  /** The stream of each group's dead letters. */
+  readonly #letters = new Map<GroupId, StreamLife | undefined>();
 
   /** Notes one operation of the batch that ends at `index`, and returns the messages that it appends. */
   note({ head, messages }: Step<Operation>, at: Lamport, index: Index): readonly TwinMessage[] {
@@ -85,6 +97,7 @@ export class StreamLives {
       if (source) created.source = { stream: source, upTo: fork.upTo };
       source?.forks.push(created);
     }
+    this.#noteLetters(head, index);
     const stream = 'id' in head && this.all.get(head.id);
     if (!stream) return [];
     if (head.kind === 'delete') stream.deletedAt = Math.min(stream.deletedAt, index);
@@ -100,6 +113,15 @@ export class StreamLives {
     const appended = messages.map((value, i) => ({ stream, offset: at + 1 + i, value, time, chunk, index }));
     for (const message of appended) stream.messages.push(message);
     return appended;
+  }
+
+  #noteLetters(head: Operation, index: Index): void {
+    if (head.kind === 'position' && head.finished)
+      this.#letters.get(head.position.group)?.finishedLetters.set(head.finished.offset, index);
+    if (head.kind !== 'letters') return;
+    const stream = this.all.get(head.stream);
+    this.#letters.set(head.group, stream);
+    for (const { offset, waitsIn } of head.taken) if (waitsIn === noStream) stream?.finishedLetters.set(offset, index);
   }
 
   /** Whether a reader needs this part of a copy at this commit, or once a copy that was still being made then is complete. */
