@@ -10,11 +10,16 @@ import { append, remove } from '../../support/streamWorld.ts';
 
 const everyMs = 100;
 const maxMessageBytes = 5000;
+/** A leader that was held up puts all waiting writes into one batch, which must fit into one of the simulator's small segments. */
+const maxBacklogBytes = 16_000;
 
 export class GarbageWriter {
   readonly #cluster: SimulatedCluster;
   readonly #random: SeededRandom;
   #writes = 0;
+  /** The size of all messages so far, and of those up to the last one that was committed. The rest may still wait at the leader. */
+  #sentBytes = 0;
+  #settledBytes = 0;
   /** The streams that are still to be deleted, oldest first. Those whose deletion fails stay. */
   readonly #doomed: string[] = [];
 
@@ -38,7 +43,10 @@ export class GarbageWriter {
     if (node === null || !cluster.serves(node) || cluster.isPaused(node)) return;
     const number = ++this.#writes;
     const name = `garbage/${number}`;
-    const steps = [append(name, { ifMissing: { keep: false } }, `g${number}`.padEnd(random.int(maxMessageBytes), '.'))];
+    const bytes = Math.min(random.int(maxMessageBytes), maxBacklogBytes - (this.#sentBytes - this.#settledBytes));
+    this.#sentBytes += bytes;
+    const sentBytes = this.#sentBytes;
+    const steps = [append(name, { ifMissing: { keep: false } }, `g${number}`.padEnd(bytes, '.'))];
     if (random.chance(0.3)) steps.push(append('garbage/lasting', { ifMissing: { keep: true } }, `l${number}`));
     for (const doomed of this.#doomed.splice(0, Math.max(0, this.#doomed.length - 2))) steps.push(remove(doomed));
     const contents = requestCodec.encode(steps);
@@ -47,7 +55,9 @@ export class GarbageWriter {
     const keyed = random.chance(0.5) && { key, keySince };
     const request = { contents, format: formatFor(steps), timeoutMs: 1000, isStreams: true as const, ...keyed };
     const settle = ({ kind }: { readonly kind: string }): void => {
-      if (kind === 'done') this.#doomed.push(name);
+      if (kind !== 'done') return;
+      this.#doomed.push(name);
+      this.#settledBytes = Math.max(this.#settledBytes, sentBytes);
     };
     cluster.ask(node, 'ingress', { type: 'write.requested', request, settle });
   }
