@@ -9,6 +9,7 @@ const Twin = suite("the twin's streams");
 Twin('let only a copy erase a dead letter, and only one that was finished before', () => {
   const lives = new StreamLives();
   const dead = new StreamLife(10, 'dead/all', 1);
+  dead.isKept = true;
   lives.all.set(dead.id, dead);
   const note = (index: number, head: Operation) => lives.note({ head, messages: [] }, 100 + index, index);
   const take = (index: number, offset: number, waitsIn: number) => {
@@ -23,6 +24,16 @@ Twin('let only a copy erase a dead letter, and only one that was finished before
   take(5, 13, noStream);
   assert.equal(erasedAt(3), []);
   assert.equal(erasedAt(5), [11]);
+});
+
+Twin('need the parts of a copy only if their stream is kept when the copy is complete', () => {
+  for (const isKept of [true, false]) {
+    const lives = new StreamLives();
+    lives.all.set(10, Object.assign(new StreamLife(10, 'notes', 1), { isKept }));
+    const head: Operation = { kind: 'copied', id: 10, copy: { upTo: 14, parts: [{ at: 100, last: 14 }] } };
+    lives.note({ head, messages: [] }, 102, 2);
+    assert.is(lives.needsPart(100, 2), isKept);
+  }
 });
 
 Twin.run();

@@ -27,6 +27,7 @@ export class StreamLife {
   readonly name: string;
   readonly createdAt: Index;
   deletedAt: Index = Number.POSITIVE_INFINITY;
+  isKept = false;
   readonly messages: TwinMessage[] = [];
   source: { readonly stream: StreamLife; readonly upTo: Lamport } | undefined;
   readonly forks: StreamLife[] = [];
@@ -102,8 +103,10 @@ export class StreamLives {
     if (!stream) return [];
     if (head.kind === 'delete') stream.deletedAt = Math.min(stream.deletedAt, index);
     if (head.kind === 'truncate') stream.cuts.push({ index, offset: head.cut.offset });
-    if (head.kind === 'change' && !head.settings.keep) stream.copies.push({ index, parts: [] });
-    if (head.kind === 'copied') {
+    if ((head.kind === 'append' || head.kind === 'change') && head.settings) stream.isKept = head.settings.keep;
+    if (head.kind === 'change' && !stream.isKept) stream.copies.push({ index, parts: [] });
+    // A copy has no effect if its stream has ceased to be kept while it was being made.
+    if (head.kind === 'copied' && stream.isKept) {
       stream.copies.push({ index, parts: head.copy.parts });
       for (const part of head.copy.parts) this.#owners.set(part.at, stream);
     }
