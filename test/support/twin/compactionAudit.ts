@@ -141,13 +141,16 @@ export class CompactionAudit {
   checkKeys(id: NodeId, table: KeyTable, commit: Index): void {
     const floors = this.keyFloors;
     for (const { batch } of this.#twin.originalsIn({ baseIndex: this.#lostUpTo + 1, endIndex: commit })) {
-      const isLost = (key: string): boolean => !mayForget(key, batch, floors) && table.find(key) !== batch.baseIndex;
+      // A batch of an older format keeps the records of short-lived keys, but their floor applies to every lookup (R153).
+      const floorOf = (key: string): Index =>
+        Math.max(floors.all.index, key.startsWith('~1~') ? floors.shortLived.index : 0);
+      const isLost = (key: string): boolean => batch.baseIndex > floorOf(key) && table.find(key) !== batch.baseIndex;
       const lost = batch.type === 'streams' ? [...keyedWrites(batch).keys()].find(isLost) : undefined;
       if (lost === undefined) continue;
       const where = `at ${table.find(lost)} instead of ${batch.baseIndex}`;
       return this.#invariants.report(
         'I43',
-        `node ${id} finds the key "${lost}" ${where}, with the floor ${table.floor.index}`,
+        `node ${id} finds the key "${lost}" ${where}, with the floor ${table.floorFor(lost).index}`,
       );
     }
   }
