@@ -10,6 +10,7 @@ import { chunkAfter, decodeBlock, decodeHead } from '../../../actors/database/re
 import { nameOfChunk, parseChunkName, parseDeltaName } from '../../../actors/protocol/archive/names.ts';
 import { type ArchiveState, newestTimeline } from '../../../actors/protocol/archive/state.ts';
 import type { Index } from '../../../actors/protocol/epoch.ts';
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { Configuration } from '../../../actors/protocol/membership/configuration.ts';
 import type { Committed, Invariants } from '../../support/invariants.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
@@ -28,6 +29,9 @@ export interface AuditedTimeline {
   readonly starts: readonly { readonly at: Index; readonly start: Index }[];
   /** The last configuration in which it was the newest timeline. */
   configuration: Configuration;
+  /** The log's horizon when the timeline was opened, and the batches before it that were archived in compacted form. */
+  readonly firstHorizon: Index;
+  readonly compacted: Pick<Batch, 'nextId' | 'asOf'>[];
   readonly chunks: Map<string, Range>;
   readonly deltas: Map<string, Range>;
   /** How far its chunks and deltas reach without a gap. */
@@ -95,6 +99,8 @@ export class ArchiveAudit {
       log: this.#log,
       starts: this.#starts,
       configuration,
+      firstHorizon: configuration.horizon,
+      compacted: [],
       ...objects,
     };
     this.counts.timelines = this.timelines.set(name, timeline).size;
@@ -137,6 +143,8 @@ export class ArchiveAudit {
       if (batches === 'malformed') return wrong('has a malformed block');
       const alien = batches.find((batch) => !isCommitted(timeline, batch));
       if (alien) return wrong(`holds a batch at ${alien.baseIndex} that is not committed`);
+      for (const { endIndex, nextId, asOf } of batches.filter(isCompacted))
+        if (endIndex < timeline.firstHorizon) timeline.compacted.push({ nextId, asOf });
       for (const batch of batches.filter(({ hasKeys, type }) => hasKeys && type === 'data'))
         this.keys.set(
           batch.crc,

@@ -75,7 +75,13 @@ export class Restores {
       if (!(error instanceof ArchiveError) || error.kind !== 'conflict') throw error;
       const archive = timeline.configuration.archive!;
       const oldest = Math.max(archive.start.index, newestTimeline(archive).start.index);
-      this.#check(due < oldest || startAt(timeline, due) < oldest, wish, `is refused: ${error.message}`);
+      // An archive that was turned on late cannot restore a point before the `asOf` of a compacted batch (R135).
+      const isIncomplete = timeline.compacted.some(({ nextId, asOf }) => nextId <= (beforeId ?? nextId) && due < asOf);
+      this.#check(
+        isIncomplete || due < oldest || startAt(timeline, due) < oldest,
+        wish,
+        `is refused: ${error.message}`,
+      );
       return null;
     }
     disk.crash('power');
