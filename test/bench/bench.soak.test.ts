@@ -91,6 +91,7 @@ Bench('measures a real cluster and produces a table, a JSON file and a chart', a
       'ours delivery idle p99',
       'ours failover',
       'ours handover',
+      'ours silence',
       'ours memory',
       'ours disk',
       'ours read',

@@ -17,7 +17,7 @@ import { machineOf } from './machine.ts';
 import { pictureOf } from './picture.ts';
 import { allSteps } from './publish/plan.ts';
 import { publish, writePages } from './publish/publish.ts';
-import { comparedSystems, logsAmong, systemOf } from './registry.ts';
+import { comparedSystems, isLog, systemOf } from './registry.ts';
 import type { BenchResult } from './result.ts';
 import { scenarios } from './scenarios.ts';
 import { type Bench, type Run, settleDisk } from './stage.ts';
@@ -79,7 +79,8 @@ async function runAll(wanted: BenchOptions, book: SampleStore): Promise<void> {
       await attempt(scenario.name, names, (bench) => compare(bench, sides, scenario.contests(wanted)));
       continue;
     }
-    for (const system of scenario.systems ?? logsAmong(wanted.systems).filter((each) => each.missing() === null))
+    const installed = wanted.systems.map(systemOf).filter((each) => each.missing() === null);
+    for (const system of scenario.systems ?? installed.filter(scenario.accepts ?? isLog))
       for (const run of 'run' in scenario ? [scenario.run] : scenario.runsOf(wanted))
         await attempt(scenario.name, system.name, (bench) => staged(bench, system, run));
   }

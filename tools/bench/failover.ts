@@ -1,69 +1,97 @@
 /**
- * Kills the leader under a steady load. Systems are measured one after another, because a gap can last for seconds.
+ * Takes the leader away under a steady load, in two ways. After `kill -9`, its connections close. After SIGSTOP, they stay open, as
+ * they do when a machine loses its power or its network. Systems are measured one after another, because a gap can last for seconds.
  *
- * A gap is the longest time without an acknowledgement at 1,000 writes a second, with every system's default timeouts. This log notices a
- * killed process by its closed connections, so these gaps say nothing about a machine that falls silent. Its nodes restart between the
- * kills, because a node that keeps crashing would stay a follower.
+ * A gap is the longest time without an acknowledgement at 1,000 writes a second, with every system's default timeouts. The clients are
+ * spread over all three nodes, and keep sending while they get no responses, so the gap ends as soon as any node takes a write again.
+ * This log's nodes restart before each fault, because a node that keeps failing would stay a follower.
  */
 import type { Row } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { measured, pause, type Scenario, textBytes, times, warmUpLoad, words } from './stage.ts';
-import type { Running } from './systems.ts';
+import { measured, pause, type Scenario, type Stage, textBytes, times, warmUpLoad, words } from './stage.ts';
+import type { Running, WritePath } from './systems.ts';
 
 const gapRow = (id: string, text: string): Row => ({ id, scenario: 'failover', words: text, unit: 'ms', best: 'low' });
 const crashRow = gapRow('failover', 'kill -9 of the leader: longest gap in acknowledged writes');
 const returnRow = gapRow('handover', 'the old leader returns (and leads again): longest gap');
-/** How long to keep measuring after the leader is killed and after it returns. This covers any leader change that follows. */
+const silenceRow = gapRow('silence', 'the leader falls silent: longest gap in acknowledged writes');
+/** How long to keep measuring after the leader is lost and after it returns. This covers any leader change that follows. */
 const afterMs = 3_000;
 
-/** Waits up to a minute for a new acknowledgement. Writes that were acknowledged before the crash do not count. */
+const longestWaitMs = 120_000;
+
+/** Waits for a new acknowledgement. Writes that were acknowledged before the fault do not count. */
 async function acknowledging(load: LoadProcess): Promise<void> {
   const { acknowledged } = await load.look();
-  for (let seen = await load.look(); seen.acknowledged === acknowledged && seen.ms < 60_000; seen = await load.look())
+  for (let seen = await load.look(); seen.acknowledged === acknowledged; seen = await load.look()) {
+    if (seen.ms > longestWaitMs) throw new Error(`no write was acknowledged for ${longestWaitMs / 1000} s`);
     await pause(100);
+  }
 }
 
-/** The load under which gaps are measured: 1,000 writes per second, spread over all nodes. */
+/**
+ * The load under which gaps are measured: 1,000 writes per second, spread over all nodes. A client's window holds all that it sends
+ * in the two seconds for which it waits for a node. With a full window, it would stop sending, and we would measure that wait.
+ */
 export async function steadyJob(running: Running): Promise<EngineJob> {
   const { leader, others } = await running.endpoints();
-  return { at: [leader, ...others], clients: 9, window: 8, batch: 1, bytes: textBytes, rate: 1_000 };
+  return { at: [leader, ...others], clients: 9, window: 256, batch: 1, bytes: textBytes, rate: 1_000 };
+}
+
+/** Returns the longest gap in the load during a step and the `watchMs` after it. */
+async function measureGap(load: LoadProcess, step: () => Promise<void>, watchMs: number): Promise<number> {
+  await load.mark();
+  await step();
+  await pause(watchMs);
+  await acknowledging(load);
+  return (await load.look()).longestGapMs;
 }
 
 /** Kills the leader and brings it back. Returns the longest gap in the load during each step and the `watchMs` after it. */
 export async function crashAndMend(running: Running, load: LoadProcess, watchMs: number) {
-  const gapOf = async (step: () => Promise<void>): Promise<number> => {
-    await load.mark();
-    await step();
-    await pause(watchMs);
+  const crashMs = await measureGap(load, running.crashLeader!, watchMs);
+  return { crashMs, returnMs: await measureGap(load, running.mend!, watchMs) };
+}
+
+/** Runs a trial with a load of its own, because the clients of an earlier one have left the node that failed. */
+async function underLoad<T>(
+  { system, running }: Stage,
+  way: WritePath,
+  trial: (load: LoadProcess) => Promise<T>,
+): Promise<T> {
+  await running.forgetCrashes?.();
+  const load = await LoadProcess.start(system.name, way.name, await steadyJob(running));
+  try {
+    await pause(2_000);
     await acknowledging(load);
-    return (await load.look()).longestGapMs;
-  };
-  const crashMs = await gapOf(running.crashLeader!);
-  return { crashMs, returnMs: await gapOf(running.mend!) };
+    return await trial(load);
+  } finally {
+    await load.end();
+  }
 }
 
 export const failover: Scenario = {
   name: 'failover',
-  words: 'the leader is killed under steady load, and comes back: longest gap in acknowledged writes',
+  words: 'the leader is killed or falls silent under steady load: longest gap in acknowledged writes',
+  accepts: ({ ways }) => ways.length > 0,
   run: async (stage) => {
     const { system, running, book, wanted, say } = stage;
     const way = system.ways.find(({ isSingle }) => isSingle);
-    if (!running.crashLeader || !running.mend || !way) return;
+    const { silenceLeader, mend } = running;
+    if (!running.crashLeader || !silenceLeader || !mend || !way) return;
     const { leader } = await running.endpoints();
     await measured(stage, way, { ...warmUpLoad, at: [leader], bytes: textBytes }, 2 * wanted.warmMs);
-    const load = await LoadProcess.start(system.name, way.name, await steadyJob(running));
-    try {
-      for (const _ of times(Math.max(wanted.runs, wanted.rounds))) {
-        await running.forgetCrashes?.();
-        await pause(2_000);
-        const { crashMs, returnMs } = await crashAndMend(running, load, afterMs);
-        book.add(crashRow, system.name, crashMs);
-        book.add(returnRow, system.name, returnMs);
-        say(`    gap ${words(crashMs)} ms after kill -9, ${words(returnMs)} ms when it came back`);
-      }
-    } finally {
-      await load.end();
+    for (const _ of times(Math.max(wanted.runs, wanted.rounds))) {
+      const { crashMs, returnMs } = await underLoad(stage, way, (load) => crashAndMend(running, load, afterMs));
+      book.add(crashRow, system.name, crashMs);
+      book.add(returnRow, system.name, returnMs);
+      say(`    gap ${words(crashMs)} ms after kill -9, ${words(returnMs)} ms when it came back`);
+
+      const silenceMs = await underLoad(stage, way, (load) => measureGap(load, silenceLeader, afterMs));
+      await mend();
+      book.add(silenceRow, system.name, silenceMs);
+      say(`    gap ${words(silenceMs)} ms when it fell silent`);
     }
   },
 };

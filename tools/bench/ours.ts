@@ -197,8 +197,14 @@ export async function startOurs(
       crashed = await cluster.leader();
       await crashed.kill('SIGKILL');
     },
+    silenceLeader: async () => {
+      crashes++;
+      crashed = await cluster.leader();
+      cluster.pause(crashed.id);
+    },
     mend: async () => {
-      crashed?.start();
+      if (crashed?.running) cluster.resume(crashed.id);
+      else crashed?.start();
       await inOrder();
     },
     // The nodes keep their counts of crashes only in memory.

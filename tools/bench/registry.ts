@@ -16,6 +16,7 @@ export function systemOf(name: string): System {
   return found;
 }
 
-/** Those of the named systems that the load generator can write to. The others take part only in the rows of the application, of jobs or of workflows. */
-export const logsAmong = (names: readonly string[]): System[] =>
-  names.map(systemOf).filter(({ ways }) => ways.length > 0);
+/** Whether a system can be compared as a log. The others take part only in the rows of the application, jobs, workflows or failover. */
+export const isLog = ({ readAll }: System): boolean => readAll !== undefined;
+
+export const logsAmong = (names: readonly string[]): System[] => names.map(systemOf).filter(isLog);

@@ -26,6 +26,8 @@ export type Run = (stage: Stage) => Promise<void>;
 export type Scenario = Described & {
   /** Default: those of `--systems`. */
   readonly systems?: readonly System[];
+  /** Chooses among those of `--systems`. Default: the logs. */
+  readonly accepts?: (system: System) => boolean;
 } & ({ readonly run: Run } | { readonly runsOf: (wanted: BenchOptions) => readonly Run[] });
 
 /** A scenario whose parts start their own nodes. Each part gets an empty folder. */

@@ -125,7 +125,9 @@ export interface Running {
   readonly folders: readonly string[];
   /** Kills the leader with kill -9. */
   crashLeader?(): Promise<void>;
-  /** Restarts the crashed node. Resolves when it has caught up, and leads again if the system is designed that way. */
+  /** Freezes the leader with SIGSTOP, so that it falls silent while its connections stay open. */
+  silenceLeader?(): Promise<void>;
+  /** Restarts the crashed node, or resumes the frozen one. Resolves when it has caught up, and leads again if the system is designed that way. */
   mend?(): Promise<void>;
   /** Makes the next crash count as the first, for a system in which a node that keeps crashing stays a follower. */
   forgetCrashes?(): Promise<void>;

@@ -41,9 +41,9 @@ Pages('mark a loss as plainly as a win, in both languages', () => {
     const figures = { failover: { ours: [ms, 0, 0], etcd: [2000, 0, 0], nats: [5000, 0, 0] } } as const;
     return pagesOf(changed('failover', { figures }), read);
   };
-  assert.match(pagesWith(20)['README.md']!, /\| \*\*20 ms\*\* (\| )+5,000 ms (\| )+wins \|/);
+  assert.match(pagesWith(20)['README.md']!, /\| \*\*20 ms\*\* (\| )+2,000 ms \| 5,000 ms (\| )+wins \|/);
   assert.match(pagesWith(2100)['docs/speed.md']!, '| 2,100 ms | **2,000 ms** | 5,000 ms | loses narrowly | 1.05 |');
-  assert.match(pagesWith(6000)['README.es.md']!, /\| 6\.000 ms (\| )+\*\*5\.000 ms\*\* (\| )+pierde \|/);
+  assert.match(pagesWith(6000)['README.es.md']!, /\| 6\.000 ms (\| )+\*\*2\.000 ms\*\* \| 5\.000 ms (\| )+pierde \|/);
 });
 
 Pages('show a value without its limit, and a check that did not hold, and treat neither as a failure', () => {
@@ -87,9 +87,9 @@ Pages('have a column for each system that promises the same, which can win a row
   const pages = pagesOf(changed('application', { figures: { 'application place 64': rates } }), read);
   assert.match(pages['docs/speed.md']!, '| place orders, 64 callers | 50/s | **80/s** | 20/s | 30/s | loses |');
   const readme = pagesOf(changed('queue', { figures: { 'queue place 64': rates } }), read)['README.md']!;
-  assert.match(readme, '| | this log | RabbitMQ | Restate | NATS | BullMQ |');
-  assert.match(readme, '| a majority | a majority | a majority | no node | one node |');
-  assert.match(readme, '| `add` jobs, 64 callers | 50/s | **80/s** | | | 30/s |');
+  assert.match(readme, '| | this log | RabbitMQ | Restate | etcd | NATS | BullMQ |');
+  assert.match(readme, '| a majority | a majority | a majority | a majority | no node | one node |');
+  assert.match(readme, '| `add` jobs, 64 callers | 50/s | **80/s** | | | | 30/s |');
 });
 
 Pages('compare workflows with Restate, and the wake of a long instance with that of a short one', () => {

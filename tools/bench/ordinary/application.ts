@@ -81,8 +81,8 @@ async function onBoss(): Promise<Add> {
 
 /** The worker acknowledges a job once its result is confirmed, and the caller gets that result from a second queue. */
 async function onRabbit(): Promise<Add> {
-  const { connectTo } = await import('../peers/rabbitmq.ts');
-  const { publish, quorumQueue } = await import('../shop/rabbitShop.ts');
+  const { connectTo, quorumQueue } = await import('../peers/rabbitmq.ts');
+  const { publish } = await import('../shop/rabbitShop.ts');
   const leader = servers.at(-1)!;
   const publisher = await (await connectTo(leader)).createConfirmChannel();
   const consumer = await (await connectTo(leader)).createChannel();

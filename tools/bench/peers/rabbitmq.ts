@@ -1,18 +1,29 @@
 /**
- * RabbitMQ: a cluster of three nodes, for the application's rows. It has no write path for the load generator.
+ * RabbitMQ: a cluster of three nodes, for the rows of the application, of jobs and of failover. Its leader is that of the quorum queue
+ * to which the load generator writes.
  *
  * Erlang nodes find each other through epmd, which normally becomes a daemon that listens on every interface. Here it is a child
  * process with a port of its own, so that it can be ended by its pid. Every listener is bound to loopback.
  */
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ChannelModel, connect } from 'amqplib';
+import { promisify } from 'node:util';
+import { type ChannelModel, type ConfirmChannel, connect } from 'amqplib';
 import { freePort } from '../../../test/support/realCluster.ts';
 import { endChild, tracked } from '../children.ts';
-import type { Endpoint, Running, System } from '../systems.ts';
-import { commandPath, missing, type PeerNode, type PeerStatus, runPeer } from './servers.ts';
+import {
+  type Client,
+  type ClientCallbacks,
+  type Endpoint,
+  type Running,
+  type Shape,
+  type System,
+  textOf,
+  type WritePath,
+} from '../systems.ts';
+import { commandPath, missing, type PeerNode, type PeerStatus, runPeer, untilDone } from './servers.ts';
 
 const command = 'rabbitmq-server';
 const host = '127.0.0.1';
@@ -32,8 +43,12 @@ const settings = {
 /** By default, a channel is throttled once 32 of its messages wait for a quorum queue, which is fewer than the callers. */
 const commandsSoftLimit = 512;
 
-export async function connectTo({ host, port }: Endpoint): Promise<ChannelModel> {
-  const connection = await connect({ hostname: host, port }, { noDelay: true });
+const queue = 'log';
+export const quorumQueue = { durable: true, arguments: { 'x-queue-type': 'quorum', 'x-quorum-initial-group-size': 3 } };
+
+/** Aborting the signal destroys the connection's socket. */
+export async function connectTo({ host, port }: Endpoint, signal?: AbortSignal): Promise<ChannelModel> {
+  const connection = await connect({ hostname: host, port }, { noDelay: true, ...(signal && { signal }) });
   // The calls that are in flight fail too, and report the reason.
   return connection.on('error', () => undefined);
 }
@@ -87,14 +102,78 @@ async function asking<T>(at: Endpoint, ask: (connection: ChannelModel) => Promis
 }
 
 /** The nodes are one cluster if all of them know an exchange that was declared at the first. It rejects until then. */
-async function statusOf(nodes: readonly PeerNode[]): Promise<PeerStatus> {
+async function checkCluster(nodes: readonly PeerNode[]): Promise<void> {
   for (const [index, { at }] of nodes.entries())
     await asking(at, async (connection) => {
       const channel = (await connection.createChannel()).on('error', () => undefined);
       await (index === 0 ? channel.assertExchange('probe', 'direct') : channel.checkExchange('probe'));
     });
-  return { leader: 0, isInStep: true };
 }
+
+/** Declares the load generator's queue, once all the nodes are there to be its members. */
+async function declareQueue(nodes: readonly PeerNode[]): Promise<void> {
+  await untilDone('forming a cluster of RabbitMQ', () => checkCluster(nodes));
+  await asking(nodes[0]!.at, async (connection) => (await connection.createChannel()).assertQueue(queue, quorumQueue));
+}
+
+/** Returns the queue's leader as this node knows it. `erl_call` asks in milliseconds, whereas `rabbitmqctl` would disturb the load. */
+async function askLeader({ env }: PeerNode): Promise<string | undefined> {
+  const args = ['-R', '-address', `${host}:${env!.RABBITMQ_DIST_PORT}`, '-a', `ra members ['%2F_${queue}']`];
+  const { stdout } = await promisify(execFile)('erl_call', args, { env: { ...process.env, ...env }, timeout: 5_000 });
+  // The reply is `{ok, Members, Leader}`, so the last node in it is the leader.
+  return stdout.startsWith('{ok') ? [...stdout.matchAll(/(\w+)@localhost/g)].at(-1)?.[1] : undefined;
+}
+
+/** The nodes are in step when they all accept connections and name the same leader. */
+async function statusOf(nodes: readonly PeerNode[], alive: readonly number[]): Promise<PeerStatus | undefined> {
+  for (const index of alive) await asking(nodes[index]!.at, async () => undefined);
+  const leaders = await Promise.all(alive.map((index) => askLeader(nodes[index]!)));
+  const leader = nodes.findIndex(({ name }) => name === leaders[0]);
+  return alive.includes(leader) ? { leader, isInStep: new Set(leaders).size === 1 } : undefined;
+}
+
+/** Publishes persistent messages to the queue, on a connection of its own. A message is done when it is confirmed. */
+function publisher(at: Endpoint, { bytes }: Shape, told: ClientCallbacks): Client {
+  const content = Buffer.from(textOf(0, bytes));
+  const abort = new AbortController();
+  let channel: ConfirmChannel | undefined;
+  const lose = (why: unknown): void => {
+    if (abort.signal.aborted) return;
+    abort.abort();
+    told.closed(String(why));
+  };
+  const confirmed = (error: unknown): void => {
+    if (abort.signal.aborted) return;
+    if (error) told.refused(1, String(error));
+    else told.done(1);
+  };
+  const open = async (): Promise<void> => {
+    const connection = await connectTo(at, abort.signal);
+    connection.on('close', () => lose('the connection was closed'));
+    channel = (await connection.createConfirmChannel()).on('error', lose);
+    if (!abort.signal.aborted) told.ready();
+  };
+  open().catch(lose);
+  return {
+    send: () => {
+      try {
+        channel!.sendToQueue(queue, content, { persistent: true }, confirmed);
+      } catch (error) {
+        lose(error); // The channel is closing.
+      }
+    },
+    // AMQP's own close would wait for a response, which a silent node never gives.
+    close: () => abort.abort(),
+  };
+}
+
+const confirms: WritePath = {
+  name: 'confirms',
+  words: 'persistent messages to a quorum queue, with publisher confirms',
+  isSingle: true,
+  peaks: () => [],
+  connect: publisher,
+};
 
 async function start(folder: string): Promise<Running> {
   const epmdPort = await freePort();
@@ -108,8 +187,9 @@ async function start(folder: string): Promise<Running> {
       path: path(),
       settings: { ...settings, quorum_commands_soft_limit: `${commandsSoftLimit}` },
       nodes,
-      isFailingOver: false,
-      status: () => statusOf(nodes),
+      isFailingOver: true,
+      prepare: () => declareQueue(nodes),
+      status: (alive) => statusOf(nodes, alive),
       // The start script ignores `--version`, and would start a server.
       version: () => asking(nodes[0]!.at, async ({ connection }) => connection.serverProperties.version),
     });
@@ -123,7 +203,8 @@ async function start(folder: string): Promise<Running> {
 export const rabbitmq: System = {
   name: 'rabbitmq',
   ackMeans: 'a majority of a quorum queue has it on disk (fsync); no deduplication',
-  ways: [],
-  missing: () => missing(command, 'rabbitmq-server', path()) ?? missing('epmd', 'erlang-base'),
+  ways: [confirms],
+  missing: () =>
+    missing(command, 'rabbitmq-server', path()) ?? missing('epmd', 'erlang-base') ?? missing('erl_call', 'erlang-base'),
   start,
 };

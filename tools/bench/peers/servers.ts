@@ -90,6 +90,10 @@ class Server {
     child.once('exit', forget).once('error', forget);
   }
 
+  signal(signal: NodeJS.Signals): void {
+    this.#child?.kill(signal);
+  }
+
   async end(signal: NodeJS.Signals): Promise<void> {
     const child = this.#child;
     if (child === undefined) return;
@@ -174,9 +178,16 @@ export async function runPeer(peer: Peer): Promise<Running> {
         const { leader } = await leading();
         await servers[leader]!.end('SIGKILL');
       },
+      async silenceLeader() {
+        const { leader } = await leading();
+        servers[leader]!.signal('SIGSTOP');
+      },
     }),
     async mend() {
-      for (const server of servers) if (server.pid === undefined) server.start();
+      for (const server of servers) {
+        if (server.pid === undefined) server.start();
+        else server.signal('SIGCONT');
+      }
       await inStep();
     },
     ...(way && {

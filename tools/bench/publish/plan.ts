@@ -3,7 +3,7 @@ import { comparedRelease } from '../badDays/libraries.ts';
 import type { PublishOptions } from '../commandLine.ts';
 import type { Findings, Saved } from './saved.ts';
 
-export const limitSeconds = 100 * 60;
+export const limitSeconds = 110 * 60;
 
 export interface Step {
   readonly scenario: string;
@@ -26,7 +26,13 @@ export const steps: readonly Step[] = [
   { scenario: 'versus-single', options: '--runs 8 --seconds 0.5', seconds: 215, needs: rivals },
   { scenario: 'versus-batches', options: '--runs 5 --seconds 0.6', seconds: 230, needs: rivals },
   { scenario: 'versus-delivery', options: '--runs 3 --seconds 1', seconds: 130, needs: rivals },
-  { scenario: 'failover', options: '--systems ours,etcd,nats', seconds: 200, needs: ['etcd', 'nats'] },
+  {
+    scenario: 'failover',
+    options: '--systems ours,rabbitmq,etcd,nats',
+    seconds: 600,
+    method: 2,
+    needs: ['rabbitmq', 'etcd', 'nats'],
+  },
   { scenario: 'million', options: '--runs 3', seconds: 220, needs: rivals },
   { scenario: 'stream-appends', options: '--runs 17 --seconds 0.3', seconds: 80, needs: ['nats', 'reference'] },
   { scenario: 'stream-conditional', options: '--runs 17 --seconds 0.3', seconds: 35, needs: ['etcd'] },

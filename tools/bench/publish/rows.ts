@@ -42,12 +42,18 @@ const delivery = rowsOf('versus-delivery', 'Delivery at the slower follower', 'm
 const gap = rowsOf('failover', 'Longest gap in writes', 'ms');
 const million = rowsOf('million', 'After a million messages');
 
+const failingOver = { systems: ['ours', 'rabbitmq', 'etcd', 'nats'] } as const;
+
 export const failoverRows: readonly PublishedRow[] = [
   gap('failover', 'after kill -9 of the leader', {
-    ...withoutRedis,
+    ...failingOver,
     readme: ['gap in writes after `kill -9` of the leader', 'pausa en las escrituras tras `kill -9` del líder'],
   }),
-  gap('handover', 'when it returns', withoutRedis),
+  gap('handover', 'when it returns', failingOver),
+  gap('silence', 'when the leader falls silent', {
+    ...failingOver,
+    readme: ['the same, when the leader falls silent', 'la misma pausa, si el líder deja de responder'],
+  }),
 ];
 
 export const logRows: readonly PublishedRow[] = [

@@ -70,7 +70,7 @@ const syncedBy = {
 } as const;
 
 /** The systems that promise the same as this log come first. */
-const summaryColumns: readonly SystemName[] = ['ours', 'rabbitmq', 'restate', 'nats', 'bullmq', 'pg-boss'];
+const summaryColumns: readonly SystemName[] = ['ours', 'rabbitmq', 'restate', 'etcd', 'nats', 'bullmq', 'pg-boss'];
 
 /** Those of the columns in which at least one of the rows has an entrant. */
 const measuredAmong = (columns: readonly SystemName[], { saved }: Sheet, rows: readonly PublishedRow[]) =>

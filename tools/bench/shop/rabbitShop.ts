@@ -7,10 +7,9 @@
  * The prefetch is 100, or twice the concurrency if that is more.
  */
 import type { ConfirmChannel } from 'amqplib';
-import { connectTo } from '../peers/rabbitmq.ts';
+import { connectTo, quorumQueue } from '../peers/rabbitmq.ts';
 import { Counter, type OpenShop, type Order } from './shop.ts';
 
-export const quorumQueue = { durable: true, arguments: { 'x-queue-type': 'quorum', 'x-quorum-initial-group-size': 3 } };
 const prefetchOf = (concurrency: number): number => Math.max(100, 2 * concurrency);
 
 /** Resolves when the message is confirmed. */
