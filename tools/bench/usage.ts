@@ -49,15 +49,19 @@ export function familyCpuMs(pids: readonly number[]): number {
   return ticks * tickMs;
 }
 
+/** A running node renames and deletes files and folders meanwhile. */
+const zeroIfGone = (error: NodeJS.ErrnoException): number => {
+  if (error.code !== 'ENOENT') throw error;
+  return 0;
+};
+
 /** The disk space of all files in a folder, including what is preallocated. */
 export async function allocatedIn(folder: string): Promise<number> {
-  const names = await readdir(folder, { recursive: true });
-  const sizes = names.map((name) =>
-    stat(join(folder, name)).then(
-      ({ blocks }) => blocks * 512,
-      () => 0,
-    ),
-  );
+  const sizes = (await readdir(folder, { withFileTypes: true })).map((entry) => {
+    const path = join(folder, entry.name);
+    const size = entry.isDirectory() ? allocatedIn(path) : stat(path).then(({ blocks }) => blocks * 512);
+    return size.catch(zeroIfGone);
+  });
   return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
 }
 
