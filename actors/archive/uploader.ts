@@ -7,6 +7,9 @@
  *
  * - Nothing is overwritten, and one object is in flight at a time.
  * - After a chunk that someone else wrote, we continue from its end, not from ours. That is why leaders need no fencing.
+ *
+ * A leader writes a chunk when it takes office, when the chunk is full or has had many deltas, and when a trim or the horizon waits
+ * for one. In between, it writes deltas at short intervals, and a last one when it stops. protocol/archive/sizes.ts has the figures.
  */
 
 import { type Boundary, boundaryBefore, chunkAfter, joins, ObjectBuilder } from '../database/reading/archiveObject.ts';

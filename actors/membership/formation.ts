@@ -17,6 +17,9 @@
  * - A node that has lost its in-memory log says so in every HELLO until it may vote again AND knows a leader. Meeting all the
  *   other nodes that lost their logs is not enough. If a node met them first and then lost its connections, the others would
  *   never learn of its loss, and no majority could vote. The claim is safe, because without a leader its log is still empty.
+ *
+ * The roster is stored together with the newest log format that all founders know. So any majority of them can agree on that format,
+ * even after a restart (R40).
  */
 
 import { assign, enqueueActions, setup } from 'xstate-pinned';

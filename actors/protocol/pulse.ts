@@ -1,6 +1,9 @@
 /**
  * Housekeeping runs on the whole seconds of the monotonic clock. The timers of unrelated parts then fire together, so an idle process
  * wakes once for all of them.
+ *
+ * A leader without peers has a heartbeat only on this pulse (R104). Timers, leases, back-offs and expiry do not wait for it, because
+ * they set an alarm of their own.
  */
 
 export const pulseMs = 1000;

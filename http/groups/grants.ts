@@ -1,4 +1,9 @@
-/** The first half of a claim: it waits for its turn, and asks the leader for leases (R52, R80). */
+/**
+ * The first half of a claim: it waits for its turn, and asks the leader for leases (R52, R80).
+ *
+ * If the worker stops waiting while its claim is at the leader, the node withdraws the claim. The worker can also end the wait at
+ * another node. An operation that changes no row then carries its request here through the log.
+ */
 
 import { claimBytes, expectedBytesOf } from '../../actors/database/decide/groups/delivery.ts';
 import type { ClaimRequest } from '../../actors/database/schema/groupRequests.ts';

@@ -5,6 +5,9 @@
  *
  * The queue's own group is the *fence*. Every write that deletes something names that group by its id. So no stream goes before the
  * group is paused, and a write that arrives late is refused instead of harming a new queue of the same name.
+ *
+ * To *mark* a queue is to suspend it with cleanup limits that no client can set. Nodes then refuse to claim from it, or to resume it.
+ * The leader also refuses the progress of a job that has no record, so a late handler cannot bring back a part of a deleted queue.
  */
 
 import { partsOf, type QueueSize, sizeOf, streamsIn } from '../../actors/database/reading/queueParts.ts';

@@ -1,4 +1,9 @@
-/** The node's part in the shortcuts of an append, `take` and `handled` (R98, R99): it checks their rights, and returns the leases. */
+/**
+ * The node's part in the shortcuts of an append, `take` and `handled` (R98, R99): it checks their rights, and returns the leases.
+ *
+ * Each take uses one Lamport time, whether it is granted or not. So a repeat of the write can find its lease in the table by that
+ * number. If the stream has changed meanwhile, the node releases the lease instead of returning it.
+ */
 
 import type { ShortcutRequest } from '../../actors/database/schema/groupRequests.ts';
 import { deadLettersOf, type GroupId } from '../../actors/database/schema/groupRows.ts';

@@ -2,10 +2,28 @@
  * The fence of a process that holds a folder (R106). Every change to the log's files passes through it, and it knows whether the
  * folder is still this process's own.
  *
- * - A write succeeds only if, after it has finished, the anchor still has our stamp and a name.
- * - A change of names cannot be checked afterwards, and a process can be paused between a check and its next call. So the change
- *   goes through a *ticket*: an empty folder that is created before the check, as in `ticket/../name`. The next holder first stamps
- *   the anchor, and then deletes all tickets. So either the check fails, or the path does, or the change precedes that holder's start.
+ * 1. A process that gets the lock *stamps* the identity file (the *anchor*), by giving it a new length. In a new folder, it creates
+ *    that file, and fails if another process does so first. It then deletes the unfinished files and tickets of earlier holders.
+ * 2. A write counts only if, after it has finished, the stamp is unchanged and the identity has not been deleted. Otherwise the holder
+ *    fails.
+ * 3. A change of names cannot be checked afterwards, and a process can be paused between a check and its next call. So a holder
+ *    renames, shortens or deletes a file only through a *ticket*. That is an empty folder, which it creates before it checks the
+ *    stamp, and which is part of the path, as in `ticket/../name`.
+ * 4. A free lock proves that the last holder has ended only if that one has released it, or has left a note that names this very lock,
+ *    as seen from the same kernel and mount.
+ * 5. Without that proof, the process first *knocks*, by setting the identity's time. If a holder answers within three seconds, the
+ *    process is refused. Otherwise it stamps, and replaces the identity and the three newest segments with copies before it reads
+ *    them.
+ *
+ * To see why this is safe, suppose that B has taken over from A, which was only paused. Each write that A acknowledges has finished before B's
+ * stamp (2), so B's copies have it. A later write goes to a file that A opened before the stamp, and the copies have replaced those
+ * (5), except for caches, which B never recycles. A later change of names needs a ticket. If A created that before the stamp, B has
+ * deleted it, and otherwise A's check fails (1, 3). A takeover consists of such changes itself, so this also holds if it is
+ * interrupted, or if two compete. The knock only avoids needless takeovers.
+ *
+ * The argument assumes that a mount shows a change of attributes within a second, which is how long B waits after its stamp. A disk
+ * without one free block cannot hold a ticket, so there only the check protects a deletion. A file that is a symbolic link is not
+ * replaced, so a late write can still reach it.
  */
 import { fstatSync, lstatSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { link, mkdir, rename, rm, rmdir, truncate, unlink } from 'node:fs/promises';

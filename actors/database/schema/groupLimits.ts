@@ -3,6 +3,9 @@
  *
  * A message counts against a rate from its grant until `perMs` after its start. Until a worker has reported that start, the message is
  * *reserved*. So no window has more starts than the limit, however long a lease travels or waits in a worker.
+ *
+ * The worker reports the start with its next call on the lease. If it reports none, the start is taken to be the time of that call,
+ * or the end of the lease.
  */
 import type { Lamport } from '../../protocol/epoch.ts';
 import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';

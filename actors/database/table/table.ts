@@ -11,6 +11,8 @@
  * - `size`, `expiring`, the sizes of the kept streams and the numbers of forks are sums over the rows of the streams, and so is all that a group counts
  *   (groups/group.ts). They stay right because every change goes through `#replace` or `PackedJobChanges`.
  * - `producerCount` is the number of producers. Timers and producers belong to streams that the table has, and that are not deleted.
+ *
+ * Because a node may know only some rows, a deletion names every row that it removes, including the source of a last fork (R48).
  */
 
 import type { Lamport } from '../../protocol/epoch.ts';

@@ -1,4 +1,9 @@
-/** Decides one step of a call that retries or cancels many jobs (R92). */
+/**
+ * Decides one step of a call that retries or cancels many jobs (R92).
+ *
+ * The call leaves alone the jobs that reach the chosen state after it has begun. To tell those apart, a job's metadata says when it
+ * got its state, and the request says when the call began (`upTo`).
+ */
 
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { asJob, isActive, type JobRow, positionOf, timerOf } from '../../reading/jobState.ts';

@@ -2,6 +2,9 @@
  * The background task that writes the dead letters of all groups, without a claim (R90).
  *
  *   the dying positions in the committed table --> read their messages --> one batch with the letters (burials.ts)
+ *
+ * If a message cannot be read, or its letter cannot be appended, the stream becomes ready again. The node that gets its next lease
+ * then deals with it (R56, R57).
  */
 
 import { all, run, type Task } from '../../../protocol/task.ts';

@@ -1,4 +1,9 @@
-/** How a group becomes a queue, and how that changes its phase (R93). A stream's name alone never makes it a job. */
+/**
+ * How a group becomes a queue, and how that changes its phase (R93). A stream's name alone never makes it a job.
+ *
+ * A request can declare a queue. So does the legacy group `QUEUE.dead`, if it has the settings that the library's workers give it.
+ * Once the queue is active, the leader keeps that group at the tail of the dead letters.
+ */
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { withLimits } from '../../reading/jobCleanup.ts';
 import { isActive } from '../../reading/jobState.ts';

@@ -3,6 +3,9 @@
  * same batch. So it does not matter whether today's library, an older one or a shell has made the write.
  *
  *   consequencesOf --> the write is applied --> each follow-up is called
+ *
+ * Follow-ups link copies to their records, give each run of a schedule a record, note failed tries, move past the copies of cancelled
+ * jobs, and remove what an ended job has left behind.
  */
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { deadOutcome, failedAttempt, outcomeStateOf, repeatable } from '../../reading/jobMessages.ts';

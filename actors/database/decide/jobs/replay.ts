@@ -1,4 +1,8 @@
-/** Makes a dead job open again, after creating its record and its sequence or schedule if they have been cleaned up (R91). */
+/**
+ * Makes a dead job open again, after creating its record and its sequence or schedule if they have been cleaned up (R91).
+ *
+ * A newer job may have taken the id since that cleanup. The dead job then gets its *spare record*, whose id is `ID~OFFSET`.
+ */
 
 import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { asJob, type JobRow, type Table } from '../../reading/jobState.ts';

@@ -1,4 +1,10 @@
-/** What a failure or a crash costs a message, and how long its stream then backs off (R55, R56, R70, R87). Pure. */
+/**
+ * What a failure or a crash costs a message, and how long its stream then backs off (R55, R56, R70, R87). Pure.
+ *
+ * Without supervised leases, a message that always crashes its worker dies after `tries` runs, but at least two. It gets one more run
+ * if its first crash was counted against an earlier message of the lease, and up to two more if only some of the group's workers claim
+ * with `shared`.
+ */
 
 import {
   formatOfChosenWaits,

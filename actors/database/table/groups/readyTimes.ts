@@ -3,6 +3,9 @@
  * checkpoint, sorts them by that.
  *
  * A stream's row usually tells the time, and always does for a plain job. So this stores only the times that differ from their rows.
+ *
+ * A checkpoint lists the stored times, and a restore logs the offsets from its backup as such times. Only the leader's order counts,
+ * so the nodes need not agree on it.
  */
 import type { Lamport } from '../../../protocol/epoch.ts';
 import type { Position } from '../../schema/groupRows.ts';
