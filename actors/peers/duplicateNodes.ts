@@ -8,6 +8,8 @@
  * The second process stops participating as soon as it is notified. Its data is as old as the copy, so its promises and
  * acknowledgements could contradict those of the first process. It stays out until it is restarted. Its disk is also marked as
  * damaged (R-D3), so that it then votes only after its log matches a leader's.
+ *
+ * No peer ever dials a copy of the lowest id at a new address. So that copy goes undetected, and only reports that it has no majority.
  */
 
 import type { Clock, LogLines } from '../ports.ts';

@@ -16,6 +16,8 @@
  * - The file's 8 KiB are allocated once and overwritten in place, so a promise can be saved on a full disk (R-D2).
  * - On an empty disk, this file is created before any segment. Segments without an identity therefore mean that the identity was
  *   lost, and a crash between the two steps is harmless.
+ *
+ * Each slot has 4 KiB, with its version in byte 8.
  */
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../ports.ts';
 import { identityName, stagedIdentityName } from '../protocol/formats/fileNames.ts';

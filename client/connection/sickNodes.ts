@@ -1,6 +1,8 @@
 /**
  * Which nodes a client stays away from. A node whose disk is slow or hangs, or that keeps crashing, says so in the header `Node-Sick` of
  * every response. It is avoided only while another address works, because a sick node is better than none.
+ *
+ * To learn when such a node is well again, the client asks its `/health` every five seconds.
  */
 import { rememberMs } from '../common/limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';

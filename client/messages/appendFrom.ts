@@ -7,6 +7,9 @@
  * - Frames are buffered until they are acknowledged. A new connection resumes at the first unacknowledged frame.
  * - Frames that may have been sent before go with a time, so that nodes refuse them if they have forgotten the keys since (R10d).
  * - The source is read only while there is capacity for more frames in flight (backpressure), however slow the log is.
+ *
+ * To tell a late second run from a first one, the client records each session's name in one of the 64 kept streams `_sessions/N`. If
+ * its token does not allow that, it reports so to `notice`.
  */
 
 import { LogError } from '../common/errors.ts';

@@ -10,7 +10,8 @@ import { forgetDeclaration } from './declaring.ts';
 
 /**
  * Permanently deletes a queue with its jobs in all states, its dead letters, schedules and settings, and stops its workers. Resolves with
- * what the queue had, once nothing is left of it. A queue that does not exist has nothing.
+ * what the queue had, once nothing is left of it. A queue that does not exist has nothing. The jobs that had only just died
+ * may be counted without their dead letters.
  *
  * After a failure, some jobs may be left. They do not run, and a repeat deletes them. `timeoutMs` applies to each step.
  */

@@ -4,6 +4,10 @@
  * A node checks the key before the conditions, so the lost attempt has not been committed. But it may still be on its way, and a
  * refusal does not use up the key (R45). That matters if the condition can become true again: a stream can be deleted, and a timer can
  * be set. In that case we commit a fence, which is an empty write with the same key. Nodes then refuse the lost attempt.
+ *
+ * The fence restarts the time for which the stream is kept. There is none for a caller's own key, which must stay usable, nor in a
+ * binary stream. The call then fails with the outcome `unknown`, even if it would otherwise have left out a known job, or decided a
+ * replica's first event again.
  */
 import { type LogError, withOutcome } from '../common/errors.ts';
 import type { Append } from '../types.ts';

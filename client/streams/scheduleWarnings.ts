@@ -1,4 +1,11 @@
-/** Warns of schedules that are valid, but probably do not do what their author meant. Only the full client has this. */
+/**
+ * Warns of schedules that are valid, but probably do not do what their author meant. Only the full client has this.
+ *
+ * - A new `cron` schedule with an `at` more than a minute ago runs at once.
+ * - An existing schedule keeps its next run, even with another `at`. This warning needs the right to read the stream.
+ * - A pattern of AWS, such as `0 10 * * ? *`, runs every hour, because the first of six fields is the seconds.
+ * - An abbreviated zone is ambiguous: `BST` follows the time of Bangladesh, and `EST` has no summer time.
+ */
 import type { Append, CallOptions, PendingTimer, Schedule } from '../types.ts';
 import type { StreamSource } from './calls.ts';
 import { listings } from './listings.ts';

@@ -2,6 +2,10 @@
  * Tells an application's author what goes wrong in a consumer. Reports go to the client's `notice`, or to stderr if there is none.
  *
  * An outage can fail thousands of jobs a second. So stderr gets only the first few reports of each kind, and then a count of the rest.
+ *
+ * It reports each failure, a message that runs again after a crash, a lost lease, an outage of more than five seconds, an unknown
+ * option, and the error that ends the worker. The workers of a queue also name each job that has died of crashing its workers, within
+ * about ten seconds.
  */
 import { LogError } from '../common/errors.ts';
 import type { StreamSource } from '../streams/calls.ts';

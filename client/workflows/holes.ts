@@ -1,6 +1,8 @@
 /**
  * A *hole* is a part of an instance that cannot be stored, such as a function, or an instance of a class that is not in `classes`. The
  * record has its id in its place, and a check of its content. A process gets its value by taking the events again (replay.ts). Pure.
+ *
+ * Only the hole's value is taken from that replay. An inline function that `enqueueActions` has made is a hole until it has run.
  */
 
 import { hashOf } from '../streams/calls.ts';

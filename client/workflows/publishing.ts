@@ -1,4 +1,8 @@
-/** Publishes the structure of a worker's machines. Only the dashboard reads it, so no failure here may stop or delay the worker. */
+/**
+ * Publishes the structure of a worker's machines. Only the dashboard reads it, so no failure here may stop or delay the worker.
+ *
+ * The structure goes into a kept stream beside the instances' snapshots, and its messages have the `status` `machine`.
+ */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { appendAll, isMissing, isOvertaken, noOffset } from '../streams/calls.ts';
 import type { Instances } from './instances.ts';

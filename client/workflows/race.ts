@@ -7,6 +7,9 @@
  *
  * If the caller dies, its request holds up the instance for 0.5 to 5 seconds. Plain appends do not yield, and neither do the libraries up
  * to 0.12.0.
+ *
+ * The request is a `$yield` message. If tasks still keep winning, `cancel` and a `send` without a function or a `key` append their
+ * event without a condition, and report what it did where it landed. If the machine then throws, the instance fails.
  */
 import { maxConflictPauseMs } from '../common/limits.ts';
 import { sleep } from '../runtime/waiting.ts';

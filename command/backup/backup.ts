@@ -3,6 +3,9 @@
  *
  * It succeeds only if the file holds every message of the log, from one log and with none left out in between, and if a
  * restore of the file would not reuse an id. After a failure the file is still a valid backup of an earlier moment.
+ *
+ * If retention overtakes the first run for a file, that run says so, and starts again at the oldest remaining message, up to ten
+ * times. In any run, a stream that is trimmed while it is being read is saved from its oldest remaining message.
  */
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { leapFrom } from '../../actors/protocol/membership/rescue.ts';

@@ -9,6 +9,9 @@
  * nothing is missing.
  *
  * That check exits with 0 only if the streams equal those in the backup, and no group is behind its position in the backup.
+ *
+ * A worker may have created a group already. That group gets the backup's settings and pause. If it reads other streams, the restore
+ * exits with 1 and changes nothing.
  */
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { groupPathOf } from '../../client/raw.ts';

@@ -3,6 +3,9 @@
  *
  * The leader adds writes of its own to the streams of a queue, so those would never equal the backup. A restore therefore *suspends* its
  * queues before the first stream, and *releases* them after it has verified the last. The leader then works out the state of each job.
+ *
+ * This includes a queue that only a connected worker has declared. The command exits with 0 once all queues are ready. Until then, it
+ * keeps a stream named `restore-…`, which lets it continue after an interruption.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';

@@ -1,6 +1,8 @@
 /**
  * Consumer groups in `FILE.streams`. The header has the groups, and the line of each stream has their positions in it. Both are saved
  * as a node lists them, so a new setting of groups needs no change here: a node that does not know it refuses it.
+ *
+ * A position keeps its failures, but not the crashes that have yet to cost its message a try (R70).
  */
 
 import { parseOffset } from '../../actors/database/schema/envelopes.ts';

@@ -1,4 +1,8 @@
-/** `distributed-log retention`: sets the retention limits. */
+/**
+ * `distributed-log retention`: sets the retention limits.
+ *
+ * On full disks, it gives up once retention has made no progress for three times `--timeout`, which is 30 seconds by default.
+ */
 import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import { keepLess, reasonFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';

@@ -1,4 +1,8 @@
-/** `distributed-log trim ID`: deletes the messages before an id. */
+/**
+ * `distributed-log trim ID`: deletes the messages before an id.
+ *
+ * A trim that is refused after it has removed something exits with 4.
+ */
 import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import type { LimitStep, SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
 import { english, limitLines } from '../../diagnosis/cluster/space/words.ts';

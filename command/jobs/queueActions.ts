@@ -1,4 +1,9 @@
-/** The part of `distributed-log jobs` that retries or cancels many jobs, and pauses or resumes a queue. */
+/**
+ * The part of `distributed-log jobs` that retries or cancels many jobs, and pauses or resumes a queue.
+ *
+ * It prints how many jobs it has changed, even after a failure or Ctrl-C, and a second run does the rest. If it is given only ids, it
+ * exits with 4 if some of those jobs could not be changed, and with 1 if none could.
+ */
 import { choicesFor, prefixOf } from '../../actors/database/schema/jobNames.ts';
 import { LogError } from '../../client/node.ts';
 import type { JobFilterBody } from '../../client/wire.ts';

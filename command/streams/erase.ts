@@ -10,6 +10,8 @@
  * - The dead letters belong to a deleted group. Then `dead/GROUP` must be deleted, or the group created again.
  * - `dead/GROUP` has an older letter of another stream, which is open or waits for its replay. It must be discarded, or replayed and
  *   handled.
+ *
+ * For a job, the copies are its progress, its attempts, its timer, its dead letter, and its message in a sequence.
  */
 
 import { placeOf, siblingOf } from '../../actors/database/schema/jobNames.ts';

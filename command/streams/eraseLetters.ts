@@ -4,6 +4,9 @@
  * Discarding a letter is not enough. It has no effect on a letter that waits for its replay, and a finished letter stays in
  * `dead/GROUP`, where readers, other groups and a later group of the same name find it. So we also truncate that stream after the
  * last letter with erased data. A truncation removes all older letters too, so it must stop before one that the group still needs.
+ *
+ * The erased letters include those that other groups made when they failed to handle one of the stream's letters. A group that reads
+ * `dead/GROUP`, and has not reached the truncated letters yet, gets a note about lost messages (R57).
  */
 
 import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';

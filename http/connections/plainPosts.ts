@@ -9,6 +9,10 @@
  * - We serve one request at a time, and only while the node has capacity, so the same limits apply as in Node's server
  *   (../load/admissionControl.ts).
  * - Idle connections time out as they do there.
+ *
+ * Two other shortcuts also gain the 15 % that docs/decisions.md asks of a fast path: serving the remaining appends without Koa, and
+ * slicing unescaped lines out of a batch. Our own code for the WebSocket frames of clients did not, although `ws` slows down a client that
+ * keeps thousands of small messages in flight on `/append`.
  */
 import { IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';

@@ -7,6 +7,9 @@
  *
  * A node that is merely lagging is never mistaken for another log. While it has no entries, it reports that it has not caught up.
  * Only the leader decides whether the log ever reached the client's time.
+ *
+ * A token that is more than 2^32 ahead is refused as absurd. But if the request names this log, the node only responds that it has not
+ * caught up, because a restore from a backup makes the time leap by at least 10^12.
  */
 
 import type { IncomingMessage } from 'node:http';

@@ -10,6 +10,8 @@
  *
  * The longest files start first, by their saved times in times.json. To update those, run `npm test -- --save-times` and `npm test --
  * --ci --save-times` on a quiet machine. Each run also writes every file's time to `results/tests.json`.
+ *
+ * The files that only compute are those in test/actors/, database/, model/, protocol/ and simulation/.
  */
 import { type Tier, tierOf } from './tiers.ts';
 

@@ -13,6 +13,13 @@
  * - If the folder is moved, the holder warns, and goes on in the new place. Except on Linux, it fails once it needs a new file.
  * - If its files are overwritten, the holder fails or reports `DAMAGED` within seconds of its next write.
  * - If root opens another user's folder, it gives its new files to that user, or warns that it cannot.
+ *
+ * A start without proof waits for four seconds, and needs the space of one segment for its copies.
+ *
+ * Releases up to 0.12.0 have only the lock. If one of two processes runs such a release, and they cannot see each other's lock, the
+ * later one takes the folder, and the earlier one fails at its next write. A write or a new segment that is under way at that moment
+ * can damage the log. On Windows, and in folders without sockets, a holder cannot notice a process of such a release at all. On macOS,
+ * such a process also overlooks a holder that has been paused for half a minute.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,9 @@
-/** One card for each outage, worst first, and the list of administrative changes. Only the selected card is unfolded. */
+/**
+ * One card for each outage, worst first, and the list of administrative changes. Only the selected card is unfolded.
+ *
+ * A node that is down cannot measure how long its clients wait. So the card of a long outage shows how long there was no leader
+ * instead.
+ */
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { byHarm } from '../../diagnosis/incidents/outages.ts';

@@ -1,4 +1,8 @@
-/** This node's throughput over time, and the write latency that its clients see. */
+/**
+ * This node's throughput over time, and the write latency that its clients see.
+ *
+ * The throughput includes writes to streams, and the latency includes writes that are still waiting.
+ */
 import { useSignal } from '@preact/signals';
 import { state } from '../live.ts';
 import { format, words } from '../preferences.ts';

@@ -1,4 +1,8 @@
-/** The jobs of a queue: a count for each state, a filter by tenant, and the list of one state. */
+/**
+ * The jobs of a queue: a count for each state, a filter by tenant, and the list of one state.
+ *
+ * For the filter, a node has to go through the queue's jobs, which takes seconds for a million.
+ */
 
 import { useEffect, useState } from 'preact/hooks';
 import { jobStates } from '../../actors/database/schema/jobNames.ts';

@@ -1,4 +1,9 @@
-/** A table of schedules, with their last and next runs, and a button to run each now. */
+/**
+ * A table of schedules, with their last and next runs, and a button to run each now.
+ *
+ * For a queue's schedule, *Run now* is disabled while a run is unfinished. Runs that become due during that time count as waiting
+ * jobs, until a worker skips them.
+ */
 import { useState } from 'preact/hooks';
 import { may } from '../access.ts';
 import { call } from '../api.ts';

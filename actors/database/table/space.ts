@@ -6,6 +6,9 @@
  *
  *   | the log | space for new data | space for removals | working space for a trim |
  *                                  |<---------------- the reserve ---------------->|
+ *
+ * In all, the reserve is up to four segments, plus a sixth of the kept data, between 400 and 1,400 bytes for each stream, and over
+ * twice the values of the pending timers.
  */
 import type { StreamSizes } from '../schema/limits.ts';
 import { type StreamRow, unsettledBytesOf } from '../schema/rows.ts';

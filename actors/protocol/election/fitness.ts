@@ -5,6 +5,8 @@
  *
  * A disk is slow if the median of its writes in the last 5 s exceeds both 100 ms and five times that of the other voters. It hangs
  * if a read or write has waited for 2 s or, if its finished writes were slow, for five times the pace (R110).
+ *
+ * Nothing is known about the disk of an idle node, and a node without peers believes its own clock.
  */
 
 export const symptomCauses = ['clock', 'slowDisk', 'hungDisk'] as const;

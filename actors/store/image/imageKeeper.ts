@@ -10,6 +10,9 @@
  * - It is also deleted when the horizon passes its batch, because the log can no longer confirm it once that is compacted.
  * - It is also deleted when the table is discarded (R34, R134), and when the disk runs short of space.
  * - Nothing here can stop the node. After a disk error there is just no new image.
+ *
+ * The file's name is `index-` followed by 20 digits. Without it, a node only takes longer to start. If a node decides not to use the
+ * file, the log line `image_dropped` says why.
  */
 
 import type { StreamSizes } from '../../database/schema/limits.ts';

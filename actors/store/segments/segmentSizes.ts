@@ -1,11 +1,11 @@
 /**
  * Chooses the size of a new segment file (R-D1).
  *
- * A log may start with a small segment, and a quiet one goes back to a small one (compaction/quietClosing.ts). Each later one is then twice
- * as large as its predecessor, and large enough for the write that waits for it, until the full size is reached.
+ * A node without peers starts with a segment of 512 KiB, and a quiet log goes back to a small one (compaction/quietClosing.ts). Each later
+ * one is then twice as large as its predecessor, and large enough for the write that waits for it, until the full size is reached.
  *
- * On a disk with little free space, every new segment has the full size. The reserve (R38) is counted in whole segments, and a small
- * one could leave a remainder that the log cannot use.
+ * On a disk with space for fewer than eight full segments, every new one has the full size. The reserve (R38) is counted in whole
+ * segments, and a small one could leave a remainder that the log cannot use.
  */
 import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
 import { segmentName } from './segmentFiles.ts';

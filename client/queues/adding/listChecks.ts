@@ -1,6 +1,9 @@
 /**
  * Finds the jobs of an `addAll` that the nodes would refuse, before any job is written. Each error has the class and the code that
  * writing the job would bring. Whatever some node might accept is left to the nodes. Pure.
+ *
+ * An error names the index of the invalid job, unless an asynchronous schema has refused it. The small client for browsers does
+ * without this file, so it checks only types and the schema, and names no index.
  */
 import { LogError } from '../../common/errors.ts';
 import { maxBodyBytes, maxDelayMs, maxNameBytes, maxTenantBytes, worstPriority } from '../../common/limits.ts';

@@ -7,6 +7,9 @@
  *   event loop has read all that has arrived, because each request of a web server has a tick of its own.
  * - Only a window of the calls is in flight. The others stay in line, where an abort or a timeout leaves them `not_done`.
  * - A call that leaves takes along those that wait only for it.
+ *
+ * To keep the order of the calls, only one write is in flight for each sequence or replaced key. A job that waits takes about 2 KB of
+ * memory besides its value.
  */
 import { maxStreamsInWrite, shortestTryMs } from '../../common/limits.ts';
 import type { SessionPosition } from '../../connection/sessionPosition.ts';

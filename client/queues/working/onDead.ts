@@ -1,6 +1,10 @@
 /**
  * Calls `onDead` for each of a queue's dead letters. The nodes write those, also after a crash. The workers that have the callback share
  * a consumer group on them, so one of those workers is notified of each death, even if it starts much later.
+ *
+ * The callback's `job` is like a handler's, without `signal`, `progress` and `attach`. Its `error` has the stored `name`, `message`,
+ * `stack` and `cause` of the last try. After ten calls that have failed, the worker reports that it gives up, and goes on to the next
+ * death.
  */
 import { deathsGroupOf, folderOf, keyOf } from '../../../actors/database/schema/jobNames.ts';
 import type { DeadLetter, Delivery } from '../../types.ts';

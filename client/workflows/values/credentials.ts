@@ -1,4 +1,8 @@
-/** Decides which headers and which parts of a URL may hold a credential. In doubt, they do. Pure. */
+/**
+ * Decides which headers and which parts of a URL may hold a credential. In doubt, they do. Pure.
+ *
+ * URLs in the message of an HTTP error lose their user info, and their query unless it only chooses a page.
+ */
 
 const secretNames = /auth|cookie|token|key|secret|session|signature|credential|passw|jwt|[cx]srf/i;
 /** As in the header `location`, which may hold a signed URL. */

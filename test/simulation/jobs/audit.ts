@@ -1,4 +1,13 @@
-/** Checks the invariants of a queue (R89) against all rows of a committed table. */
+/**
+ * Checks the invariants of a queue (R89) against all rows of a committed table. They hold in an active queue after every batch:
+ *
+ * - Every record has metadata, and an open job has the state that follows from its timer and its position (jobState.ts).
+ * - A job that has ended has no timer, no waiting letter and no unique key, and no worker gets it.
+ * - Each letter that is being replayed belongs to one open job.
+ * - Unless a shared stream is leased, its position stands before an open job, or at its end.
+ * - At most one job has a unique key.
+ * - The counts are the numbers of records in each state, except that the dead jobs are the open letters and the dying jobs.
+ */
 import * as assert from 'uvu/assert';
 import {
   isActive,

@@ -14,6 +14,9 @@
  * - `ownLag` is the sum of the streams' own lags, none of which is negative.
  *
  * Nodes may differ in which streams they track, in the order of `#ready`, and in how far they have swept. They agree on `ownLag`.
+ *
+ * With more than about 100,000 older streams, claims are granted before the sweep has ended. With more than 1,000, a tenant's very
+ * first lease may not go to its oldest stream.
  */
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';

@@ -3,6 +3,8 @@
  *
  * A renewal replaces the position's object. So it is enough to look at the leases now and then, and a write costs nothing. An age may
  * be too low by the time between two looks, but it is never too high.
+ *
+ * A node that restarts forgets these ages. If it then leads, each lease has its whole time again.
  */
 import type { Position } from '../../schema/groupRows.ts';
 import type { GroupTable } from './table.ts';
