@@ -27,7 +27,7 @@ export const trim = clientCommand({
   usage: 'ID [--yes]',
   help: `Deletes the messages before ID from all nodes and frees their disk space. This also works when the disks are full.
 Describes the change and asks for confirmation. Make a backup first if you may need the messages again.
-Only plain messages have ids. To free the space of deleted jobs and streams, use the command retention.
+Only plain messages have ids. Deleted jobs and streams need no trim, because compaction frees their space.
 With an archive, the messages stay in the bucket and can still be read. The command fails if the archive does not have them yet.
 
   --yes                 do not ask for confirmation

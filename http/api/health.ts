@@ -138,7 +138,7 @@ export const getLive = call({
   ...probing,
   id: 'getLive',
   path: '/health/live',
-  summary: { en: 'Check liveness, for load balancers', es: 'Comprobar la disponibilidad, para balanceadores' },
+  summary: { en: 'Check that the node can serve reads', es: 'Comprobar si el nodo puede servir lecturas' },
   description: 'Succeeds even without a leader, because committed messages can still be read.',
   answers: [
     jsonAnswer(200, 'The node can serve reads.', shape.named('Live', live)),
@@ -162,7 +162,7 @@ export const getReady = call({
   ...probing,
   id: 'getReady',
   path: '/health/ready',
-  summary: { en: 'Check readiness, for Kubernetes', es: 'Comprobar si el nodo está listo, para Kubernetes' },
+  summary: { en: 'Check readiness, for load balancers', es: 'Comprobar si el nodo está listo, para balanceadores' },
   description:
     'Succeeds once the node votes and has caught up with the leader, and from then on unless its disk hangs.',
   query: {

@@ -55,7 +55,7 @@ function unhealthyReason(status: NodeStatus, problems: readonly HealthProblem[])
 
 export const isLeader = ({ leaderId, nodeId }: NodeStatus): boolean => leaderId === nodeId;
 
-/** The check for load balancers: 200 while this node can serve committed messages, with or without a leader. */
+/** The liveness check: 200 while this node can serve committed messages, with or without a leader. */
 export const getLive = route(api.getLive, ({ edge }) => {
   const { serving, nodeId } = edge.node.status();
   if (serving) return { status: 'live', node_id: nodeId } as const;
