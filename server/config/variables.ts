@@ -92,7 +92,7 @@ export const variables: readonly Variable[] = [
     accepted: peersAccepted,
     byDefault: 'required',
     meaning:
-      'the voters of a new cluster, with or without this node; use the same list on every node. An additional node joins the cluster, and needs at least one of them to be running',
+      'the voters of a new cluster; the same on every node. An [additional node](operations.md#a-machine-is-lost) need not be listed, and joins through any that is running',
   },
   {
     name: 'DATA_DIR',
@@ -167,7 +167,7 @@ export const variables: readonly Variable[] = [
     accepted: flag,
     byDefault: 'off',
     meaning:
-      'a node that starts without a vote asks for one once it has caught up: it replaces the lost disk of its id, or adds all of `PEERS` to the voters',
+      'a learner that has caught up asks for a vote: it replaces the lost disk of its id, or adds all of `PEERS` to the voters',
   },
   {
     name: 'CHAOS',
