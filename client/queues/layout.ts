@@ -5,12 +5,7 @@
  * group passes it (R86), and a copy is delivered instead. Every outcome finishes its stream too. That ends a lease on it, and lets the
  * nodes clean it up.
  *
- * So a client that writes such a job over HTTP adds `"finish":{}` to the job's append, and sends the copy in the same request:
- *
- * - For a delay, the message gets `"after_ms":5000`, and the copy is a timer in the same append:
- *   `"timers":{"run":{"after_ms":5000,"value":MESSAGE}}`.
- * - For a sequence, the message gets `"id":"17","sequence":"KEY"`, and the copy is a second append, with `"keep":true`, to
- *   `jobs/QUEUE/sequences/KEY`.
+ * Other clients can write this format too, so docs/jobs-over-http.md describes it.
  */
 import { type Folder, prefixOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import type { Append } from '../types.ts';

@@ -2,7 +2,7 @@
  * The time by which a call must end (R117). It uses the wall clock, so the time for which the machine sleeps counts too. But no node is
  * to blame for that, so a call without a timeout of its own is extended once, to leave time for another attempt after the program wakes.
  *
- * A call that is not safe to repeat late gets no extension. That is a deletion, truncation or replay without a key, or an import
+ * A call that is not safe to repeat late gets no extension. That is any write without a key, such as a deletion, or an import
  * without a recorded session.
  */
 

@@ -4,8 +4,8 @@
  * The backup names letters by their old offsets. So this learns the state of each letter from the file, in order, and later pairs those
  * states with the restored stream. Only open letters can be replayed or discarded, which makes it safe to repeat.
  *
- * If a group's letters exceed 1 GiB, the finished ones lose their contents. Those that were waiting for a replay start again with all
- * their tries, oldest first.
+ * If a group's letters exceed 1 GiB, the finished ones lose their contents. Whatever their size, the letters that were waiting for a
+ * replay start again with all their tries, oldest first.
  */
 
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';

@@ -4,7 +4,7 @@
  *
  * The file is a hash table by name: each record points to the previous one of its slot. It is only a cache, and may lack any message.
  *
- * It holds up to 30 messages for each stream, and all that arrive while the backup runs.
+ * It reaches back 30 offsets of the log for each listed stream, and also gets the messages that arrive while the backup runs.
  */
 import { crc32 } from 'node:zlib';
 import type { ListedStream } from '../../client/node.ts';

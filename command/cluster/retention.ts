@@ -1,7 +1,7 @@
 /**
  * `distributed-log retention`: sets the retention limits.
  *
- * On full disks, it gives up once retention has made no progress for three times `--timeout`, which is 30 seconds by default.
+ * On full disks, it gives up once retention has made no progress for three times `--timeout`. By default, that makes 30 seconds.
  */
 import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import { keepLess, reasonFor } from '../../diagnosis/cluster/clusterSteps.ts';

@@ -14,7 +14,7 @@
  * - If its files are overwritten, the holder fails or reports `DAMAGED` within seconds of its next write.
  * - If root opens another user's folder, it gives its new files to that user, or warns that it cannot.
  *
- * A start without proof waits for four seconds, and needs the space of one segment for its copies.
+ * A start without proof needs the space of one segment for its copies. If the anchor is stamped, it also waits for four seconds.
  *
  * Releases up to 0.12.0 have only the lock. If one of two processes runs such a release, and they cannot see each other's lock, the
  * later one takes the folder, and the earlier one fails at its next write. A write or a new segment that is under way at that moment

@@ -11,15 +11,15 @@
  *    stamp, and which is part of the path, as in `ticket/../name`.
  * 4. A free lock proves that the last holder has ended only if that one has released it, or has left a note that names this very lock,
  *    as seen from the same kernel and mount.
- * 5. Without that proof, the process first *knocks*, by setting the identity's time. If a holder answers within three seconds, the
- *    process is refused. Otherwise it stamps, and replaces the identity and the three newest segments with copies before it reads
- *    them.
+ * 5. Without that proof, the process first *knocks* if the identity has a stamp, by setting the file's time. If a holder answers within
+ *    three seconds, the process is refused. Otherwise it stamps, and replaces the identity and the three newest segments with copies
+ *    before it reads them.
  *
- * To see why this is safe, suppose that B has taken over from A, which was only paused. Each write that A acknowledges has finished before B's
- * stamp (2), so B's copies have it. A later write goes to a file that A opened before the stamp, and the copies have replaced those
- * (5), except for caches, which B never recycles. A later change of names needs a ticket. If A created that before the stamp, B has
- * deleted it, and otherwise A's check fails (1, 3). A takeover consists of such changes itself, so this also holds if it is
- * interrupted, or if two compete. The knock only avoids needless takeovers.
+ * To see why this is safe, suppose that B has taken over from A, which was only paused. Each write that A acknowledges has finished
+ * before B's stamp (2), so B's copies have it. A later write goes to a file that A opened before the stamp, and the copies have replaced
+ * those (5). The exceptions are caches, which B never recycles, and an unfinished rewrite, which B deletes. A later change of names needs
+ * a ticket. If A created that before the stamp, B has deleted it, and otherwise A's check fails (1, 3). A takeover consists of such
+ * changes itself, so this also holds if it is interrupted, or if two compete. The knock only avoids needless takeovers.
  *
  * The argument assumes that a mount shows a change of attributes within a second, which is how long B waits after its stamp. A disk
  * without one free block cannot hold a ticket, so there only the check protects a deletion. A file that is a symbolic link is not

@@ -4,16 +4,7 @@
  * The result is a *stand-in*: a shallow copy that already is what a reader will get, with members that throw in place of the lost ones.
  * So the writer has one way to store both, and a value that was read is stored again as the same bytes.
  *
- * - An error or a response of axios, got, `fetch` or `node:http` keeps its code, its status, a body that was already read, and
- * harmless     headers, such as `retry-after`, the figures of a rate limit, or a `link` to the next page. It loses the members of its
- * request,     options and socket, its URL, an unread body, and the headers that may hold credentials (http.ts).   - Any other error
- * keeps its name, message, cause and fields, a ZodError's `issues`, and its getters with a primitive value. It loses its     methods
- * and its other getters.   - An instance of a class that is not in `classes` keeps its `toJSON()`, or else its own fields. It loses
- * its other members, and     conversions such as `money > 1000`. If `toJSON()` returns a string, as that of a Decimal does, that
- * string arrives.   - An array, Map or Set keeps its items, gaps and fields, but loses the methods of its subclass.   - A Promise or a
- * WeakMap keeps nothing, so awaiting it or calling its methods throws.
- *
- * Spreading a stand-in skips its lost members.
+ * The section "Values" of docs/workflows.md lists what each kind of object keeps. http.ts handles the objects of HTTP clients.
  */
 import { errorFields } from './forms.ts';
 import { errorFieldOf, isOpaque, isResponse, opaqueStandInOf, responseFieldOf, withheld } from './http.ts';

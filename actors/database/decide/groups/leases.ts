@@ -174,7 +174,10 @@ function failed(
   return placed(afterRepeatedHold(table, group, before, request.retryAfterMs ?? 0, decisionTime));
 }
 
-/** A message that holds its group again and again must let the others have their turn, also those of a worse priority (R84). */
+/**
+ * A message that holds its group again and again must let the others have their turn (R84). It loses its place, and if a worse priority
+ * has ready streams, it also waits for as long again as the hold.
+ */
 function afterRepeatedHold(
   table: StreamTable,
   group: Group,

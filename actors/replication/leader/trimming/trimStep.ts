@@ -2,7 +2,10 @@
  * Chooses how far the next step of a trim goes, and copies the kept streams for it (R38, R51).
  *
  * With plenty of free space, one step reaches the goal. Otherwise a step passes only as many segments as the disks could hold again, and the
- * files that it frees provide the space for the next one. The smallest step is one segment.
+ * files that it frees provide the space for the next one. The smallest step is one segment. If not even its copies fit, the leader
+ * writes none, and says how much space is missing.
+ *
+ * Retention copies only if that is cheap, if the log is about twice as large as the kept streams, or if the disks are filling up.
  */
 
 import { liveBytesOf, minLogPerKeptByte, steadyLogBytesOf } from '../../../database/table/space.ts';
