@@ -261,33 +261,11 @@ Streams(
     const world = new World(1, {
       segmentBytes: 64 * 1024,
       streamSizes: { checkpointGapBytes: 100_000 },
-      // Once the horizon has moved, a lone node sets nothing aside, and needs another rescue instead.
-      withoutCompaction: nodes,
     });
     await world.written(1, create('a', {}, 'old'));
     world.fill(200);
     world.cluster.run(3000);
     rescue(world, () => world.cluster.disk(1).flip(segmentName(2), 10_000));
-    assert.is(await world.written(1, append('a', {}, 'new')), 'done');
-    assert.is(await world.texts(1, 'a'), 'old,new');
-  },
-);
-
-Streams(
-  'if its log may be compacted, such a node changes nothing, and a second rescue saves those streams',
-  async () => {
-    const world = new World(1, { segmentBytes: 64 * 1024, streamSizes: { checkpointGapBytes: 100_000 } });
-    const { cluster } = world;
-    await world.written(1, create('a', {}, 'old'));
-    world.fill(200);
-    cluster.run(3000);
-    for (const id of nodes) cluster.crash(id);
-    assert.ok(cluster.rescue(1));
-    cluster.disk(1).flip(segmentName(2), 10_000);
-    cluster.start(1);
-    cluster.run(1000);
-    assert.match(cluster.failures.pop()?.reason ?? '', /LOG_DAMAGED.*nothing has been changed/);
-    rescue(world);
     assert.is(await world.written(1, append('a', {}, 'new')), 'done');
     assert.is(await world.texts(1, 'a'), 'old,new');
   },
