@@ -78,7 +78,7 @@ function wordsOfErasure(nodes: readonly NodeAnswer[]): string {
   const ages = nodes.flatMap(({ health }) => health?.erasure_age_seconds ?? []);
   return ages.length === 0
     ? ''
-    : `the oldest deleted data still on disk was deleted ${spanOf(Math.max(...ages))} ago\n`;
+    : `the oldest deleted data still on disk was deleted ${spanOf(Math.max(...ages))} ago, unless compaction has removed it\n`;
 }
 
 /** Undefined if the call fails. */

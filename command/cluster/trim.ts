@@ -75,7 +75,7 @@ With an archive, the messages stay in the bucket and can still be read. The comm
 });
 
 const withoutPlainMessages = (limit: LimitStep): string =>
-  `the log has no plain messages to trim. A size limit frees the space of deleted jobs and streams.\n${textOf(limitLines(limit))}`;
+  `the log has no plain messages to trim. From log format 10, compaction frees the space of deleted jobs and streams. A size limit does so too, but also deletes old messages.\n${textOf(limitLines(limit))}`;
 
 /** The state of the log before the trim. */
 interface Before {

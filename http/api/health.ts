@@ -52,7 +52,7 @@ const report = {
   ),
   erasure_age_seconds: shape.optional(
     amount(
-      "How long ago the oldest data that is still in this node's log was deleted or truncated. Absent if there is none.",
+      "How long ago the oldest data that may still be in this node's log was deleted or truncated. Absent if there is none. Compaction does not lower it, because it can leave some bytes.",
     ),
   ),
   compaction: shape.optional(compaction),

@@ -60,7 +60,7 @@ function sendText(edge: Needs, ctx: Exchange, type: (typeof types)[number]): voi
     ...queueFamilies(node.streams),
     gauge(
       'erasure_age_seconds',
-      "How long ago the oldest data that is still in this node's log was deleted; 0 if there is none.",
+      "How long ago the oldest data that may still be in this node's log was deleted; 0 if there is none.",
       status.erasureAgeSeconds ?? 0,
     ),
     ...edgeFamilies(edge),
