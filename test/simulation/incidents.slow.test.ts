@@ -370,13 +370,14 @@ for (const seed of [5, 1])
       const story = outages
         .map(({ details }) => details.map((one) => `${one.from} ${sentence(one)}`).join('\n'))
         .join('\n\n');
-      // A leader that fails again is sick for a while, and that is an outage of its own.
-      const struck = outages.filter(({ cause }) => cause.kind !== 'sick');
-      for (const { from, cause } of outages.filter((one) => !struck.includes(one)))
-        assert.ok(
-          cause.kind === 'sick' && cause.node === 3 && truths.some((one) => one.from <= from && from <= one.to),
-          story,
-        );
+      // A leader that fails again is sick from when its successor is elected, and that is an outage of its own. So is its return
+      // after a long cooldown.
+      const struck = outages.filter(({ cause }) => cause.kind !== 'sick' && cause.kind !== 'handed_over');
+      for (const [i, { from, cause }] of outages.entries()) {
+        if (cause.kind === 'sick')
+          assert.ok(cause.node === 3 && struck.some((one) => one.from <= from && from <= one.to), story);
+        if (cause.kind === 'handed_over') assert.ok(cause.to === 3 && outages[i - 1]?.cause.kind === 'sick', story);
+      }
       assert.equal(
         struck.map(({ cause }) => cause),
         truths.map(({ cause }) => cause),

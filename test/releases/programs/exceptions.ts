@@ -114,6 +114,14 @@ const neverPromised: readonly Exception[] = [
       "It lets a plain consumer of the queue's group fail the library's internal wake message. The nodes no longer deliver " +
       'that message, so the consumer gets the job itself, and makes it dead.',
   },
+  {
+    release: '0.12.0',
+    name: "a new client's first burst waits for the queue's declaration, and is one request",
+    failure: /"q",\s+Actual:\s+--··"append",\s+····"add-many"/,
+    reason:
+      'It lists the requests of a new client. Its first job now goes ahead of the burst, because the response tells the client ' +
+      'the log format. The same jobs are added, in the same order.',
+  },
 ];
 
 /** Correct programs of 0.9.0 that 0.10.0 broke. Its manual promises the opposite for the same calls, so no library can serve both. */
