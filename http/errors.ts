@@ -359,6 +359,11 @@ export const errors = {
     error: 'Job not found',
     hint: 'Check the id and the queue. The job may also have finished and been cleaned up. If it has died, it is still listed with state=dead, and can be retried.',
   },
+  JOB_FINISHED: {
+    status: 409,
+    error: 'Job finished',
+    hint: 'The job is done or cancelled, so it takes no more events. Nothing was stored.',
+  },
   JOB_INVALID: { status: 400, error: 'Job invalid', hint: 'Nothing was changed. See the detail for what is wrong.' },
   CHAOS_REFUSED: {
     status: 409,

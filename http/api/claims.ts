@@ -38,6 +38,7 @@ const leasedJob = shape.object('In a queue that is ready, the job that this mess
   record: shape.optional(shape.text('The id under which a replay runs, if a newer job has taken its own.')),
   added_at: shape.optional(shape.time('When the job was added, unless that is the time of the message.')),
   due: shape.optional(due),
+  has_steps: shape.optional(shape.constant('The job has a stream of steps, which its worker must read first.', true)),
 });
 
 const leasedMessage = shape.object('An envelope with a receipt.', {
@@ -90,6 +91,12 @@ const lease = shape.object('The exclusive right to handle the next messages of o
 const claim = field.object('A request for a lease.', {
   worker: field.nullish(cutText('A name for the worker, which `GET /v1/groups/NAME` shows.')),
   max: field.nullish(field.integer('The most messages to return.', 1, groupLimits.leaseMessages), defaultLeaseMessages),
+  steps: field.nullish(
+    field.flag(
+      'Says that the worker knows steps. Other workers get no job while the queue has an unfinished job that has stored a step, and `Log-Warning` tells them why. It needs log format 10.',
+    ),
+    false,
+  ),
 });
 
 const claimId = (description: string): field.Field<string, string> =>

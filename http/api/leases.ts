@@ -76,8 +76,10 @@ export const renewal = field.object(
       'Confirms that you begin this shared lease beside others, so that a further crash raises its `crashes`. It can be refused like `alone`, and needs log format 8.',
     ),
     started_ms_ago: startedMsAgo,
+    appends,
   },
   excludes('suspect', 'alone', 'started_ms_ago'),
+  excludes('appends', 'alone', 'suspect'),
 );
 
 export const acknowledgement = field.object(
@@ -106,12 +108,19 @@ export const acknowledgement = field.object(
         groupLimits.maxWaitMs,
       ),
     ),
+    park: field.nullish(
+      field.integer(
+        "Gives a job back without using a try, and delays it until its stream of steps has this many messages. It needs the lease's own receipt, and log format 10.",
+        1,
+        Number.MAX_SAFE_INTEGER,
+      ),
+    ),
     linger: option(
       "Says that the next message's handler may still be running. The lease keeps its place for one more `lease_ms`, and then ends without counting as a crash. It needs log format 8.",
     ),
     started_ms_ago: startedMsAgo,
   },
-  atMostOne('outcome', 'keep_place', 'rest_ms', 'linger'),
+  atMostOne('outcome', 'keep_place', 'rest_ms', 'linger', 'park'),
   needs('unstarted', 'keep_place'),
   excludes('appends', 'keep_place', 'rest_ms'),
   excludes('started_ms_ago', 'rest_ms', 'linger'),
@@ -144,7 +153,18 @@ export const failure = field.object(
 );
 
 export const renewalOutcome = { offsets: shape.list('Always empty.', shownOffset('')), lease_ms: grantedTime };
-const renewed = shape.named('Renewed', shape.object('A lease that starts again.', renewalOutcome));
+const renewed = shape.named(
+  'Renewed',
+  shape.object('A lease that starts again.', {
+    ...appendOutcome,
+    lease_ms: grantedTime,
+    count: shape.optional(
+      shape.integer(
+        "With `appends`, how many messages the first one's stream has had, including these. The response to a repeat lacks it.",
+      ),
+    ),
+  }),
+);
 export type Renewed = shape.TypeOf<typeof renewed>;
 
 export const resultOffsets = shape.named(
@@ -169,14 +189,16 @@ const withAppends = {
 } as const;
 
 export const renewLease = call({
-  ...withReceipt,
+  ...withAppends,
   id: 'renewLease',
   path: '/v1/groups/:name/renew',
   summary: { en: 'Renew a lease', es: 'Renovar una concesión' },
-  description: 'Starts `lease_ms` again. A lease that runs out counts as a failure, unless it is shared.',
+  description:
+    'Starts `lease_ms` again. A lease that runs out counts as a failure, unless it is shared. `appends` need log format 10. ' +
+    "In a queue, they are written only if the lease's job is still open, and a step among them resets its failures.",
   body: unparsedJsonBody(shape.named('Renewal', renewal)),
   answers: [jsonAnswer(200, 'The lease was renewed.', renewed, 'Lamport-Time')],
-  errors: ['GROUP_NOT_FOUND', 'LEASE_LOST'],
+  errors: [...resultErrors, 'JOB_NOT_FOUND', 'JOB_FINISHED', 'QUEUE_NOT_READY'],
   examples: [example(`${audit}/renew`, { receipt: firstLease.receipt }, 200, { offsets: [], lease_ms: 30_000 })],
 });
 

@@ -41,6 +41,14 @@ export interface JobMetadata {
   readonly hasAttempts?: true | undefined;
   /** From log format 9, the run of a schedule has this, also once it has ended (R103). */
   readonly isRun?: true | undefined;
+  /** From log format 10, the job has a stream of steps, which may hold only events. */
+  readonly hasSteps?: true | undefined;
+  /** A worker has stored a step or a wait, so only a worker that knows steps may run the job. */
+  readonly hasStoredStep?: true | undefined;
+  /** The id of the record of the job that waits for this one's outcome. */
+  readonly parent?: Lamport | undefined;
+  /** The job goes on if its parent is cancelled. */
+  readonly detached?: true | undefined;
 }
 export const unknownLine = 0;
 
@@ -71,10 +79,19 @@ export function withOutcome(
   state: OutcomeState,
   letter?: MessagePlace,
 ): JobMetadata {
-  if (!letter && !metadata?.hasProgress && !metadata?.hasAttempts && !metadata?.isRun) return plainMetadata(state);
+  const ties = stepFieldsOf(metadata);
+  if (!letter && !metadata?.hasProgress && !metadata?.hasAttempts && !metadata?.isRun && !ties)
+    return plainMetadata(state);
   const oldAttempts = state === 'dead' ? metadata?.oldAttempts : undefined;
   const { hasProgress, hasAttempts, isRun } = metadata ?? {};
-  return { state, letter, oldAttempts, hasProgress, hasAttempts, isRun };
+  return { state, letter, oldAttempts, hasProgress, hasAttempts, isRun, ...ties };
+}
+
+/** What a job keeps of its steps and its parent when it ends or is replayed. Most jobs have neither. */
+export function stepFieldsOf(metadata: JobMetadata | null | undefined): Omit<JobMetadata, 'state'> | undefined {
+  if (!metadata?.hasSteps && metadata?.parent === undefined) return undefined;
+  const { hasSteps, hasStoredStep, parent, detached } = metadata;
+  return { hasSteps, hasStoredStep, parent, detached };
 }
 
 /**
@@ -123,6 +140,10 @@ const field = {
   oldAttempts: 256,
   isRun: 512,
   formerKey: 1024,
+  hasSteps: 2048,
+  hasStoredStep: 4096,
+  parent: 8192,
+  detached: 16384,
 };
 
 const fieldsOf = (metadata: JobMetadata): number =>
@@ -136,7 +157,11 @@ const fieldsOf = (metadata: JobMetadata): number =>
   (metadata.digest === undefined ? 0 : field.digest) |
   (metadata.oldAttempts ? field.oldAttempts : 0) |
   (metadata.isRun ? field.isRun : 0) |
-  (metadata.formerKey === undefined ? 0 : field.formerKey);
+  (metadata.formerKey === undefined ? 0 : field.formerKey) |
+  (metadata.hasSteps ? field.hasSteps : 0) |
+  (metadata.hasStoredStep ? field.hasStoredStep : 0) |
+  (metadata.parent === undefined ? 0 : field.parent) |
+  (metadata.detached ? field.detached : 0);
 
 /** The lowest four bits of the metadata's code are the state, counted from 1. The others name the fields that follow. */
 const stateCodes = 16;
@@ -156,11 +181,12 @@ export function writeMetadataFields(out: ByteWriter, metadata: JobMetadata): voi
   if (metadata.digest !== undefined) out.varint(metadata.digest);
   if (metadata.oldAttempts) writePlace(out, metadata.oldAttempts);
   if (metadata.formerKey !== undefined) out.text(metadata.formerKey);
+  if (metadata.parent !== undefined) out.varint(metadata.parent);
 }
 export function readMetadataFields(from: ByteReader, code: number): JobMetadata {
   const state = stateOfCode(code);
   const fields = Math.floor(code / stateCodes);
-  if (!state || fields >= 2 * field.formerKey) from.fail();
+  if (!state || fields >= 2 * field.detached) from.fail();
   if (!state || fields === 0) return plainMetadata(state ?? 'waiting');
   const metadata: { -readonly [Name in keyof JobMetadata]: JobMetadata[Name] } = { state };
   if (fields & field.since) metadata.since = from.varint();
@@ -171,9 +197,13 @@ export function readMetadataFields(from: ByteReader, code: number): JobMetadata 
   if (fields & field.digest) metadata.digest = from.varint();
   if (fields & field.oldAttempts) metadata.oldAttempts = readPlace(from);
   if (fields & field.formerKey) metadata.formerKey = from.text(maxTextBytes);
+  if (fields & field.parent) metadata.parent = from.varint();
   if (fields & field.hasAttempts) metadata.hasAttempts = true;
   if (fields & field.hasProgress) metadata.hasProgress = true;
   if (fields & field.isRun) metadata.isRun = true;
+  if (fields & field.hasSteps) metadata.hasSteps = true;
+  if (fields & field.hasStoredStep) metadata.hasStoredStep = true;
+  if (fields & field.detached) metadata.detached = true;
   return metadata;
 }
 

@@ -72,6 +72,8 @@ export const formatOfClaimSlots = 10;
 export const formatOfReadyTimes = 10;
 /** The log holds compacted batches and a horizon (R131). */
 export const formatOfCompaction = 10;
+/** A job can store steps, be parked, and have a parent. */
+export const formatOfSteps = 10;
 
 // These depend on the newest format that a peer's release knows, whichever format the cluster has agreed on.
 

@@ -8,7 +8,7 @@ import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { asJob, type JobRow, type Table } from '../../reading/jobState.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
 import type { Point } from '../../schema/groupRows.ts';
-import { plainMetadata } from '../../schema/jobMetadata.ts';
+import { plainMetadata, stepFieldsOf } from '../../schema/jobMetadata.ts';
 import { folderOf, keyOf } from '../../schema/jobNames.ts';
 import type { TakenLetter } from '../../schema/letters.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
@@ -82,6 +82,7 @@ export function reopen(
     oldAttempts,
     hasProgress,
     hasAttempts,
+    ...stepFieldsOf(record.job),
     ...(folderOf(orderedName ?? '') === 'schedules' && runFlagIn(format)),
   });
   return { waitsIn: line ?? record.id, offset, count };
