@@ -1,0 +1,256 @@
+/**
+ * The messages of `jobs/QUEUE/steps/ID`, and the steps that follow from them (R167). The library and the nodes share this module. Pure.
+ *
+ * Messages are numbered from 1. A step's `order` is the number of the message that has ended it, and handlers get the outcomes in that
+ * order. A message that makes no sense where it stands is counted, and otherwise ignored.
+ */
+import { sha256 } from '../../protocol/formats/sha256.ts';
+import { streamOf } from './jobNames.ts';
+
+export const stepLimits = {
+  /** The name of a step or an event, and the id of an event. */
+  nameBytes: 255,
+  /** A result as JSON. */
+  resultBytes: 1024 * 1024,
+  /** Clients cannot append to a stream that has reached one of these. The leader's own messages always fit. */
+  messages: 25_000,
+  bytes: 32 * 1024 * 1024,
+} as const;
+
+export const stepKinds = ['step', 'sleep', 'waitFor', 'call', 'callAll'] as const;
+export type StepKind = (typeof stepKinds)[number];
+
+export interface StepError {
+  readonly name: string;
+  readonly message: string;
+}
+
+/** A function has returned, or the timer of a wait has fired. With `error`, the handler has gone on after this final failure. */
+export interface EndEntry {
+  readonly step: string;
+  readonly result?: unknown;
+  readonly error?: StepError | undefined;
+  /** How long the function ran. */
+  readonly ms?: number | undefined;
+  /** A failure is delivered before it is stored. It takes its place in the order after this many messages (R169). */
+  readonly after?: number | undefined;
+  /** Only a call that has failed before it added a child needs this. */
+  readonly kind?: StepKind | undefined;
+}
+
+/** A sleep or a wait for events has begun. If it has a time, the same write sets a timer with its name and the value `{step: NAME}`. */
+export interface WaitEntry {
+  readonly wait: string;
+  readonly events?: readonly string[] | undefined;
+  readonly after_ms?: number | undefined;
+  /** In RFC 3339 notation. */
+  readonly at?: string | undefined;
+}
+
+/** The same write adds these children. A `callAll` has `of`, and takes several messages if its children need several writes. */
+export interface CallEntry {
+  readonly call: string;
+  readonly queue: string;
+  /** The ids of the children. */
+  readonly jobs: readonly string[];
+  /** How many children earlier messages have added. */
+  readonly from?: number | undefined;
+  /** The number of all children. */
+  readonly of?: number | undefined;
+  /** A hash of the values of all children. */
+  readonly digest?: string | undefined;
+}
+
+/** Any message with the member `event` is an event, so a sender cannot pass one off as a step. A repeated `id` is ignored. */
+export interface EventEntry {
+  readonly event: string;
+  readonly data?: unknown;
+  readonly id?: string | undefined;
+}
+
+/** The leader reports a child's outcome, or with `waiting` the replay of a dead child. */
+export interface ChildEntry {
+  /** The name of the child's record, `jobs/QUEUE/ID`. */
+  readonly child: string;
+  readonly outcome: { readonly state: string; readonly result?: unknown; readonly error?: string | undefined };
+}
+
+export type StepEntry = EndEntry | WaitEntry | CallEntry | EventEntry | ChildEntry;
+
+export interface StepOutcome {
+  result?: unknown;
+  error?: StepError | undefined;
+}
+
+/** Times are in milliseconds since 1970. The result of a `waitFor` is `{ event, data }`, and that of a `callAll` is a list. */
+export interface Step extends StepOutcome {
+  readonly name: string;
+  readonly kind: StepKind;
+  state: 'waiting' | 'done' | 'failed';
+  /** It is undefined while the step waits. */
+  order?: number | undefined;
+  /** The failure is stored, so a replay of a child no longer changes it. */
+  isFinal?: boolean;
+  readonly beganAt: number;
+  endedAt?: number | undefined;
+  readonly until?: number | undefined;
+  readonly events?: readonly string[] | undefined;
+  readonly call?: Call;
+}
+
+export interface Call {
+  readonly queue: string;
+  readonly digest: string | undefined;
+  /** The number of all children, including those that have yet to be added. */
+  readonly size: number;
+  readonly children: Child[];
+  /** How many of all children have no outcome. */
+  missing: number;
+}
+
+export interface Child {
+  readonly id: string;
+  /** What the leader has reported, oldest first. A replay has no outcome. */
+  reports: { readonly number: number; readonly outcome: StepOutcome | undefined }[];
+}
+
+export const outcomeOfChild = ({ reports }: Child): StepOutcome | undefined => reports.at(-1)?.outcome;
+
+/** The idempotency key of a step. `id` is the job's original id. Other systems store these keys, so this must never change. */
+export const stepKeyOf = (queue: string, id: string, addedAtMs: number, name: string): string =>
+  sha256(JSON.stringify([queue, id, addedAtMs, name])).slice(0, 32);
+
+/** The `order` of a failure that follows `after` messages. Among several there, the lower `rank` comes first. */
+export const orderOfFailure = (after: number, rank: number): number => after + rank / (rank + 1);
+
+export class StepFold {
+  /** By name, in the order in which they were first stored. */
+  readonly steps = new Map<string, Step>();
+  /** The number of messages so far. */
+  count = 0;
+  #time = 0;
+  readonly #openWaits = new Set<Step>();
+  readonly #keptEvents: { readonly event: string; readonly data: unknown }[] = [];
+  readonly #eventIds = new Set<string>();
+  readonly #children = new Map<string, { readonly step: Step; readonly call: Call; readonly child: Child }>();
+
+  /** Takes the next message, parsed, with its time. */
+  apply(message: unknown, time = 0): void {
+    const entry = Object(message);
+    this.count++;
+    this.#time = time;
+    if ('event' in entry) this.#applyEvent(entry);
+    else if (typeof entry.step === 'string') this.#applyEnd(entry);
+    else if (typeof entry.wait === 'string') this.#applyWait(entry);
+    else if (typeof entry.call === 'string') this.#applyCall(entry);
+    else if (typeof entry.child === 'string') this.#applyReport(entry);
+  }
+
+  #applyEnd({ step: name, result, error, ms, after, kind = 'step' }: EndEntry): void {
+    const known = this.steps.get(name);
+    const step = known ?? this.#add({ name, kind, state: 'waiting', beganAt: this.#time - (numberIn(ms) ?? 0) });
+    if (!error) {
+      // The timer of a wait may fire after its event has come.
+      if (step.state === 'waiting' && !step.call) this.#end(step, { result });
+      return;
+    }
+    if (step.isFinal || (step.state === 'done' && !step.call)) return;
+    const seen = Math.min(numberIn(after) ?? Infinity, step.order ?? Infinity, this.count - 1);
+    // A child may have been replayed since the handler got its failure.
+    for (const child of step.call?.children ?? []) child.reports = child.reports.filter(({ number }) => number <= seen);
+    const endedAt = step.endedAt ?? this.#time;
+    this.#end(step, { error: { name: textIn(error.name) ?? 'Error', message: textIn(error.message) ?? '' } });
+    Object.assign(step, { order: orderOfFailure(seen, this.count), endedAt, isFinal: true });
+  }
+
+  #applyWait({ wait: name, events: names, after_ms: afterMs, at }: WaitEntry): void {
+    if (this.steps.has(name)) return;
+    const events = Array.isArray(names) ? textsIn(names) : undefined;
+    const until = numberIn(typeof afterMs === 'number' ? this.#time + afterMs : Date.parse(textIn(at) ?? ''));
+    const kind = events ? 'waitFor' : 'sleep';
+    const step = this.#add({ name, kind, state: 'waiting', beganAt: this.#time, until, events });
+    if (!events) return;
+    const kept = this.#keptEvents.findIndex(({ event }) => events.includes(event));
+    if (kept < 0) this.#openWaits.add(step);
+    else this.#end(step, { result: this.#keptEvents.splice(kept, 1)[0] });
+  }
+
+  #applyEvent({ event, data, id }: EventEntry): void {
+    if (typeof id === 'string') {
+      if (this.#eventIds.has(id)) return;
+      this.#eventIds.add(id);
+    }
+    for (const step of this.#openWaits)
+      if (step.events?.includes(event)) return this.#end(step, { result: { event, data } });
+    this.#keptEvents.push({ event, data });
+  }
+
+  #applyCall({ call: name, queue, jobs, from = 0, of, digest }: CallEntry): void {
+    if (typeof queue !== 'string' || !Array.isArray(jobs)) return;
+    const size = numberIn(of) ?? 1;
+    const step =
+      this.steps.get(name) ??
+      this.#add({
+        name,
+        kind: of === undefined ? 'call' : 'callAll',
+        state: 'waiting',
+        beganAt: this.#time,
+        call: { queue, digest, size, children: [], missing: size },
+      });
+    const { call } = step;
+    if (step.state !== 'waiting' || call?.children.length !== from) return;
+    for (const id of textsIn(jobs).slice(0, call.size - from)) {
+      const child = { id, reports: [] };
+      call.children.push(child);
+      this.#children.set(streamOf(call.queue, id), { step, call, child });
+    }
+    if (call.size === 0) this.#end(step, { result: [] });
+  }
+
+  #applyReport({ child: record, outcome: reported }: ChildEntry): void {
+    const found = this.#children.get(record);
+    if (!found || found.step.isFinal) return;
+    const { step, call, child } = found;
+    const before = outcomeOfChild(child);
+    const outcome = outcomeIn(Object(reported));
+    // Only a replay changes an outcome, so discarding a dead child does not.
+    if (before && (outcome || !before.error)) return;
+    child.reports.push({ number: this.count, outcome });
+    call.missing += Number(!outcome) - Number(!before);
+    if (call.missing > 0) {
+      Object.assign(step, { state: 'waiting', order: undefined, endedAt: undefined, error: undefined });
+      return;
+    }
+    const outcomes = call.children.map(outcomeOfChild);
+    const results = outcomes.map((each) => each?.result);
+    this.#end(step, outcomes.find((each) => each?.error) ?? { result: step.kind === 'call' ? results[0] : results });
+  }
+
+  #add(step: Step): Step {
+    this.steps.set(step.name, step);
+    return step;
+  }
+
+  #end(step: Step, { result, error }: StepOutcome): void {
+    step.state = error ? 'failed' : 'done';
+    step.order = this.count;
+    step.endedAt = this.#time;
+    step.result = result;
+    step.error = error;
+    this.#openWaits.delete(step);
+  }
+}
+
+function outcomeIn({ state, result, error }: ChildEntry['outcome']): StepOutcome | undefined {
+  if (state === 'waiting') return undefined;
+  if (state === 'done') return { result };
+  if (state === 'dead') return { error: { name: 'JobDead', message: textIn(error) ?? 'the job has died' } };
+  return { error: { name: 'JobCancelled', message: 'the job was cancelled' } };
+}
+
+// Any worker may have written a message, so nothing relies on the types of its members.
+const textIn = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined);
+const textsIn = (values: readonly unknown[]): string[] => values.filter((value) => typeof value === 'string');
+/** Accepts what can be a count, a duration or a time up to the year 9999. */
+const numberIn = (value: unknown): number | undefined =>
+  typeof value === 'number' && value >= 0 && value < Date.UTC(10_000, 0) ? value : undefined;
