@@ -88,15 +88,17 @@ const lease = shape.object('The exclusive right to handle the next messages of o
   ),
 });
 
+export const knowsSteps = field.nullish(
+  field.flag(
+    'Says that the worker knows steps. Other workers get no job while the queue has an unfinished job that has stored a step, and `Log-Warning` tells them why. It needs log format 10.',
+  ),
+  false,
+);
+
 const claim = field.object('A request for a lease.', {
   worker: field.nullish(cutText('A name for the worker, which `GET /v1/groups/NAME` shows.')),
   max: field.nullish(field.integer('The most messages to return.', 1, groupLimits.leaseMessages), defaultLeaseMessages),
-  steps: field.nullish(
-    field.flag(
-      'Says that the worker knows steps. Other workers get no job while the queue has an unfinished job that has stored a step, and `Log-Warning` tells them why. It needs log format 10.',
-    ),
-    false,
-  ),
+  steps: knowsSteps,
 });
 
 const claimId = (description: string): field.Field<string, string> =>

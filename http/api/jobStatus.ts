@@ -9,6 +9,7 @@ import * as shape from '../schema/shapes.ts';
 import { priority, tenant } from './common.ts';
 import { maxBodyBytes } from './content.ts';
 import { shownOffset } from './envelopes.ts';
+import { hasSteps, wait } from './stepShapes.ts';
 
 /** A text that becomes a part of a stream's name, or that the table holds. */
 export const jobKey = (description: string): field.Field<string, string> =>
@@ -69,7 +70,11 @@ export const job = shape.named(
     id: jobId,
     state: jobState,
     attempts: shape.list('The last five tries, oldest first.', attempt),
-    until: shape.optional(shape.time('When a delayed or retrying job becomes due.')),
+    until: shape.optional(
+      shape.time(
+        'When a delayed or retrying job becomes due. For a parked job, it is its next timer, or else the end of the year 9999.',
+      ),
+    ),
     waits_for: shape.optional(
       shape.oneOf('What holds a waiting job back. A retrying job has it only under a pause.', [
         'sequence',
@@ -92,6 +97,20 @@ export const job = shape.named(
     unique: shape.optional(uniqueKey),
     schedule: shape.optional(shape.text('For a run of a schedule, the name of the schedule.')),
     due: shape.optional(due),
+    has_steps: shape.optional(hasSteps),
+    parked: shape.optional(shape.constant('The job is delayed because one of its steps waits.', true)),
+    awaits: shape.optional(
+      shape.list(
+        'What a parked job waits for: its first ten open waits. It is left out if the token may not read the steps, or if those have over 256 KiB.',
+        wait,
+      ),
+    ),
+    parent: shape.optional(
+      shape.object('For a child, the job that has called it.', {
+        queue: shape.text('The queue of the parent.'),
+        id: shape.text('The id of the parent.'),
+      }),
+    ),
     value: shape.optional(jobValue),
   }),
 );

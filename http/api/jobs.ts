@@ -39,7 +39,7 @@ const sought = (description: string): field.Field<string, string> =>
 /** The name under which to look up an id. A long id is cut, because escaping is slow. It is then still too long to exist. */
 export const recordToFind = (queue: string, id: string): string => streamOf(queue, id.slice(0, maxTextBytes));
 
-const soughtId = sought('The id of the job.');
+export const soughtId = sought('The id of the job.');
 const soughtIds = (maxItems: number) => field.list('The ids of the jobs.', soughtId, { maxItems });
 
 const nextCursor = shape.nullable(
@@ -60,7 +60,7 @@ const waiting = { state: 'waiting', waits_for: 'worker', attempts: [], added_at:
 // --------------------------------------------------------------------------------------------------------- adding
 
 /** The job's message holds the time in UTC, where it must still be before the year 10000. */
-const startTime = field.parsedText(
+export const startTime = field.parsedText(
   'The job does not start before this time, in RFC 3339, or a shorter form such as `2030-01-31 09:00+0530`.',
   { maxBytes: 40, accepted: `${aTime}, and before the year 10000 in UTC` },
   (text) => {
@@ -69,22 +69,24 @@ const startTime = field.parsedText(
   },
 );
 
+export const jobFields = {
+  value: jobValue,
+  id: field.nullish(jobKey('While a job with this id exists, nothing is added. The default is a new id.')),
+  headers: field.nullish(field.verbatim(jobHeaders)),
+  tenant: field.nullish(jobTenant),
+  priority: field.nullish(jobPriority),
+  sequence: field.nullish(jobSequence),
+  unique: field.nullish(uniqueKey),
+  replace: field.nullish(field.flag('With `unique`, cancels the job that has the key, and adds this one.'), false),
+  at: field.nullish(startTime),
+  after_ms: field.nullish(
+    field.integer('The job does not start before this delay has passed.', 0, timerLimits.delayMs),
+  ),
+};
+
 export const newJob = field.object(
   'A job to add. Its `id` and its `sequence` become parts of stream names, which have at most 255 bytes in all.',
-  {
-    value: jobValue,
-    id: field.nullish(jobKey('While a job with this id exists, nothing is added. The default is a new id.')),
-    headers: field.nullish(field.verbatim(jobHeaders)),
-    tenant: field.nullish(jobTenant),
-    priority: field.nullish(jobPriority),
-    sequence: field.nullish(jobSequence),
-    unique: field.nullish(uniqueKey),
-    replace: field.nullish(field.flag('With `unique`, cancels the job that has the key, and adds this one.'), false),
-    at: field.nullish(startTime),
-    after_ms: field.nullish(
-      field.integer('The job does not start before this delay has passed.', 0, timerLimits.delayMs),
-    ),
-  },
+  jobFields,
   atMostOne('id', 'unique'),
   needs('replace', 'unique'),
   atMostOne('at', 'after_ms'),

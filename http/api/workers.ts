@@ -4,7 +4,7 @@ import * as field from '../schema/fields.ts';
 import { atLeastOne, atMostOne, excludes, needs } from '../schema/rules.ts';
 import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
-import { grantedTime } from './claims.ts';
+import { grantedTime, knowsSteps } from './claims.ts';
 import { waitTimeout } from './common.ts';
 import { emptyAnswer, jsonAnswer, jsonBody, maxBodyBytes } from './content.ts';
 import { example, exampleTime, sentJson } from './examples.ts';
@@ -14,14 +14,15 @@ import { ann, bob } from './jobs.ts';
 import { jobResult, option, receipt, renewalOutcome, resultErrors, resultOffsets, retryDelay } from './leases.ts';
 import { changingQueue, jobErrors, mails, needsToWork, queueErrors } from './queues.ts';
 import { receiptText } from './receipts.ts';
+import { hasSteps } from './stepShapes.ts';
 
 const working = { ...changingQueue, effect: 'append', needs: needsToWork, isRepeatable: true } as const;
-const withReceipt = { ...working, isKeyed: true, errors: [...resultErrors, ...queueErrors] } as const;
+export const withReceipt = { ...working, isKeyed: true, errors: [...resultErrors, ...queueErrors] } as const;
 
-const jobReceipt = receipt('The receipt of the claim.');
+export const jobReceipt = receipt('The receipt of the claim.');
 
 const receiptOf = (stream: number): string => receiptText({ stream, lease: stream + 20, offset: stream + 1, count: 1 });
-const first = { receipt: receiptOf(520) };
+export const first = { receipt: receiptOf(520) };
 const second = { receipt: receiptOf(525) };
 const leased = { lease_ms: 30_000, headers: {}, failures: 0, added_at: exampleTime };
 
@@ -33,6 +34,7 @@ const jobClaim = field.object('A request for a job.', {
     ),
     true,
   ),
+  steps: knowsSteps,
 });
 
 const claimedJob = shape.object('A job that no other worker gets until its lease ends.', {
@@ -45,6 +47,8 @@ const claimedJob = shape.object('A job that no other worker gets until its lease
   tenant: shape.optional(jobTenant),
   added_at: shape.optional(addedAt),
   due: shape.optional(due),
+  has_steps: shape.optional(shape.about('The job has a stream of steps, which its worker must read first.', hasSteps)),
+  record: shape.optional(shape.text('The id under which a replay runs, if a newer job has taken its own.')),
 });
 export type ClaimedJob = shape.TypeOf<typeof claimedJob>;
 
@@ -69,7 +73,7 @@ export const claimJob = call({
   ],
 });
 
-const renewed = shape.named(
+export const renewedJob = shape.named(
   'JobRenewed',
   shape.object('A lease that starts again.', {
     ...renewalOutcome,
@@ -81,7 +85,7 @@ const renewed = shape.named(
     ),
   }),
 );
-export type JobRenewed = shape.TypeOf<typeof renewed>;
+export type JobRenewed = shape.TypeOf<typeof renewedJob>;
 
 export const renewJob = call({
   ...withReceipt,
@@ -91,7 +95,7 @@ export const renewJob = call({
   description:
     'Starts `lease_ms` again. A lease that runs out counts as a failed try. For a cancelled job, the answer is `LEASE_LOST` or has `cancelled`.',
   body: jsonBody(shape.named('JobRenewal', field.object('A request for more time.', { receipt: jobReceipt }))),
-  answers: [jsonAnswer(200, 'The lease was renewed.', renewed, 'Lamport-Time')],
+  answers: [jsonAnswer(200, 'The lease was renewed.', renewedJob, 'Lamport-Time')],
   examples: [example(`${mails}/renew`, first, 200, { offsets: [], lease_ms: 30_000 })],
 });
 
@@ -111,7 +115,7 @@ export const reportProgress = call({
     jsonAnswer(
       200,
       'The lease was renewed, and the progress is committed unless the job is cancelled.',
-      renewed,
+      renewedJob,
       'Lamport-Time',
     ),
   ],
@@ -186,8 +190,15 @@ const jobRelease = field.object(
     unstarted: option(
       "Says that the job's handler has never begun. The job then regains its `unique` key, unless a newer job has that. It needs log format 10.",
     ),
+    park: field.nullish(
+      field.integer(
+        'Delays the job until its stream of steps has this many messages. It needs log format 10.',
+        1,
+        Number.MAX_SAFE_INTEGER,
+      ),
+    ),
   },
-  atMostOne('still_running', 'unstarted'),
+  atMostOne('still_running', 'unstarted', 'park'),
 );
 
 export const releaseJob = call({
