@@ -115,6 +115,10 @@ const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail
     'JOB_INVALID',
     'is a queue\'s sequence or schedule, and this is no job for it: one in a sequence needs an "id", and a run has at most 4 KiB',
   ],
+  notChild: [
+    'JOB_INVALID',
+    "cannot be added as a child: it must be a new job, and must not be in its parent's sequence, where it would wait for that parent",
+  ],
   streamFull: ['STREAM_FULL', `would exceed the ${streamLimits.keptBytes} bytes that a kept stream may have`],
 };
 

@@ -84,6 +84,7 @@ const mark = sometimes(
       hasStoredStep: fc.constant(true),
       parent: number,
       detached: fc.constant(true),
+      isOrphan: fc.constant(true),
       isRun: fc.constant(true),
       formerKey: text,
     }),

@@ -73,13 +73,16 @@ export class Overlay<V> extends Changes<string, V> implements SortedMap<string, 
     this.change(key, undefined);
   }
 
-  *from(low: string): Iterable<V> {
+  /** With `high`, it ends before that key. That saves sorting the changes beyond it, and passing the deletions there. */
+  *from(low: string, high?: string): Iterable<V> {
+    const isBeforeEnd = (key: string): boolean => high === undefined || key < high;
     const keys: string[] = [];
-    for (const { key, value } of this.changes.values()) if (value && key >= low) keys.push(key);
+    for (const { key, value } of this.changes.values()) if (value && key >= low && isBeforeEnd(key)) keys.push(key);
     keys.sort();
     let next = 0;
     for (const value of this.#below.from(low)) {
       const key = this.#packing.keyOf(value);
+      if (!isBeforeEnd(key)) break;
       while (next < keys.length && (keys[next] as string) <= key) yield this.get(keys[next++] as string) as V;
       if (!this.changes.has(key)) yield value;
     }

@@ -49,6 +49,8 @@ export interface JobMetadata {
   readonly parent?: Lamport | undefined;
   /** The job goes on if its parent is cancelled. */
   readonly detached?: true | undefined;
+  /** The parent of this open job has been cancelled. One child with this flag stands for all its siblings (R165). */
+  readonly isOrphan?: true | undefined;
 }
 export const unknownLine = 0;
 
@@ -87,9 +89,13 @@ export function withOutcome(
   return { state, letter, oldAttempts, hasProgress, hasAttempts, isRun, ...ties };
 }
 
+/** Whether the job has steps or a parent. Its dead letter holds neither. */
+export const hasTies = (metadata: JobMetadata | null | undefined): metadata is JobMetadata =>
+  !!metadata && (metadata.hasSteps === true || metadata.parent !== undefined);
+
 /** What a job keeps of its steps and its parent when it ends or is replayed. Most jobs have neither. */
 export function stepFieldsOf(metadata: JobMetadata | null | undefined): Omit<JobMetadata, 'state'> | undefined {
-  if (!metadata?.hasSteps && metadata?.parent === undefined) return undefined;
+  if (!hasTies(metadata)) return undefined;
   const { hasSteps, hasStoredStep, parent, detached } = metadata;
   return { hasSteps, hasStoredStep, parent, detached };
 }
@@ -144,6 +150,7 @@ const field = {
   hasStoredStep: 4096,
   parent: 8192,
   detached: 16384,
+  isOrphan: 32768,
 };
 
 const fieldsOf = (metadata: JobMetadata): number =>
@@ -161,7 +168,8 @@ const fieldsOf = (metadata: JobMetadata): number =>
   (metadata.hasSteps ? field.hasSteps : 0) |
   (metadata.hasStoredStep ? field.hasStoredStep : 0) |
   (metadata.parent === undefined ? 0 : field.parent) |
-  (metadata.detached ? field.detached : 0);
+  (metadata.detached ? field.detached : 0) |
+  (metadata.isOrphan ? field.isOrphan : 0);
 
 /** The lowest four bits of the metadata's code are the state, counted from 1. The others name the fields that follow. */
 const stateCodes = 16;
@@ -186,7 +194,7 @@ export function writeMetadataFields(out: ByteWriter, metadata: JobMetadata): voi
 export function readMetadataFields(from: ByteReader, code: number): JobMetadata {
   const state = stateOfCode(code);
   const fields = Math.floor(code / stateCodes);
-  if (!state || fields >= 2 * field.detached) from.fail();
+  if (!state || fields >= 2 * field.isOrphan) from.fail();
   if (!state || fields === 0) return plainMetadata(state ?? 'waiting');
   const metadata: { -readonly [Name in keyof JobMetadata]: JobMetadata[Name] } = { state };
   if (fields & field.since) metadata.since = from.varint();
@@ -204,6 +212,7 @@ export function readMetadataFields(from: ByteReader, code: number): JobMetadata 
   if (fields & field.hasSteps) metadata.hasSteps = true;
   if (fields & field.hasStoredStep) metadata.hasStoredStep = true;
   if (fields & field.detached) metadata.detached = true;
+  if (fields & field.isOrphan) metadata.isOrphan = true;
   return metadata;
 }
 

@@ -143,6 +143,7 @@ export const refusalReasons = [
   'queueNotReady',
   'queueUnavailable',
   'notJob',
+  'notChild',
 ] as const;
 export type RefusalReason = (typeof refusalReasons)[number];
 

@@ -48,7 +48,7 @@ export function closingWrites(table: StreamTable, cuts: readonly Cut[], opening:
     if (!row) continue;
     const journal = new FollowUps(draft, streamLimits, moment, (steps, at) => draft.apply(steps, at));
     logWithFollowUps(journal, [{ head: truncationOf(row, point, moment.now), messages: [] }]);
-    append(journal.writes);
+    append(journal.finish());
   }
   return batches;
 }

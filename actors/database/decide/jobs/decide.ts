@@ -21,6 +21,7 @@ import { addsToDeletingQueue, isProgressOfDeletedJob } from './deleting.ts';
 import type { FollowUp } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { markAppends } from './marking.ts';
+import { withChildren } from './newChildren.ts';
 import { type Decision, decideUnique, isUnique, refused } from './unique.ts';
 
 type Requests = readonly Step<StreamRequest>[];
@@ -66,7 +67,7 @@ export function decideWithJobs(
     ? decideUnique(table, plain, context, limits)
     : { steps: decide(table, plain, context, limits) };
   markAppends(table, decision.steps, context.at);
-  return decision;
+  return withChildren(table, plain, decision);
 }
 
 /** Whether the step puts something that can have no record into a sequence or schedule, and would therefore be skipped without a word. */

@@ -5,6 +5,7 @@ import { formatOfBulkOperations } from '../../../protocol/formats/logFormats.ts'
 import {
   beginWrite,
   type EncodedWrite,
+  maxMessagesInWrite,
   streamsMark,
   type Write,
   type WriteKey,
@@ -18,9 +19,10 @@ import { bytesOf, type Step } from '../../schema/steps.ts';
 import type { StreamTable } from '../../table/table.ts';
 import type { Journal } from '../streams/journal.ts';
 import { type DecisionContext, momentAt } from '../streams/lifetime.ts';
+import { type Transition, tellRelatives, transitionIn } from './relatives.ts';
 
 const followUp = { tag: followUpTag, seen: 0, physicalSeconds: 0 };
-/** No step has more than a few messages, so this many fit into one write. */
+/** A write ends after this many steps, or before the step that would give it too many contents. */
 const stepsInWrite = 1_000;
 const usualHeadBytes = 96;
 
@@ -33,6 +35,7 @@ export class FollowUps implements Journal {
   readonly #firstAt: Lamport;
   readonly #apply: Apply;
   readonly #steps: Step<Operation>[] = [];
+  readonly #transitions: Transition[] = [];
 
   constructor(table: StreamTable, limits: StreamLimits, moment: DecisionContext, apply: Apply) {
     this.table = table;
@@ -44,25 +47,33 @@ export class FollowUps implements Journal {
 
   log(head: Operation, messages: readonly Buffer[] = []): void {
     const step = { head, messages };
+    const transition = transitionIn(this.table, step);
+    if (transition) this.#transitions.push(transition);
     this.#apply([step], this.moment.at);
     this.#steps.push(step);
     this.moment = momentAt(this.moment, this.moment.at + 1 + messages.length);
   }
 
-  get writes(): EncodedWrite[] {
+  /** Tells the relatives of the jobs that have ended, and returns all writes. `earlier` come from the write that these follow. */
+  finish(earlier: readonly Transition[] = []): EncodedWrite[] {
+    if (earlier.length + this.#transitions.length > 0) tellRelatives(this, [...earlier, ...this.#transitions]);
     const writes: EncodedWrite[] = [];
     let at = this.#firstAt;
-    for (let i = 0; i < this.#steps.length; i += stepsInWrite) {
-      const write = encodedWriteOf(
-        followUp,
-        undefined,
-        this.#steps.slice(i, i + stepsInWrite),
-        momentAt(this.moment, at),
-      );
+    for (let from = 0; from < this.#steps.length; ) {
+      const steps = this.#stepsOfWrite(from);
+      const write = encodedWriteOf(followUp, undefined, steps, momentAt(this.moment, at));
       writes.push(write);
       at += write.count;
+      from += steps.length;
     }
     return writes;
+  }
+
+  #stepsOfWrite(from: number): Step<Operation>[] {
+    const steps = this.#steps.slice(from, from + stepsInWrite);
+    let count = timesOf(steps);
+    while (count > maxMessagesInWrite && steps.length > 1) count -= timesOf(steps.splice(-1));
+    return steps;
   }
 }
 

@@ -7,6 +7,7 @@ import { objectIn } from '../../../protocol/formats/json.ts';
 import { isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { isLinked, queueOf } from '../../reading/jobState.ts';
 import {
+  hasTies,
   isOpen,
   type JobMetadata,
   plainMetadata,
@@ -14,7 +15,7 @@ import {
   withOutcome,
   withState,
 } from '../../schema/jobMetadata.ts';
-import { folderOf, ownTimer, siblingOf } from '../../schema/jobNames.ts';
+import { folderOf, ownTimer, queueNameOf, siblingOf } from '../../schema/jobNames.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
 import type { StreamRow } from '../../schema/rows.ts';
 import type { Step } from '../../schema/steps.ts';
@@ -26,13 +27,22 @@ export function markAppends(table: StreamTable, steps: readonly Step<Operation>[
   for (const { head, messages } of steps) {
     if (head.kind !== 'append' || head.job || messages.length === 0) continue;
     const group = queueOf(table, head.name);
-    if (!group) continue;
+    if (!group) {
+      keepTies(table, head, messages.at(-1) as Buffer, at);
+      continue;
+    }
     const folder = folderOf(head.name);
     if (folder === 'progress') tieToJob(head, table.named(siblingOf(head.name)));
     if (folder) continue;
     const before = head.settings ? undefined : table.get(head.id);
     Object.assign(head, { job: metadataAfter(before, head, messages.at(-1) as Buffer, isLinked(group), at) });
   }
+}
+
+/** In a suspended queue, a message removes its job's metadata. But a job must not lose its steps or its parent meanwhile (R164). */
+function keepTies(table: StreamTable, head: AppendOperation, message: Buffer, at: Lamport): void {
+  const before = queueNameOf(head.name) === undefined ? undefined : table.get(head.id);
+  if (hasTies(before?.job)) Object.assign(head, { job: metadataAfter(before, head, message, false, at) });
 }
 
 /** Progress is deleted with its job, and not before. A worker that has stalled may still report some when the job is gone. */

@@ -4,17 +4,18 @@
  * Invariants, over the rows that this node knows (R49):
  * - `#counts` has the number of jobs in each state, for exactly the queues that have any.
  * - `#index` leads to an open job from its unique key, from its copy in a sequence or schedule, and from the letter that is replayed in one.
+ *   It also leads to an open child from its parent, unless it is detached.
  */
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { Overlay } from '../../collections/overlay.ts';
 import { PackedMap, type Packing, type PageImage, type Snapshot, type SortedMap } from '../../collections/packedMap.ts';
 import type { Position } from '../../schema/groupRows.ts';
-import { isOpen, type StoredState, storedStates, withState } from '../../schema/jobMetadata.ts';
+import { isOpen, type JobMetadata, type StoredState, storedStates, withState } from '../../schema/jobMetadata.ts';
 import { queueNameOf } from '../../schema/jobNames.ts';
 import { compareTextAt, textAt } from '../../schema/packing.ts';
 import { type StreamId, type StreamRow, withMetadata } from '../../schema/rows.ts';
-import { rangeBelow, type StreamMap } from '../streams/streamMap.ts';
+import { nextAfter, rangeBelow, type StreamMap } from '../streams/streamMap.ts';
 import { QueueStats } from './stats.ts';
 
 /** The state of the open job whose turn it is at this position. */
@@ -32,7 +33,7 @@ export function rowAt(row: StreamRow, position: Position, at: Lamport): StreamRo
   return state === job.state ? row : withMetadata(row, withState(job, state, at));
 }
 
-interface IndexEntry {
+export interface IndexEntry {
   readonly key: string;
   readonly record: StreamId;
 }
@@ -48,12 +49,25 @@ const uniqueKeyOf = (queue: string, unique: string): string => `${queue}/${uniqu
 const copyKeyOf = (stream: StreamId, count: number): string => `${stream.toString(36)} ${count.toString(36)}`;
 const letterKeyOf = (offset: Lamport): string => offset.toString(36);
 
+/** A child's key is one of these signs, then its parent's id and a space, and then its own id. No other key begins with either. */
+const childSign = '~';
+const orphanSign = '!';
+const familyOf = (parent: StreamId): string => `${parent.toString(36)} `;
+const familyIn = (key: string): string => key.slice(1, key.indexOf(' ') + 1);
+
+function keysOfChild(id: StreamId, job: JobMetadata): readonly string[] {
+  if (job.parent === undefined || job.detached || !isOpen(job)) return noKeys;
+  const key = familyOf(job.parent) + id.toString(36);
+  return job.isOrphan ? [childSign + key, orphanSign + key] : [childSign + key];
+}
+
 const noKeys: readonly string[] = [];
 
 function keysOf(queue: string, row: StreamRow | undefined): readonly string[] {
   if (!row?.job) return noKeys;
   const { unique, line, copy, letter } = row.job;
-  const keys = unique === undefined ? noKeys : [uniqueKeyOf(queue, unique)];
+  const asChild = keysOfChild(row.id, row.job);
+  const keys = unique === undefined ? asChild : [...asChild, uniqueKeyOf(queue, unique)];
   if (line && copy) return [...keys, copyKeyOf(line, copy.count)];
   return line && letter ? [...keys, letterKeyOf(letter.offset)] : keys;
 }
@@ -124,6 +138,37 @@ export class JobTable {
   }
   withLetter(offset: Lamport): StreamId | undefined {
     return this.#index.get(letterKeyOf(offset))?.record;
+  }
+
+  /** One of the open children that are not detached from this parent. */
+  firstChildOf(parent: StreamId): StreamId | undefined {
+    const [first] = this.#entriesWith(childSign + familyOf(parent));
+    return first?.record;
+  }
+  get hasOrphans(): boolean {
+    const [first] = this.#entriesWith(orphanSign);
+    return first !== undefined;
+  }
+  /** A page of the children that have a flagged sibling, or are flagged themselves (R165). `last` ends the previous page. */
+  orphansAfter(last: IndexEntry | undefined, max: number): IndexEntry[] {
+    const page: IndexEntry[] = [];
+    let after = last?.key ?? '';
+    for (const flagged of this.#entriesWith(orphanSign, orphanSign + familyIn(after)))
+      for (const child of this.#entriesWith(childSign + familyIn(flagged.key), nextAfter(after))) {
+        if (page.push(child) === max) return page;
+        after = child.key;
+      }
+    return page;
+  }
+  /** The entries whose keys have this prefix, from the key `from` on. */
+  *#entriesWith(prefix: string, from = prefix): Iterable<IndexEntry> {
+    const index = this.#index;
+    const low = from > prefix ? from : prefix;
+    const { high } = rangeBelow(prefix);
+    for (const entry of index instanceof Overlay ? index.from(low, high) : index.from(low)) {
+      if (entry.key >= high) return;
+      yield entry;
+    }
   }
 
   changed(before: StreamRow | undefined, after: StreamRow | undefined): void {

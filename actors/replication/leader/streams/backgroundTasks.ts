@@ -1,6 +1,6 @@
 /**
- * Runs the leader's background tasks: writing dead letters (R90), measuring them (R74), and sweeping queues (R93). Each has one batch
- * in flight at a time.
+ * Runs the leader's background tasks: writing dead letters (R90), measuring them (R74), sweeping queues (R93), and cancelling
+ * the children of cancelled jobs (R165). Each has one batch in flight at a time.
  *
  * A task goes on after a write or a pause only when the leader asks for its next entry. So it ends with the leader's term, and the next
  * leader finds what is left in its table.
@@ -9,6 +9,7 @@
 import { recordDeaths } from '../../../database/decide/jobs/deaths.ts';
 import { declareIfPair, isUndeclaredPair } from '../../../database/decide/jobs/declaring.ts';
 import { measureLetters } from '../../../database/decide/jobs/measuring.ts';
+import { cancelOrphans } from '../../../database/decide/jobs/orphans.ts';
 import { needsSweep, Sweep } from '../../../database/decide/jobs/sweep.ts';
 import type { BackgroundTaskPorts, Journal } from '../../../database/decide/streams/journal.ts';
 import {
@@ -30,7 +31,7 @@ import type { Core } from '../../core.ts';
 
 type Write = (journal: Journal) => void;
 /** A sweep is named by its queue's group. */
-type BackgroundTaskName = 'deaths' | 'measuring' | GroupId;
+type BackgroundTaskName = 'deaths' | 'measuring' | 'orphans' | GroupId;
 
 export class BackgroundTasks {
   readonly #core: Core;
@@ -86,6 +87,7 @@ export class BackgroundTasks {
     if (shortlists.get('dying').size > 0) this.#start('deaths', () => recordDeaths(this.#ports));
     if (this.#hasQueues && shortlists.get('withLetters').size > 0)
       this.#start('measuring', () => measureLetters(this.#ports));
+    if (this.#ports.committed.jobs.hasOrphans) this.#start('orphans', () => cancelOrphans(this.#ports));
     for (const group of shortlists.get('unreadyQueues'))
       if (needsSweep(group)) this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
   }

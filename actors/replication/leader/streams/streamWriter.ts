@@ -16,6 +16,7 @@ import { areTied, inDueOrder, recordDelayedBy } from '../../../database/decide/j
 import { consequencesOf, type FollowUp, logWithFollowUps } from '../../../database/decide/jobs/followUps.ts';
 import { encodedWriteOf, FollowUps } from '../../../database/decide/jobs/followUpWrites.ts';
 import { markAppends } from '../../../database/decide/jobs/marking.ts';
+import { type Transition, transitionsIn } from '../../../database/decide/jobs/relatives.ts';
 import { decideShortcut } from '../../../database/decide/jobs/shortcuts.ts';
 import { needsSweep } from '../../../database/decide/jobs/sweep.ts';
 import { decide, firingOf } from '../../../database/decide/streams/decide.ts';
@@ -77,6 +78,8 @@ export class StreamWriter {
   #backgroundTasks: BackgroundTasks | undefined;
   /** The follow-ups of the last write, which have yet to be logged. */
   #followUps: FollowUp[] = [];
+  /** What the last write has done to jobs whose parents or children have yet to be told (R164). */
+  readonly #transitions: Transition[] = [];
   #wasTasksTurn = false;
   #wasDiskFull = false;
   /** The streams to which a producer has written since we last checked the number of producers. */
@@ -159,12 +162,12 @@ export class StreamWriter {
 
   /** Returns the writes that must follow the last one in its batch. The first of them gets the Lamport time `at`. */
   followUps(at: Lamport): readonly EncodedWrite[] {
-    return this.#followUps.length === 0 ? [] : this.#writesOf(this.#followUps.splice(0), at);
+    return this.#followUps.length + this.#transitions.length === 0 ? [] : this.#writesOf(this.#followUps.splice(0), at);
   }
   #writesOf(followUps: readonly FollowUp[], at: Lamport): EncodedWrite[] {
     const journal = new FollowUps(this.table, this.#core.applier.streamLimits, this.#contextAt(at), this.#apply);
     for (const followUp of followUps) followUp(journal);
-    return journal.writes;
+    return journal.finish(this.#transitions.splice(0));
   }
 
   /** Adds further leases to the first step of a claim. Each is applied at once, so that the next one goes to another stream. */
@@ -342,6 +345,7 @@ export class StreamWriter {
   #applyWrite(steps: readonly Step<Operation>[], at: Lamport, request?: StreamRequest): void {
     if (this.version >= formatOfJobs)
       this.#followUps.push(...consequencesOf({ table: this.table, steps, request }, at));
+    this.#transitions.push(...transitionsIn(this.table, steps));
     this.#apply(steps, at);
   }
 

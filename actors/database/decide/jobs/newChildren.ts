@@ -1,0 +1,46 @@
+/** Checks the child jobs that a write of steps adds, and links them to their parent (R163). */
+
+import { childLinkIn } from '../../reading/children.ts';
+import { type JobRow, jobAt, queueOf } from '../../reading/jobState.ts';
+import { isOpen } from '../../schema/jobMetadata.ts';
+import { siblingOf, streamOf } from '../../schema/jobNames.ts';
+import type { StreamRequest } from '../../schema/requests.ts';
+import type { Step } from '../../schema/steps.ts';
+import type { StreamTable } from '../../table/table.ts';
+import { type Decision, refused } from './unique.ts';
+
+type Requests = readonly Step<StreamRequest>[];
+
+/**
+ * Call this after `markAppends`. It changes the operations in place, so that a child needs no further one. A child that could never
+ * report to its parent refuses the whole write.
+ */
+export function withChildren(table: StreamTable, requests: Requests, decision: Decision): Decision {
+  const parent = parentIn(table, requests);
+  if (!parent || decision.steps[0]?.head.kind === 'refused') return decision;
+  const parentsSequence = table.get(parent.job.line ?? 0)?.name;
+  for (const [i, { head: request, messages }] of requests.entries()) {
+    if (request.kind !== 'append') continue;
+    const link = childLinkIn(request.name, messages[0]);
+    if (link?.parent !== parent.name) continue;
+    const queue = queueOf(table, request.name)?.row.name;
+    if (queue === undefined) return refused(table, request, 'queueNotReady');
+    const head = decision.steps[i]?.head;
+    // The child's id is taken, or it has been dropped because its unique key is.
+    if (head?.kind !== 'append' || !head.settings) return refused(table, request, 'offsetConflict');
+    const waitsForParent = link.sequence && streamOf(queue, link.sequence, 'sequences') === parentsSequence;
+    if (waitsForParent || !isOpen(head.job)) return refused(table, request, 'notChild');
+    Object.assign(head, { job: { ...head.job, parent: parent.id, detached: link.detached } });
+  }
+  return decision;
+}
+
+/** The job whose lease the write renews, if the write appends to that job's steps and to further streams. */
+function parentIn(table: StreamTable, requests: Requests): JobRow | undefined {
+  const renewal = requests[0]?.head;
+  const append = requests[1]?.head;
+  if (requests.length < 3 || renewal?.kind !== 'renew' || append?.kind !== 'append') return undefined;
+  const position = table.groups.get(renewal.group)?.positionIn(renewal.receipt.stream);
+  const record = position && jobAt(table, position);
+  return record && append.name === siblingOf(record.name, 'steps') ? record : undefined;
+}
