@@ -55,7 +55,7 @@ export const errors = {
   FORMAT_TOO_OLD: {
     status: 409,
     error: 'Log format too old',
-    hint: 'Named streams need log format 5. Timers, job control, truncation and changes of settings need format 6, and shared leases and a single try format 7. The calls below /v1/queues need format 8, and batches of jobs format 9. Update all nodes, and then run "distributed-log upgrade".',
+    hint: 'Named streams need log format 5. Timers, job control, truncation and changes of settings need format 6, and shared leases and a single try format 7. The calls below /v1/queues need format 8, batches of jobs format 9, and steps format 10. Update all nodes, and then run "distributed-log upgrade".',
   },
   ARCHIVE_UNAVAILABLE: {
     status: 503,

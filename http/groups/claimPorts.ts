@@ -31,7 +31,8 @@ export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {
   isWorkerGone(): boolean;
 }
 
-export interface ClaimOptions extends Pick<ClaimRequest, 'worker' | 'max' | 'isShared' | 'isSupervised' | 'slots'> {
+export interface ClaimOptions
+  extends Pick<ClaimRequest, 'worker' | 'max' | 'isShared' | 'isSupervised' | 'slots' | 'knowsSteps'> {
   /** How long to wait for a message. Each read and write on the claim's way has its own timeout on top of that. */
   readonly timeoutMs: number;
   /** The most leases to return. If it is given, the response lists those after the first in `more`. */

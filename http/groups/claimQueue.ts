@@ -7,6 +7,7 @@
  * Only the leader knows when a limit lets a lease through (R84), so a claim that has met a limit waits there too.
  */
 
+import { isClosedToWorkersWithoutSteps } from '../../actors/database/reading/jobSteps.ts';
 import type { GroupId } from '../../actors/database/schema/groupRows.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
 import { type Task, wait } from '../../actors/protocol/task.ts';
@@ -76,6 +77,24 @@ export class ClaimQueue {
         line.unwatch();
       }
     }
+  }
+
+  /** Waits until the group is open to workers without steps, or `until` aborts. The leader would log a refusal for each try (R162). */
+  *whileShutOut(id: GroupId, until: AbortSignal): Task {
+    if (until.aborted) return;
+    yield* wait<void>((resume) => {
+      const end = (): void => {
+        unwatch();
+        until.removeEventListener('abort', end);
+        resume();
+      };
+      const unwatch = this.#streams.watch(id, () => {
+        const view = this.#streams.view();
+        const group = view.kind === 'view' && view.table.groups.get(id);
+        if (!group || !isClosedToWorkersWithoutSteps(view.table, group)) end();
+      });
+      until.addEventListener('abort', end);
+    });
   }
 
   /** Calls `stopWaiting` if any node is asked to end this claim's wait. Returns the function to call once the claim is over. */

@@ -1,10 +1,12 @@
 /** `POST /v1/groups/NAME/claim` runs a claim (claim.ts) on the node's facade and real timers, and `…/end-wait` ends its wait. */
 
 import { claimBytes } from '../../actors/database/decide/groups/delivery.ts';
+import { isClosedToWorkersWithoutSteps } from '../../actors/database/reading/jobSteps.ts';
 import type { Position } from '../../actors/database/schema/groupRows.ts';
 import { shortened } from '../../actors/database/schema/limits.ts';
 import type { RangeResult } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
+import { formatOfSteps } from '../../actors/protocol/formats/logFormats.ts';
 import * as api from '../api/claims.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
@@ -18,6 +20,7 @@ import { JsonText, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { type Objection, objectionToGroup } from '../streams/queueRights.ts';
+import { viewAt } from '../streams/views.ts';
 import { awaited, runAsync } from './asyncTask.ts';
 import { deletionError, groupFor, sayFormat } from './calls.ts';
 import { Claim, type ClaimAnswer } from './claim.ts';
@@ -61,6 +64,7 @@ interface Wish {
   readonly supervised?: boolean;
   readonly id?: string | undefined;
   readonly asJob?: boolean;
+  readonly steps?: boolean;
 }
 
 export const claimMessages = route(api.claimMessages, ({ edge, ctx, turn, params, query, body, write: options }) => {
@@ -68,6 +72,7 @@ export const claimMessages = route(api.claimMessages, ({ edge, ctx, turn, params
   return runClaim(edge, ctx, turn, params.name, options, {
     worker: body.worker,
     max: body.max,
+    steps: body.steps,
     leases,
     slots,
     shared,
@@ -83,8 +88,12 @@ export async function runClaim(
   turn: AnswerTurn,
   name: string,
   { timeoutMs, lamportTime = 0 }: WriteOptions,
-  { worker = '', max, leases, slots, shared = false, supervised: isSupervised = false, id, asJob = false }: Wish,
+  wish: Wish,
 ): Promise<JsonText | undefined> {
+  const { worker = '', max, leases, slots, shared = false, supervised: isSupervised = false, id } = wish;
+  const { asJob = false, steps: knowsSteps = false } = wish;
+  const checking = knowsSteps && requireFormatOfSteps(edge);
+  if (checking) await checking;
   const { node, liveCalls, limits } = edge;
   const maxCalls = limits.maxLiveReaders + reservedClaims;
   if (liveCalls.counts.readers >= maxCalls)
@@ -128,6 +137,7 @@ export async function runClaim(
     isShared: shared || isSupervised,
     isSupervised,
     asJob,
+    knowsSteps,
   });
   ctx.res.on('close', claim.stopWaiting);
   const leave = liveCalls.enter('readers', ctx, claim.stopWaiting);
@@ -142,9 +152,35 @@ export async function runClaim(
   });
   if (isSupervised && typeof answer === 'string' && ctx.req instanceof ClientRequest)
     ctx.req.takeBack = releasing(edge, claim.delivered);
-  setHeaders(ctx, { 'Lamport-Time': token, 'Log-Warning': edge.clientWarning.text });
+  const warning = answer === null && !knowsSteps ? shutOutWarning(edge, name) : undefined;
+  setHeaders(ctx, { 'Lamport-Time': token, 'Log-Warning': warning ?? edge.clientWarning.text });
   sayFormat(edge, ctx);
   return answer === null ? undefined : new JsonText(orThrow(answer));
+}
+
+/** Returns undefined at once if the cluster is known to have that format. Otherwise this node may have missed an upgrade. */
+function requireFormatOfSteps({ node }: Needs): Promise<void> | undefined {
+  const now = node.streams.view();
+  if (now.kind === 'view' && now.format >= formatOfSteps) return undefined;
+  return viewAt(node, { timeoutMs: step.timeoutMs, linearizable: true }).then((view) => {
+    const { format } = orThrow(view);
+    if (format < formatOfSteps)
+      throw new HttpError(
+        'FORMAT_TOO_OLD',
+        `steps need log format ${formatOfSteps}, and the cluster uses log format ${format}`,
+      );
+  });
+}
+
+/** Tells a worker without steps why it gets no job (R162). */
+function shutOutWarning({ node }: Needs, name: string): string | undefined {
+  const view = node.streams.view();
+  const group = view.kind === 'view' && view.table.groups.named(name);
+  if (!group || !isClosedToWorkersWithoutSteps(view.table, group)) return undefined;
+  return (
+    `this worker gets no jobs of the queue ${name}, because unfinished jobs there have stored steps, which it would repeat. ` +
+    'Run a worker that uses steps until those jobs have finished, also after a rollback, or cancel them.'
+  );
 }
 
 /** Ends the wait of a claim. If the claim is not waiting at this node, the request goes into the log, where every node sees it. */

@@ -6,6 +6,7 @@
  */
 
 import { claimBytes, expectedBytesOf } from '../../actors/database/decide/groups/delivery.ts';
+import { isShutOut } from '../../actors/database/reading/jobSteps.ts';
 import type { ClaimRequest } from '../../actors/database/schema/groupRequests.ts';
 import type { Position } from '../../actors/database/schema/groupRows.ts';
 import type { Operation } from '../../actors/database/schema/operations.ts';
@@ -51,13 +52,17 @@ export class Grants {
   /** Returns the positions with the committed leases. There may be none, and the claim can then ask again. */
   *next(group: Group): Task<Position[] | HttpError> {
     const { queue, view } = this.#ports;
-    const { worker, max, leases = 1, isShared = false, timeoutMs } = this.#options;
+    const { worker, max, leases = 1, isShared = false, knowsSteps = false, timeoutMs } = this.#options;
     const now = view();
+    if (now.kind === 'view' && isShutOut(now.table, group, this.#options)) {
+      yield* queue.whileShutOut(group.row.id, this.#until);
+      return [];
+    }
     const knowsTerms = now.kind === 'view' && now.format >= formatOfHeldClaims;
     const request: ClaimRequest = { kind: 'claim', group: group.row.id, worker, max };
     const isSupervised = this.#options.isSupervised === true && knowsTerms && now.format >= formatOfSupervision;
     const slots = isSupervised && now.format >= formatOfClaimSlots ? this.#options.slots : undefined;
-    const shared = { ...request, isShared, isSupervised, slots };
+    const shared = { ...request, isShared, isSupervised, slots, ...(knowsSteps && { knowsSteps }) };
     const mayWaitAtLeader = knowsTerms && timeoutMs > 0 && !this.#isTurnedAway && !this.#until.aborted;
     const wish = { worker, leases, mayWaitAtLeader, hasMetLimit: this.#hasMetLimit };
     const granted = yield* queue.inTurn(group.row.id, wish, this.#until, (turn) => {

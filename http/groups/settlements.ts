@@ -26,10 +26,13 @@ const appendsIn = (list: readonly string[] | undefined, otherOperations: number)
 
 export function renewalOf(body: Given<typeof api.renewal>): Settlement {
   const { receipt, suspect, alone: isAlone = false, started_ms_ago: startedMsAgo } = body;
+  const appends = appendsIn(body.appends, 1);
+  if (appends.length > 0)
+    return { requestTo: (group) => ({ kind: 'renewAndAppend', group, receipt, startedMsAgo }), appends };
   return {
     requestTo: (group) =>
       suspect ? { kind: 'beginSuspect', group, receipt } : { kind: 'renew', group, receipt, isAlone, startedMsAgo },
-    appends: noAppends,
+    appends,
   };
 }
 
@@ -38,6 +41,7 @@ export function acknowledgementOf(body: Given<typeof api.acknowledgement>): Sett
   return {
     requestTo(group) {
       if (linger) return { kind: 'linger', group, receipt };
+      if (body.park) return { kind: 'park', group, receipt, wakeCount: body.park, startedMsAgo };
       if (ms) return { kind: 'rest', group, receipt, ms };
       return { kind: 'ack', group, receipt, keepsPlace, startedMsAgo, isUnstarted: body.unstarted === true };
     },

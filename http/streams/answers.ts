@@ -5,6 +5,7 @@ import type { GroupRefusalReason } from '../../actors/database/schema/groupOpera
 import { streamLimits } from '../../actors/database/schema/limits.ts';
 import type { Refusal, RefusalReason } from '../../actors/database/schema/operations.ts';
 import type { Producer, StreamRow } from '../../actors/database/schema/rows.ts';
+import { stepLimits } from '../../actors/database/schema/stepEntries.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { type ErrorCode, HttpError } from '../errors.ts';
 import type { Exchange, LiveExchange } from '../exchange.ts';
@@ -118,6 +119,20 @@ const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail
   notChild: [
     'JOB_INVALID',
     "cannot be added as a child: it must be a new job, and must not be in its parent's sequence, where it would wait for that parent",
+  ],
+  jobNotFound: ['JOB_NOT_FOUND', 'takes no events, because its job does not exist'],
+  jobFinished: ['JOB_FINISHED', 'takes no more events, because its job is done or cancelled'],
+  notEvent: [
+    'JOB_INVALID',
+    'holds the steps of a job, and this write does not fit there: without the lease of that job, it takes only JSON messages with an "event", and perhaps "data" and an "id"',
+  ],
+  stepsFull: [
+    'STREAM_FULL',
+    `would exceed the ${stepLimits.messages} messages or ${stepLimits.bytes} bytes that the steps of a job may have; let a long job attach its successor and return`,
+  ],
+  stepsNameTaken: [
+    'STREAM_CONFLICT',
+    'cannot hold the steps of a job, because another job or stream has that name; delete that, or give the job another id',
   ],
   streamFull: ['STREAM_FULL', `would exceed the ${streamLimits.keptBytes} bytes that a kept stream may have`],
 };

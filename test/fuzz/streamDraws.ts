@@ -117,34 +117,37 @@ const takenLetters = {
   passed: record(point),
   taken: list(record({ waitsIn: number, ...point })),
 };
-const position = record({
-  group: number,
-  stream: number,
-  offset: number,
-  count: number,
-  failures: number,
-  singleTo: number,
-  isBackingOff: fc.constantFrom(false, true, 'forArchive' as const, 'forLetter' as const),
-  error: maybe(fc.oneof(text, fc.constant(crashError))),
-  hasCrashed: fc.constantFrom(false, true, 'alone' as const),
-  unchargedCrashes: fc.nat(4),
-  place: fc.oneof(fc.constant(0), number),
-  lease: maybe(
-    sometimes(
-      record({ number, size: number, worker: text, sharing: fc.constantFrom(...sharings) }),
-      fc.constantFrom({ isCharged: true }, { isSupervised: true }, {
-        isSupervised: true,
-        isCharged: true,
-        isRevoked: true,
-        startedAt: 1,
-      } as const),
+const position = sometimes(
+  record({
+    group: number,
+    stream: number,
+    offset: number,
+    count: number,
+    failures: number,
+    singleTo: number,
+    isBackingOff: fc.constantFrom(false, true, 'forArchive' as const, 'forLetter' as const),
+    error: maybe(fc.oneof(text, fc.constant(crashError))),
+    hasCrashed: fc.constantFrom(false, true, 'alone' as const),
+    unchargedCrashes: fc.nat(4),
+    place: fc.oneof(fc.constant(0), number),
+    lease: maybe(
+      sometimes(
+        record({ number, size: number, worker: text, sharing: fc.constantFrom(...sharings) }),
+        fc.constantFrom({ isCharged: true }, { isSupervised: true }, {
+          isSupervised: true,
+          isCharged: true,
+          isRevoked: true,
+          startedAt: 1,
+        } as const),
+      ),
     ),
-  ),
-  backoff: maybe(record({ ms: number, until: number })),
-  isPaused: flag,
-  isDead: flag,
-  letter: maybe(record(point)),
-});
+    backoff: maybe(record({ ms: number, until: number })),
+    isPaused: flag,
+    isDead: flag,
+    letter: maybe(record(point)),
+  }),
+  record({ wakeCount: number }),
+);
 /** A row holds only positions in its own stream, and a group's id is a Lamport time, so it is never 0. Many are at the tail. */
 export const stream = record({ row, drawn: list(fc.tuple(position, flag)) }).map(({ row, drawn }) => ({
   row,
@@ -320,25 +323,30 @@ const requests: Draws<StreamRequest> = {
   ),
   deleteGroup: record({ kind: kind('deleteGroup'), group: number }),
   claim: sometimes(
-    record({
-      kind: kind('claim'),
-      group: number,
-      worker: text,
-      max: number,
-      isShared: flag,
-      leases: fc.integer({ min: 1, max: groupLimits.claimLeases }),
-      waits: flag,
-    }),
     sometimes(
-      record({ isShared: fc.constant(true), isSupervised: fc.constant(true) }),
-      record({ slots: fc.integer({ min: 1 }) }),
+      record({
+        kind: kind('claim'),
+        group: number,
+        worker: text,
+        max: number,
+        isShared: flag,
+        leases: fc.integer({ min: 1, max: groupLimits.claimLeases }),
+        waits: flag,
+      }),
+      sometimes(
+        record({ isShared: fc.constant(true), isSupervised: fc.constant(true) }),
+        record({ slots: fc.integer({ min: 1 }) }),
+      ),
     ),
+    record({ knowsSteps: fc.constant(true) }),
   ),
   ack: sometimes(
     sometimes(record({ kind: kind('ack'), group: number, receipt, keepsPlace: flag }), pacing),
     record({ isUnstarted: fc.constant(true) }),
   ),
   renew: sometimes(record({ kind: kind('renew'), group: number, receipt, isAlone: flag }), pacing),
+  renewAndAppend: sometimes(record({ kind: kind('renewAndAppend'), group: number, receipt }), pacing),
+  park: sometimes(record({ kind: kind('park'), group: number, receipt, wakeCount: number }), pacing),
   postpone: record({ kind: kind('postpone'), group: number, receipt }),
   beginSuspect: record({ kind: kind('beginSuspect'), group: number, receipt }),
   rest: record({ kind: kind('rest'), group: number, receipt, ms: number }),

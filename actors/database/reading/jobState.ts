@@ -1,12 +1,20 @@
 /** Gives a job's state and its reason, and counts and lists the jobs of a queue (R89). Nothing else decides what a job's state is. Pure. */
 
-import { deadLettersOf, type Point, type Position } from '../schema/groupRows.ts';
+import { deadLettersOf, isParked, type Point, type Position } from '../schema/groupRows.ts';
 import { workerOf } from '../schema/holders.ts';
 import { isBeingDeleted, isOpen, type JobMetadata, type StoredState } from '../schema/jobMetadata.ts';
-import { type JobState, lastPartOf, ownTimer, prefixOf, queueNameOf } from '../schema/jobNames.ts';
+import {
+  endOfTime,
+  type JobState,
+  lastPartOf,
+  ownTimer,
+  prefixOf,
+  queueNameOf,
+  siblingOf,
+} from '../schema/jobNames.ts';
 import type { StreamLimits } from '../schema/limits.ts';
 import type { StreamId, StreamRow } from '../schema/rows.ts';
-import type { Timer } from '../schema/timers.ts';
+import { type Timer, timersOf } from '../schema/timers.ts';
 import type { Group } from '../table/groups/group.ts';
 import { type LimitCause, tenantWaitOf } from '../table/groups/waits.ts';
 import { stateAt } from '../table/jobs/table.ts';
@@ -73,6 +81,12 @@ export function timerOf({ timers }: Table, { id, name, job }: JobRow): Timer | u
   return timers.get(id, ownTimer) ?? (job.line ? timers.get(job.line, lastPartOf(name)) : undefined);
 }
 
+/** The row of a job's stream of steps, if it has one. */
+export function stepsOf(table: Table, { name, job }: JobRow): StreamRow | undefined {
+  const row = job.hasSteps && table.named(siblingOf(name, 'steps'));
+  return row && !row.job && !row.isDeleted ? row : undefined;
+}
+
 /** The state that follows from an open job's timer and position. Between two batches, its metadata has this state. */
 export function stateOf(table: Table, group: Group, record: JobRow): StoredState {
   const isDue = group.positionIn(record.id).count < record.count;
@@ -89,6 +103,8 @@ export interface JobStatus {
   readonly state: JobState;
   /** The wall time at which a delay or a back-off ends. */
   readonly until?: number | undefined;
+  /** A delayed job is parked if it waits for its steps. Its `until` is then its next timer, or `endOfTime`. */
+  readonly isParked?: true;
   /** What holds back a waiting job. A retrying one has it only under a pause. */
   readonly waitsFor?: 'sequence' | 'pause' | 'limit' | 'worker' | undefined;
   readonly limit?: LimitCause | undefined;
@@ -108,7 +124,7 @@ export function statusOf(table: Table, group: Group, row: StreamRow, clock: numb
   const { state } = record.job;
   if (state === 'done' || state === 'cancelled') return { state };
   if (state === 'dead') return { state, letter: openLetterOf(table, group, record) };
-  if (state === 'delayed') return { state, until: timerOf(table, record)?.dueAt };
+  if (state === 'delayed') return statusOfDelayed(table, group, record);
   const position = positionOf(group, record);
   const { lease, backoff, failures } = position;
   const error = position.error ?? undefined;
@@ -122,6 +138,15 @@ export function statusOf(table: Table, group: Group, row: StreamRow, clock: numb
   if (record.job.line && !isNextInSequence(table, group, record, position)) return { state, waitsFor: 'sequence' };
   const limit = group.isLimited(clock) ? tenantWaitOf(group, tenantOf(table, record) ?? '', clock)?.cause : undefined;
   return { state, waitsFor: limit ? 'limit' : 'worker', limit };
+}
+
+function statusOfDelayed(table: Table, group: Group, record: JobRow): JobStatus {
+  const timer = timerOf(table, record);
+  if (timer || !isParked(positionOf(group, record))) return { state: 'delayed', until: timer?.dueAt };
+  const steps = stepsOf(table, record);
+  let until = endOfTime;
+  for (const { dueAt } of steps ? timersOf(table.timers.all, steps.id) : []) until = Math.min(until, dueAt);
+  return { state: 'delayed', until, isParked: true };
 }
 
 export function openLetterOf(table: Table, { row, letters }: Group, { job: { letter } }: JobRow): Point | undefined {

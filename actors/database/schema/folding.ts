@@ -119,7 +119,7 @@ const hasNoExtras = ({ close, producer, seq, usedAt, timers, keeps, routing, due
 function isPlainLease({ position, finished, charge }: PositionOperation, at: Lamport): boolean {
   const { lease, offset, count, failures, singleTo, unchargedCrashes, place, error } = position;
   const { isBackingOff, backoff, isPaused, isDead, letter, hasCrashed } = position;
-  if (!lease || finished || charge || error !== null) return false;
+  if (!lease || finished || charge || error !== null || position.wakeCount !== undefined) return false;
   if (offset + count + failures + singleTo + unchargedCrashes + place > 0) return false;
   if (isBackingOff || backoff || isPaused || isDead || letter || hasCrashed) return false;
   const { number, size, sharing, isSupervised, isCharged, isRevoked, startedAt } = lease;
@@ -213,6 +213,7 @@ function join({ head, messages }: Run, { head: operation, messages: [message] }:
   isDead: 'usual',
   letter: 'usual',
   hasCrashed: 'usual',
+  wakeCount: 'usual',
 }) satisfies Record<keyof Position, 'stored' | 'usual'>;
 
 ({

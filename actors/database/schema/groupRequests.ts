@@ -8,6 +8,7 @@ import {
   formatOfRestoredGroups,
   formatOfSharedLeases,
   formatOfShortcuts,
+  formatOfSteps,
   formatOfStreams,
   formatOfSupervision,
   formatOfTimers,
@@ -68,6 +69,8 @@ export interface ClaimRequest {
   readonly waits?: boolean;
   /** How many leases the worker can run at once (R123). Only a supervised claim has this. */
   readonly slots?: number | undefined;
+  /** The worker can run jobs that have stored steps (R162). */
+  readonly knowsSteps?: boolean;
 }
 
 export interface Failure {
@@ -128,6 +131,10 @@ export type ReceiptRequest = Pacing &
     | AckRequest
     /** With `isAlone`, the worker confirms that it holds nothing else, and begins this lease (R70). */
     | { readonly kind: 'renew'; readonly group: GroupId; readonly receipt: Receipt; readonly isAlone?: boolean }
+    /** A renewal whose write goes ahead only if the lease's job is open. It may append to the steps of that job (R158). */
+    | { readonly kind: 'renewAndAppend'; readonly group: GroupId; readonly receipt: Receipt }
+    /** Ends the lease, and delays its job until the job's stream of steps has `wakeCount` messages (R159). */
+    | { readonly kind: 'park'; readonly group: GroupId; readonly receipt: Receipt; readonly wakeCount: number }
     /** Sent by a node that cannot read the lease's messages from the archive. It is not a failure (R67). */
     | { readonly kind: 'postpone'; readonly group: GroupId; readonly receipt: Receipt }
     /** The worker begins this suspect beside other work (R87). */
@@ -189,6 +196,8 @@ export type GroupRequest =
 
 /** The log format that the request needs. */
 export function formatForGroup(request: GroupRequest): number {
+  if (request.kind === 'claim' && request.knowsSteps) return formatOfSteps;
+  if (request.kind === 'renewAndAppend' || request.kind === 'park') return formatOfSteps;
   if (request.kind === 'claim' && request.slots !== undefined) return formatOfClaimSlots;
   if (request.kind === 'ack' && request.isUnstarted) return formatOfUnstartedJobs;
   if (request.kind === 'readyTime') return formatOfReadyTimes;
@@ -287,10 +296,11 @@ function readClaim(from: ByteReader): ClaimRequest {
   const isShared = (terms & claimTerms.isShared) > 0;
   const waits = (terms & claimTerms.waits) > 0;
   const isSupervised = readLastFlag(from);
-  const slots = from.left > 0 ? from.varint() : undefined;
-  if ((isSupervised && !isShared) || slots === 0 || (slots && !isSupervised)) from.fail();
+  const slots = from.left > 0 ? given(from, from.varint()) : 0;
+  const knowsSteps = readLastFlag(from);
+  if ((isSupervised && !isShared) || (slots && !isSupervised)) from.fail();
   const claim = { kind: 'claim', group, worker, max, isShared, leases, waits } as const;
-  return Object.assign(claim, isSupervised && { isSupervised }, slots && { slots });
+  return Object.assign(claim, isSupervised && { isSupervised }, slots && { slots }, knowsSteps && { knowsSteps });
 }
 
 export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
@@ -326,11 +336,13 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   claim: {
     code: 107,
     write: (out, request) => {
+      const { isSupervised = false, slots, knowsSteps } = request;
       const terms = claimTermsOf(request);
       out.varint(request.group).text(request.worker).varint(request.max);
-      if (terms > 0) out.varint(terms);
-      writeLastFlag(out, request.isSupervised);
-      if (request.slots !== undefined) out.varint(request.slots);
+      if (terms > 0 || knowsSteps) out.varint(terms);
+      if (isSupervised || knowsSteps) out.bool(isSupervised);
+      if (slots !== undefined || knowsSteps) out.varint(slots ?? 0);
+      writeLastFlag(out, knowsSteps);
     },
     read: readClaim,
   },
@@ -365,6 +377,23 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
         receipt: readReceipt(from),
         isAlone: readLastFlag(from),
       }),
+  },
+  renewAndAppend: {
+    code: 132,
+    write: (out, request) => {
+      writeReceipt(out.varint(request.group), request.receipt);
+      if (hasPacing(request)) writePacing(out, request);
+    },
+    read: (from) => withPacing(from, { kind: 'renewAndAppend', group: from.varint(), receipt: readReceipt(from) }),
+  },
+  park: {
+    code: 133,
+    write: (out, request) => {
+      writeReceipt(out.varint(request.group).varint(request.wakeCount), request.receipt);
+      if (hasPacing(request)) writePacing(out, request);
+    },
+    read: (from) =>
+      withPacing(from, { kind: 'park', group: from.varint(), wakeCount: from.varint(), receipt: readReceipt(from) }),
   },
   fail: {
     code: 110,

@@ -137,6 +137,11 @@ export interface Position extends Point {
   readonly letter: Point | null;
   /** If the stream kept its place in the ready queue when its lease was released, the number of its first lease. Otherwise 0 (R72). */
   readonly place: Lamport;
+  /**
+   * Only a job that has stored a step or has been parked has this, until the position moves on. If it is more than 0, the job is *parked*
+   * until its stream of steps has this many messages (R159).
+   */
+  readonly wakeCount?: number;
 }
 
 /** The Lamport time from which a stream has been ready in a group. It gives the stream its place in the ready queue (R128). */
@@ -171,6 +176,8 @@ export const startOf = (
   unchargedCrashes: 0,
   place: 0,
 });
+
+export const isParked = ({ wakeCount = 0 }: Position): boolean => wakeCount > 0;
 
 export const isInChosenWait = ({ isBackingOff, backoff }: Position): boolean =>
   isBackingOff === true && backoff?.isChosen === true;
@@ -254,6 +261,8 @@ export function readGroup(from: ByteReader): GroupRow {
 
 const backoffCodes: readonly Position['isBackingOff'][] = [false, true, 'forArchive', 'forLetter'];
 const crashCodes: readonly Position['hasCrashed'][] = [false, true, 'alone'];
+/** From log format 10, this bit is added to the code of a crash. */
+const hasWakeCount = 4;
 
 const termsOf = ({ sharing, isCharged, isSupervised, isRevoked, startedAt }: Lease): number =>
   sharings.indexOf(sharing) |
@@ -263,14 +272,15 @@ const termsOf = ({ sharing, isCharged, isSupervised, isRevoked, startedAt }: Lea
   (startedAt === undefined ? 0 : leaseFlags.hasStart);
 
 /** Whether a reader of format 6 would take the position for a different one. */
-const needsFormat7 = ({ lease, error, hasCrashed, unchargedCrashes, place }: Position): boolean =>
+const needsFormat7 = ({ lease, error, hasCrashed, unchargedCrashes, place, wakeCount }: Position): boolean =>
   (lease !== null && termsOf(lease) > 0) ||
   unchargedCrashes > 0 ||
   place > 0 ||
+  wakeCount !== undefined ||
   hasCrashed !== isCrashBeforeFormat7(error);
 
 export function writePosition(out: ByteWriter, position: Position): void {
-  const { backoff, letter } = position;
+  const { backoff, letter, wakeCount } = position;
   const flags =
     backoffCodes.indexOf(position.isBackingOff) |
     (backoff ? positionFlags.hasBackoff : 0) |
@@ -286,7 +296,9 @@ export function writePosition(out: ByteWriter, position: Position): void {
   if (backoff) out.varint(backoff.ms).varint(backoff.until);
   if (letter) writePoint(out, letter);
   if (!(flags & positionFlags.hasFormat7Fields)) return;
-  out.u8(crashCodes.indexOf(position.hasCrashed)).varint(position.unchargedCrashes).varint(position.place);
+  out.u8(crashCodes.indexOf(position.hasCrashed) | (wakeCount === undefined ? 0 : hasWakeCount));
+  out.varint(position.unchargedCrashes).varint(position.place);
+  if (wakeCount !== undefined) out.varint(wakeCount);
   if (position.lease) out.u8(termsOf(position.lease));
   if (position.lease?.startedAt !== undefined) out.varint(position.lease.startedAt);
 }
@@ -305,10 +317,12 @@ export function readPosition(from: ByteReader): Position {
   if (isChosen && !backoff) from.fail();
   const letter = flags & positionFlags.hasLetter ? readPoint(from) : null;
   const hasMore = (flags & positionFlags.hasFormat7Fields) > 0;
-  const hasCrashed = hasMore ? crashCodes[from.u8()] : isCrashBeforeFormat7(error);
+  const crashCode = hasMore ? from.u8() : 0;
+  const hasCrashed = hasMore ? crashCodes[crashCode & ~hasWakeCount] : isCrashBeforeFormat7(error);
   if (hasCrashed === undefined) from.fail();
   const unchargedCrashes = hasMore ? from.varint() : 0;
   const place = hasMore ? from.varint() : 0;
+  const wakeCount = crashCode & hasWakeCount ? from.varint() : undefined;
   const terms = hasMore && lease ? from.u8() : 0;
   const position = {
     group,
@@ -328,6 +342,7 @@ export function readPosition(from: ByteReader): Position {
     unchargedCrashes,
     place,
   };
+  if (wakeCount !== undefined) return { ...position, wakeCount };
   if (hasMore && !needsFormat7(position)) from.fail();
   return position;
 }

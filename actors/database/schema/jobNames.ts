@@ -32,6 +32,9 @@ export const choicesFor = (action: keyof typeof statesFor): readonly JobState[] 
 /** The limits for finished jobs, unless a queue sets its own. */
 export const defaultKeep = { keepSeconds: 86_400, keepStreams: 100_000 } as const;
 
+/** A parked job without a timer is delayed until this time, the end of the year 9999. */
+export const endOfTime = 253_402_300_799_999;
+
 export const jobsPrefix = 'jobs/';
 const folders = ['sequences', 'schedules', 'progress', 'attempts'] as const;
 export type Folder = (typeof folders)[number];

@@ -143,6 +143,11 @@ export const refusalReasons = [
   'queueNotReady',
   'queueUnavailable',
   'notJob',
+  'jobNotFound',
+  'jobFinished',
+  'notEvent',
+  'stepsFull',
+  'stepsNameTaken',
   'notChild',
 ] as const;
 export type RefusalReason = (typeof refusalReasons)[number];

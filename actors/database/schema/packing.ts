@@ -54,6 +54,7 @@ const isAtTail = (position: Position, { tail, count }: StreamRow): boolean =>
   position.count === count &&
   position.failures + position.singleTo === 0 &&
   position.error === null &&
+  position.wakeCount === undefined &&
   position.unchargedCrashes + position.place === 0 &&
   !(position.lease || position.isBackingOff || position.backoff) &&
   !(position.isPaused || position.isDead || position.letter || position.hasCrashed);

@@ -1,5 +1,6 @@
 /** Decides a request to a consumer group against the table at the end of the leader's log (R52, R73, R74, R82). */
 
+import { isShutOut } from '../../reading/jobSteps.ts';
 import { isLimit } from '../../schema/groupLimits.ts';
 import type { GroupOperation, GroupRefusalReason } from '../../schema/groupOperations.ts';
 import type { ControlRequest, GroupRequest, LettersRequest, PutGroupRequest } from '../../schema/groupRequests.ts';
@@ -40,7 +41,7 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, decisi
     case 'endWait':
       return { kind: 'endWait', claim: request.claim };
     case 'claim':
-      return grant(group, request, decisionTime);
+      return isShutOut(table, group, request) ? 'nothingReady' : grant(group, request, decisionTime);
     case 'take':
     case 'pass':
       return 'receiptInvalid'; // Those that stand in their right place are decided by ../jobs/shortcuts.ts.

@@ -18,7 +18,6 @@ import type { StreamTable } from '../../table/table.ts';
 type Decision = PositionOperation | GroupRefusalReason;
 const placed = (position: Position): PositionOperation => ({ kind: 'position', position });
 const noFailures = { failures: 0, error: null, isDead: false, hasCrashed: false, unchargedCrashes: 0 } as const;
-const noLetter = { ...noFailures, letter: null } as const;
 /** Every end of a lease gives up the stream's place in the ready queue, unless the worker asks to keep it. */
 const noLease = { lease: null, place: 0 } as const;
 /** After a repeated hold, less urgent streams get at least this long to be claimed. */
@@ -38,7 +37,7 @@ export function leaseOn(
   { at, now, clock }: DecisionTime,
 ): PositionOperation {
   let position = group.positionIn(stream);
-  if (position.letter && !group.letters.isReplaying(position.letter)) position = { ...position, ...noLetter };
+  if (position.letter && !group.letters.isReplaying(position.letter)) position = withoutLetter(position);
   const letter = group.letters.nextAt(position);
   const lag = (group.lags.get(stream) ?? 1) - (group.letters.waiting.get(stream)?.size ?? 0);
   const { queue } = group.row;
@@ -77,14 +76,22 @@ export function settle(
   if (typeof decision === 'string' || !(group.hasRate || request.hold)) return decision;
   const handled = Math.min(lease.size, receipt.count - position.count);
   const isFailure = request.kind === 'fail' || request.kind === 'expire';
-  const coversAll = request.kind === 'renew' ? request.startedMsAgo !== undefined : isFailure && handled === 0;
+  const isRenewal = request.kind === 'renew' || request.kind === 'renewAndAppend';
+  // Each run of a job counts against a rate, also one that ends by parking.
+  const coversAll = isRenewal
+    ? request.startedMsAgo !== undefined
+    : request.kind === 'park' || (isFailure && handled === 0);
   return charged(group, stream, position, decision, coversAll ? lease.size : handled, decisionTime, request);
 }
+
+/** A stored step gives its job all tries again. The job has begun, so it also keeps its turn in its sequence (R158). */
+export const afterStep = (position: Position): Position =>
+  Object.assign({ ...position }, noFailures, { wakeCount: position.wakeCount ?? 0 });
 
 /** Moves a dying position past its message, which has become a dead letter (R90). */
 export function buried(position: Position, message: Point): PositionOperation {
   const { letter } = position;
-  const passed = letter ? { ...position, ...noLetter } : movedTo(position, message);
+  const passed = letter ? withoutLetter(position) : movedTo(position, message);
   return { kind: 'position', position: { ...passed, isBackingOff: false }, finished: letter ?? undefined };
 }
 
@@ -129,6 +136,11 @@ function decideReceipt(
       if (!request.isAlone) return placed(position);
       if (isWithdrawn(table, group, position)) return 'leaseLost';
       return placed({ ...position, lease: { ...lease, sharing: 'alone' } });
+    case 'renewAndAppend':
+      return placed(position);
+    case 'park':
+      if (!group.row.queue) return 'receiptInvalid';
+      return placed({ ...released(position), ...noFailures, wakeCount: request.wakeCount });
     case 'beginSuspect':
       if (lease.sharing === 'unstated' || lease.sharing === 'alone') return 'receiptInvalid';
       if (isWithdrawn(table, group, position)) return 'leaseLost';
@@ -146,7 +158,7 @@ function decideReceipt(
       if (request.isUnstarted && namesMessage) return 'receiptInvalid';
       if (request.keepsPlace) return namesMessage ? 'receiptInvalid' : placed(releasedInPlace(position, lease));
       if (!letter || !namesMessage) return placed(released(letter ? position : movedTo(position, receipt)));
-      return { kind: 'position', position: { ...position, ...noLetter, ...noLease }, finished: letter };
+      return { kind: 'position', position: released(withoutLetter(position)), finished: letter };
     case 'fail':
       return failed(table, group, position, request, decisionTime);
   }
@@ -218,6 +230,14 @@ const follows = (first: Point, second: Point): boolean =>
   second.count >= first.count && second.offset - first.offset >= second.count - first.count;
 
 const movedTo = (position: Position, { offset, count }: Point): Position =>
-  count === position.count ? position : Object.assign({ ...position }, noFailures, { offset, count });
+  count === position.count ? position : Object.assign(withoutSteps(position), noFailures, { offset, count });
+const withoutLetter = (position: Position): Position =>
+  Object.assign(withoutSteps(position), noFailures, { letter: null });
+/** Returns a copy. */
+function withoutSteps(position: Position): Position {
+  if (position.wakeCount === undefined) return { ...position };
+  const { wakeCount: _, ...rest } = position;
+  return rest;
+}
 /** Every job passes here and through `movedTo`. An object with a second spread would take many times as long to build. */
 const released = (position: Position): Position => Object.assign({ ...position }, noLease);

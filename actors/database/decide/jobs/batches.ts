@@ -9,7 +9,7 @@ import { canEndPlainly, deletingQueueOf, type JobRow, jobAt, queueNamed, queueOf
 import type { FinishLimits } from '../../schema/finish.ts';
 import type { Lease, Receipt } from '../../schema/groupRows.ts';
 import type { QueueSettings } from '../../schema/jobMetadata.ts';
-import { folderOf } from '../../schema/jobNames.ts';
+import { folderOf, recordOfSteps } from '../../schema/jobNames.ts';
 import type { AddJobsRequest, CompleteJobsRequest } from '../../schema/jobRequests.ts';
 import type { StreamLimits } from '../../schema/limits.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
@@ -51,7 +51,7 @@ export function decideAdds(
   const { known, leftOut } = batch.reply;
   for (const [place, job] of jobs.entries()) {
     const message = messages[place];
-    const outcome = message && !folderOf(job.name) ? batch.add(job, message) : 'refused';
+    const outcome = message && !folderOf(job.name) && !recordOfSteps(job.name) ? batch.add(job, message) : 'refused';
     if (outcome !== 'taken') (outcome === 'conflict' ? known : leftOut).push(place);
   }
   return { steps: batch.finish(jobs.length) };

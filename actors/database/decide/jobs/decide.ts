@@ -1,5 +1,6 @@
 /** Decides a write from log format 8 on. It handles what concerns queues, and leaves the rest to streams/decide.ts. */
 import { objectIn } from '../../../protocol/formats/json.ts';
+import { formatOfSteps } from '../../../protocol/formats/logFormats.ts';
 import { doneOutcome, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { isActive, jobAt, keepsJobs, queueOf } from '../../reading/jobState.ts';
 import type { ReceiptRequest } from '../../schema/groupRequests.ts';
@@ -22,6 +23,7 @@ import type { FollowUp } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { markAppends } from './marking.ts';
 import { withChildren } from './newChildren.ts';
+import { mayConcernSteps, noteSteps, planStepWrite } from './stepWrites.ts';
 import { type Decision, decideUnique, isUnique, refused } from './unique.ts';
 
 type Requests = readonly Step<StreamRequest>[];
@@ -59,15 +61,47 @@ export function decideWithJobs(
     if (isStray(table, step)) return refused(table, step.head, 'notJob');
   }
 
-  const settlesJob =
-    first.kind === 'ack' ? requests[1]?.head.kind === 'complete' : first.kind === 'fail' && !!first.thrown;
-  const plain = settlesJob ? settling(table, first as ReceiptRequest, requests, context) : requests;
+  const plain = settlesJob(requests) ? settling(table, first as ReceiptRequest, requests, context) : requests;
   if ('steps' in plain) return plain;
-  const decision = plain.some(({ head }) => isUnique(head))
-    ? decideUnique(table, plain, context, limits)
-    : { steps: decide(table, plain, context, limits) };
+  if (context.format >= formatOfSteps && plain.some(mayConcernSteps))
+    return withChildren(table, plain, decideWithSteps(table, plain, context, limits));
+  const decision = decideRequests(table, plain, context, limits);
   markAppends(table, decision.steps, context.at);
-  return withChildren(table, plain, decision);
+  return decision;
+}
+
+function decideRequests(
+  table: StreamTable,
+  requests: Requests,
+  context: DecisionContext,
+  limits: StreamLimits,
+): Decision {
+  return requests.some(({ head }) => isUnique(head))
+    ? decideUnique(table, requests, context, limits)
+    : { steps: decide(table, requests, context, limits) };
+}
+
+function decideWithSteps(
+  table: StreamTable,
+  requests: Requests,
+  context: DecisionContext,
+  limits: StreamLimits,
+): Decision {
+  const write = planStepWrite(table, requests);
+  if ('steps' in write) return write;
+  const { steps, afterwards } = decideRequests(table, write.requests, context, limits);
+  if (steps[0]?.head.kind === 'refused') return { steps };
+  // A new stream of steps would otherwise pass for the record of a new job.
+  const others = steps.filter(({ head }) => head.kind !== 'append' || !write.streams.includes(head.name));
+  markAppends(table, others, context.at);
+  const followUp = noteSteps(write, steps);
+  return {
+    steps,
+    afterwards(journal) {
+      followUp(journal);
+      afterwards?.(journal);
+    },
+  };
 }
 
 /** Whether the step puts something that can have no record into a sequence or schedule, and would therefore be skipped without a word. */
@@ -79,6 +113,12 @@ function isStray(table: StreamTable, { head, messages }: Step<StreamRequest>): b
   if (folder === 'schedules') return jobs.some(({ length }) => length > timerLimits.valueBytes);
   const delayed = head.kind === 'append' ? (head.timers ?? []).flatMap(({ value }) => value ?? []) : [];
   return [...jobs, ...delayed].some((job) => textOf(objectIn(job).id) === undefined);
+}
+
+function settlesJob(requests: Requests): boolean {
+  const { head } = requests[0] as Step<StreamRequest>;
+  if (head.kind === 'ack') return requests[1]?.head.kind === 'complete';
+  return head.kind === 'park' || (head.kind === 'fail' && !!head.thrown);
 }
 
 /** A worker settles the job of its lease. Returns the requests with its outcome as an append to the job's record, or a refusal. */
@@ -94,7 +134,7 @@ function settling(
   // These are refused for the usual reasons, except for a failure in a plain group.
   if (!group?.row.queue || !position || lease?.number !== request.receipt.lease || lease.isRevoked) return requests;
   const record = jobAt(table, position);
-  if (request.kind === 'fail' && (record || !isActive(group))) return requests;
+  if (request.kind !== 'ack' && (record || !isActive(group))) return requests;
   if (!record) return { ...refused(table, request, 'leaseLost'), afterwards: releasing(group, position, request) };
   const [outcome] = (requests[1] as Step<StreamRequest>).messages;
   if (!outcome || request.receipt.count !== position.count + 1) return refused(table, request, 'receiptInvalid');

@@ -17,13 +17,23 @@ import {
   keepsJobs,
   queueNamed,
   queueOf,
+  stepsOf,
   timerOf,
 } from '../../reading/jobState.ts';
+import { ownerOfSteps } from '../../reading/jobSteps.ts';
 import { messagesIn } from '../../reading/reading.ts';
 import type { PositionOperation } from '../../schema/groupOperations.ts';
-import { crashError, deadLettersOf, type Lease, noReason, type Point, type Position } from '../../schema/groupRows.ts';
+import {
+  crashError,
+  deadLettersOf,
+  isParked,
+  type Lease,
+  noReason,
+  type Point,
+  type Position,
+} from '../../schema/groupRows.ts';
 import { isOpen, withOutcome } from '../../schema/jobMetadata.ts';
-import { folderOf, isOrderedFolder, type OutcomeState, siblingOf } from '../../schema/jobNames.ts';
+import { folderOf, isOrderedFolder, type OutcomeState, queueNameOf, siblingOf } from '../../schema/jobNames.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
 import type { StreamRequest } from '../../schema/requests.ts';
 import type { StreamRow } from '../../schema/rows.ts';
@@ -121,6 +131,8 @@ function ofAppend(write: Write, head: AppendOperation, messages: readonly Buffer
   if (isOrderedFolder(folder)) return ofOrderedAppend(table, group, head, messages, at);
   if (folder === 'progress')
     return (journal) => noteSideStream(new JobLifecycle(journal, group), head.name, 'hasProgress');
+  const record = head.job ? undefined : ownerOfSteps(table, head.name);
+  if (record) return (journal) => new JobLifecycle(journal, group).restate(record.id);
   const before = asOpenJob(table.get(head.id));
   if (!before) return undefined;
   return (journal) => {
@@ -194,7 +206,7 @@ function ofPosition(write: Write, { position, finished }: PositionOperation): Fo
     if (record && position.lease && !before.lease) noteWait(lifecycle.stats, record, position);
     if (record && before.lease && !position.lease) noteTry(lifecycle, write, record, before, hasPassed);
     if (record && hasPassed) endPassedJob(lifecycle, write, record, before);
-    if (record && isOrdered) lifecycle.restate(record.id);
+    if (record && (isOrdered || isParked(position))) lifecycle.restate(record.id);
     if (record && position.lease && !before.lease) rememberKey(lifecycle, record);
     if (record && before.lease && !position.lease) regainKey(lifecycle, record, write.request);
     if (isOrdered) lifecycle.advance(position.stream);
@@ -204,9 +216,9 @@ function ofPosition(write: Write, { position, finished }: PositionOperation): Fo
 function noteWait(
   stats: QueueStats,
   record: Pick<JobRow, 'time'>,
-  { lease, letter, error, failures, place }: Position,
+  { lease, letter, error, failures, place, wakeCount }: Position,
 ): void {
-  const isFirst = !letter && error === null && failures + place === 0;
+  const isFirst = !letter && error === null && failures + place === 0 && wakeCount === undefined;
   if (isFirst && lease?.startedAt) stats.waiting.add(lease.startedAt - record.time);
 }
 
@@ -264,10 +276,22 @@ function ofDeletion(table: StreamTable, row: StreamRow | undefined): FollowUp | 
   const record = asJob(row);
   if (record) return ofDeletedRecord(table, record);
   const group = queueOf(table, row.name);
+  const owner = ownerOfSteps(table, row.name);
+  if (owner) return (journal) => forgetSteps(journal, owner);
   if (!group || !isOrderedFolder(folderOf(row.name))) return ofLostLetters(table, row, null);
   const hasDelayedJobs = folderOf(row.name) === 'sequences' && table.timers.hasAny(row.id);
   const hasDueJobs = group.positionIn(row.id).count < row.count || group.letters.countWaitingIn(row.id) > 0;
   return hasDelayedJobs || hasDueJobs ? (journal) => sweepAgain(journal, group) : undefined;
+}
+
+/** Somebody has deleted a job's steps, so it begins again. If it stayed parked, it might wait for ever. */
+function forgetSteps(journal: Journal, record: JobRow): void {
+  journal.log({ kind: 'mark', id: record.id, job: { ...record.job, hasSteps: undefined, hasStoredStep: undefined } });
+  const group = queueNamed(journal.table, queueNameOf(record.name));
+  if (!group) return;
+  const lifecycle = new JobLifecycle(journal, group);
+  lifecycle.wake(record);
+  if (keepsJobs(group)) lifecycle.restate(record.id);
 }
 
 /** To remove the message of an open job is to cancel it. An ordered stream can hold any number of those, so the sweep does that there. */
@@ -282,12 +306,14 @@ function ofTruncation(table: StreamTable, row: StreamRow | undefined, cut: Point
 
 function ofDeletedRecord(table: StreamTable, record: JobRow): FollowUp | undefined {
   const { name, job } = record;
-  if (!job.hasProgress && !job.hasAttempts && !isOpen(job)) return undefined;
+  if (!job.hasProgress && !job.hasAttempts && !job.hasSteps && !isOpen(job)) return undefined;
   return (journal) => {
     for (const folder of ['progress', 'attempts'] as const) {
       const side = table.named(siblingOf(name, folder));
       if (side && !side.isDeleted) journal.log(deletionOf(table, side, journal.moment.now));
     }
+    const steps = stepsOf(table, record);
+    if (steps) journal.log(deletionOf(table, steps, journal.moment.now));
     const group = queueOf(table, name);
     if (group && isOpen(job)) new JobLifecycle(journal, group).ended(record);
   };

@@ -3,7 +3,8 @@
  *
  * Invariants of an active queue, between two batches:
  * - An open job's metadata has the state that `stateOf` gives.
- * - A job that has ended has no timer, no waiting letter and no unique key.
+ * - A job that has ended has no timer, no waiting letter and no unique key. Only a dead one keeps the timers of its steps.
+ * - The stream of a parked job's steps has fewer messages than its `wakeCount`.
  * - Unless a sequence or schedule is leased, its position stands before an open job, or at its end. So a cancelled job gets no lease.
  */
 
@@ -16,17 +17,21 @@ import {
   isLinked,
   type JobRow,
   jobAt,
+  positionOf,
   stateOf,
+  stepsOf,
   timerOf,
 } from '../../reading/jobState.ts';
 import { type FinishLimits, finishOf } from '../../schema/finish.ts';
-import { type Point, type Position, startOf } from '../../schema/groupRows.ts';
+import { isParked, type Point, type Position, startOf } from '../../schema/groupRows.ts';
 import { isOpen, type JobMetadata, type QueueSettings, withOutcome, withState } from '../../schema/jobMetadata.ts';
 import { folderOf, type OutcomeState, siblingOf } from '../../schema/jobNames.ts';
 import { noStream, type TakenLetter } from '../../schema/letters.ts';
+import { timerLimits } from '../../schema/limits.ts';
 import { plainEnd } from '../../schema/plainJobs.ts';
 import { type AppendRequest, keptAppend } from '../../schema/requests.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
+import { timersOf } from '../../schema/timers.ts';
 import type { Group } from '../../table/groups/group.ts';
 import type { QueueStats } from '../../table/jobs/stats.ts';
 import type { StreamTable } from '../../table/table.ts';
@@ -76,15 +81,28 @@ export class JobLifecycle {
     return head && table.get(head.id);
   }
 
-  /** Gives a job, if it is still open, the state that follows from its timer, its position and its letter. */
+  /** Gives a job, if it is still open, the state that follows from its timer, its position and its letter. That may wake it. */
   restate(id: StreamId): void {
     const record = asOpenJob(this.table.get(id));
     if (!record) return;
     const { job } = record;
     // Somebody has removed the letter, or the stream in which it waited.
     if (job.letter && !this.group.letters.isReplaying(job.letter)) return this.#close(record, 'dead', [], job.letter);
+    if (job.hasSteps) this.#wakeIfDue(record);
     const state = stateOf(this.table, this.group, record);
     if (state !== job.state) this.setMetadata(record, withState(job, state, this.journal.moment.at));
+  }
+
+  #wakeIfDue(record: JobRow): void {
+    const position = positionOf(this.group, record);
+    const { wakeCount = 0 } = position;
+    if (wakeCount > 0 && (stepsOf(this.table, record)?.count ?? 0) >= wakeCount) this.wake(record);
+  }
+  /** Makes the job ready if it is parked. Call `restate` afterwards. */
+  wake(record: JobRow): void {
+    const position = positionOf(this.group, record);
+    if (isParked(position) && jobAt(this.table, position)?.id === record.id)
+      this.journal.log({ kind: 'position', position: { ...position, wakeCount: 0 } });
   }
 
   /** Gives an open job its outcome. */
@@ -118,6 +136,14 @@ export class JobLifecycle {
     }
     if (letter && this.group.letters.isReplaying(letter)) this.takeLetters([{ ...letter, waitsIn: noStream }]);
     if (line) this.advance(line, outcome);
+    if (state === 'done' || state === 'cancelled') this.#removeTimersOfSteps(record);
+  }
+  #removeTimersOfSteps(record: JobRow): void {
+    const steps = stepsOf(this.table, record);
+    if (!steps) return;
+    const names = Array.from(timersOf(this.table.timers.all, steps.id), ({ name }) => name);
+    for (let i = 0; i < names.length; i += timerLimits.inWrite)
+      this.removeTimers(steps.id, names.slice(i, i + timerLimits.inWrite));
   }
 
   /** Neither the stream's size nor its content type can refuse this. Timers that fire can take a stream beyond its limit. */
@@ -181,9 +207,9 @@ export class JobLifecycle {
 
   /** Forgets a position's failures, and moves it forward to a point. */
   reset(position: Position, point: Point = position): void {
-    const { group, stream, isPaused, letter, error, failures, isBackingOff } = position;
+    const { group, stream, isPaused, letter, error, failures, isBackingOff, wakeCount } = position;
     const { offset, count } = point.count > position.count ? point : position;
-    if (count > position.count || letter || error !== null || failures > 0 || isBackingOff)
+    if (count > position.count || letter || error !== null || failures > 0 || isBackingOff || wakeCount !== undefined)
       this.journal.log({ kind: 'position', position: { ...startOf(group, stream, offset, count), isPaused } });
   }
 

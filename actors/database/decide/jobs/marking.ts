@@ -6,6 +6,7 @@ import type { Lamport } from '../../../protocol/epoch.ts';
 import { objectIn } from '../../../protocol/formats/json.ts';
 import { isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { isLinked, queueOf } from '../../reading/jobState.ts';
+import { holdsSteps } from '../../reading/jobSteps.ts';
 import {
   hasTies,
   isOpen,
@@ -26,6 +27,11 @@ import { cleanUpAtOnce, noCleanup } from './lifecycle.ts';
 export function markAppends(table: StreamTable, steps: readonly Step<Operation>[], at: Lamport): void {
   for (const { head, messages } of steps) {
     if (head.kind !== 'append' || head.job || messages.length === 0) continue;
+    // This also holds for a timer that fires while its queue is suspended.
+    if (holdsSteps(table, head.name)) {
+      Object.assign(head, { finish: noCleanup });
+      continue;
+    }
     const group = queueOf(table, head.name);
     if (!group) {
       keepTies(table, head, messages.at(-1) as Buffer, at);

@@ -7,6 +7,7 @@ import { siblingOf, streamOf } from '../../schema/jobNames.ts';
 import type { StreamRequest } from '../../schema/requests.ts';
 import type { Step } from '../../schema/steps.ts';
 import type { StreamTable } from '../../table/table.ts';
+import { isStepRequest } from './stepWrites.ts';
 import { type Decision, refused } from './unique.ts';
 
 type Requests = readonly Step<StreamRequest>[];
@@ -35,11 +36,11 @@ export function withChildren(table: StreamTable, requests: Requests, decision: D
   return decision;
 }
 
-/** The job whose lease the write renews, if the write appends to that job's steps and to further streams. */
+/** The job whose lease the write renews or parks, if the write appends to that job's steps and to further streams. */
 function parentIn(table: StreamTable, requests: Requests): JobRow | undefined {
   const renewal = requests[0]?.head;
   const append = requests[1]?.head;
-  if (requests.length < 3 || renewal?.kind !== 'renew' || append?.kind !== 'append') return undefined;
+  if (requests.length < 3 || !renewal || !isStepRequest(renewal) || append?.kind !== 'append') return undefined;
   const position = table.groups.get(renewal.group)?.positionIn(renewal.receipt.stream);
   const record = position && jobAt(table, position);
   return record && append.name === siblingOf(record.name, 'steps') ? record : undefined;

@@ -13,6 +13,7 @@ import { formatOfSharedLeases } from '../../../protocol/formats/logFormats.ts';
 import { Heap } from '../../collections/heap.ts';
 import { canCountJobs, limitsOf, queueOfRecord, raisedLimits } from '../../reading/jobCleanup.ts';
 import { type FinishLimits, finishGraceMs } from '../../schema/finish.ts';
+import { isParked } from '../../schema/groupRows.ts';
 import { isOpen } from '../../schema/jobMetadata.ts';
 import type { Stream } from '../../schema/packing.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
@@ -38,9 +39,10 @@ function isPinned({ timers, groups }: Obligations, { id, name, job }: StreamRow,
   return format >= formatOfSharedLeases && groups.covering(name).some((group) => group.held.get(id)?.isPaused);
 }
 
-/** Whether the stream is pinned, or a group has not handled all of it (R57) or still counts a revoked lease on it (R88). */
+/** Whether the stream is pinned or has a parked job, or a group has not handled all of it (R57) or still counts a revoked lease on it (R88). */
 export const isBusy = (table: Obligations, stream: Stream, format: number): boolean =>
   isPinned(table, stream.row, format) ||
+  stream.positions.some((position) => isParked(position) && table.groups.get(position.group) !== undefined) ||
   table.groups
     .covering(stream.row.name)
     .some((group) => group.lagOf(stream) > 0 || group.held.get(stream.row.id)?.lease?.isRevoked);

@@ -2,14 +2,23 @@
  * A consumer group. It reads its positions from the rows of its streams, and passes each change on to the parts that keep what follows
  * from them: the held positions (heldPositions.ts), the lag and the ready streams (lagTracker.ts), and the order of those (readyQueue.ts).
  *
- * A stream's *own lag* is the number of its messages after the group's position. Its *lag* also counts the letters that wait in it.
+ * A stream's *own lag* is the number of its messages after the group's position. Its *lag* also counts the letters that wait in it. While
+ * its job is parked, a stream has no lag and is not held, so it takes no memory besides its row (R159).
  *
  * Invariant, over the streams that this node knows (R49): `#held` has exactly the held positions.
  */
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { Limiter, type Obstacle, type WindowRow } from '../../schema/groupLimits.ts';
-import { deadLettersOf, type GroupRow, noLimits, type Point, type Position, startOf } from '../../schema/groupRows.ts';
+import {
+  deadLettersOf,
+  type GroupRow,
+  isParked,
+  noLimits,
+  type Point,
+  type Position,
+  startOf,
+} from '../../schema/groupRows.ts';
 import type { LettersRow } from '../../schema/letters.ts';
 import type { StreamSizes } from '../../schema/limits.ts';
 import { atTailOf, type Stream } from '../../schema/packing.ts';
@@ -50,6 +59,8 @@ export class Group {
   readonly #ready = new ReadyQueue();
   readonly #held = new HeldPositions(this.#ready);
   readonly #tracker: LagTracker;
+  /** The streams in which replayed letters wait, but whose job is parked. */
+  readonly #parkedWithLetters = new Set<StreamId>();
   #handled = 0;
 
   /** The group notifies `shortlists` of each of its changes. With `source`, this is a copy of that group. */
@@ -92,6 +103,7 @@ export class Group {
       const stream = position.lease ? this.#streams.get(position.stream) : undefined;
       this.#held.add(position, this.#ready.tenantOf(stream?.row.settings ?? noRouting));
     }
+    for (const id of this.letters.waiting.keys()) if (isParked(this.positionIn(id))) this.#parkedWithLetters.add(id);
     this.#tracker.load(image);
     for (const window of image.windows) this.limiter.restore(window);
   }
@@ -105,7 +117,9 @@ export class Group {
 
   /** The number of unacknowledged messages in all its streams, and of dead letters that are being replayed. */
   get lag(): number {
-    return this.#tracker.ownLag + this.letters.replaying;
+    let lag = this.#tracker.ownLag + this.letters.replaying;
+    for (const id of this.#parkedWithLetters) lag -= this.letters.countWaitingIn(id);
+    return lag;
   }
   /** The number of streams that have lag. */
   get laggingStreams(): number {
@@ -185,9 +199,12 @@ export class Group {
     return row.finish ? startOf(id, row.id, row.finish.offset, row.finish.count) : undefined;
   }
   lagOf(stream: Stream): number {
-    return this.ownLagOf(stream, this.positionOf(stream)) + this.letters.countWaitingIn(stream.row.id);
+    const position = this.positionOf(stream);
+    if (position && isParked(position)) return 0;
+    return this.ownLagOf(stream, position) + this.letters.countWaitingIn(stream.row.id);
   }
   ownLagOf({ row }: Stream, position: Position | undefined): number {
+    if (position && isParked(position)) return 0;
     return row.isDeleted || row.name === this.#deadLetters ? 0 : row.count - (position?.count ?? 0);
   }
 
@@ -232,7 +249,11 @@ export class Group {
     const positionBefore = before && this.positionOf(before);
     const ownLagBefore = before ? this.ownLagOf(before, positionBefore) : 0;
     const ownLag = after ? this.ownLagOf(after, position) : 0;
-    const lag = after && !after.row.isDeleted ? ownLag + this.letters.countWaitingIn(id) : 0;
+    const letters = after && !after.row.isDeleted ? this.letters.countWaitingIn(id) : 0;
+    const hasParkedLetters = letters > 0 && position !== undefined && isParked(position);
+    const lag = hasParkedLetters ? 0 : ownLag + letters;
+    if (hasParkedLetters) this.#parkedWithLetters.add(id);
+    else if (this.#parkedWithLetters.size > 0) this.#parkedWithLetters.delete(id);
     invariant(ownLag >= 0, 'R53', "a group's position lies beyond the tail of its stream");
 
     const heldBefore = this.held.get(id);

@@ -61,9 +61,9 @@ export class Letters {
     const letter = this.taken.get(count);
     return letter?.offset === offset && letter.waitsIn !== noStream;
   }
-  /** A replayed letter goes before the stream's next message, unless that has already failed and so holds the count of failures. */
-  nextAt({ stream, failures, unchargedCrashes, hasCrashed, letter }: Position): Point | null {
-    if (failures + unchargedCrashes > 0 || hasCrashed) return letter;
+  /** A replayed letter goes before the stream's next message, unless that has begun its steps, or has failed and so holds the count of failures. */
+  nextAt({ stream, failures, unchargedCrashes, hasCrashed, letter, wakeCount }: Position): Point | null {
+    if (failures + unchargedCrashes > 0 || hasCrashed || wakeCount !== undefined) return letter;
     const [next] = this.waiting.get(stream) ?? [];
     return next ? { offset: next.offset, count: next.count } : null;
   }

@@ -2,7 +2,8 @@
  * The part of the stream table that follows from the metadata of jobs. `StreamTable` owns it, and notifies it of every change to that.
  *
  * Invariants, over the rows that this node knows (R49):
- * - `#counts` has the number of jobs in each state, for exactly the queues that have any.
+ * - `#counts` has the number of jobs in each state, for exactly the queues that have any. Under `withStepsKeyOf`, it has the same for
+ *   the open jobs that have stored a step.
  * - `#index` leads to an open job from its unique key, from its copy in a sequence or schedule, and from the letter that is replayed in one.
  *   It also leads to an open child from its parent, unless it is detached.
  */
@@ -10,7 +11,7 @@ import type { Lamport } from '../../../protocol/epoch.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
 import { Overlay } from '../../collections/overlay.ts';
 import { PackedMap, type Packing, type PageImage, type Snapshot, type SortedMap } from '../../collections/packedMap.ts';
-import type { Position } from '../../schema/groupRows.ts';
+import { isParked, type Position } from '../../schema/groupRows.ts';
 import { isOpen, type JobMetadata, type StoredState, storedStates, withState } from '../../schema/jobMetadata.ts';
 import { queueNameOf } from '../../schema/jobNames.ts';
 import { compareTextAt, textAt } from '../../schema/packing.ts';
@@ -19,7 +20,9 @@ import { nextAfter, rangeBelow, type StreamMap } from '../streams/streamMap.ts';
 import { QueueStats } from './stats.ts';
 
 /** The state of the open job whose turn it is at this position. */
-export function stateAt({ isDead, lease, isBackingOff, failures, hasCrashed }: Position): StoredState {
+export function stateAt(position: Position): StoredState {
+  const { isDead, lease, isBackingOff, failures, hasCrashed } = position;
+  if (isParked(position)) return 'delayed';
   if (isDead) return 'dying';
   if (lease && !lease.isRevoked) return 'running';
   return isBackingOff === true && (failures > 0 || hasCrashed) ? 'retrying' : 'waiting';
@@ -60,6 +63,11 @@ function keysOfChild(id: StreamId, job: JobMetadata): readonly string[] {
   const key = familyOf(job.parent) + id.toString(36);
   return job.isOrphan ? [childSign + key, orphanSign + key] : [childSign + key];
 }
+
+/** The name of a queue has no slash. */
+const withStepsKeyOf = (queue: string): string => `${queue}/steps`;
+const stateWithSteps = (row: StreamRow | undefined): StoredState | undefined =>
+  row?.job?.hasStoredStep && isOpen(row.job) ? row.job.state : undefined;
 
 const noKeys: readonly string[] = [];
 
@@ -122,6 +130,14 @@ export class JobTable {
     return this.#counts.get(queue)?.[storedStates.indexOf(state)] ?? 0;
   }
 
+  /** These two are about the open jobs that have stored a step. */
+  hasAnyWithSteps(queue: string): boolean {
+    return this.#counts.has(withStepsKeyOf(queue));
+  }
+  countWithSteps(queue: string): number {
+    return this.#counts.get(withStepsKeyOf(queue))?.reduce((sum, count) => sum + count) ?? 0;
+  }
+
   statsOf(queue: string): QueueStats {
     const known = this.stats.get(queue);
     const stats = known ?? new QueueStats();
@@ -175,6 +191,8 @@ export class JobTable {
     const { id, name } = after ?? (before as StreamRow);
     const queue = queueNameOf(name) ?? '';
     this.moved(queue, before?.job?.state, after?.job?.state);
+    if (before?.job?.hasStoredStep || after?.job?.hasStoredStep)
+      this.moved(withStepsKeyOf(queue), stateWithSteps(before), stateWithSteps(after));
     const oldKeys = keysOf(queue, before);
     const newKeys = keysOf(queue, after);
     // A job that replaces another takes its unique key just before that one is cancelled.

@@ -13,6 +13,8 @@
  */
 
 import { allowanceOf, mustYield, type WaitingClaim } from '../../../database/decide/groups/fairness.ts';
+import { isShutOut } from '../../../database/reading/jobSteps.ts';
+import type { ClaimRequest } from '../../../database/schema/groupRequests.ts';
 import type { GroupId } from '../../../database/schema/groupRows.ts';
 import type { Group } from '../../../database/table/groups/group.ts';
 import type { Clock } from '../../../ports.ts';
@@ -81,12 +83,17 @@ export class Claims {
   /** Returns false if the claim may become due without a change of its group. */
   #park(claim: HeldClaim): boolean {
     const { group, waits } = claim.request;
-    if (!waits || this.#streams.table.groups.get(group)?.ready.size !== 0 || this.#streams.isSweeping(group))
-      return false;
+    if (!waits || !this.#hasNothingFor(claim.request) || this.#streams.isSweeping(group)) return false;
     const parked = this.#parked.get(group);
     if (parked) parked.push(claim);
     else this.#parked.set(group, [claim]);
     return true;
+  }
+
+  #hasNothingFor(request: ClaimRequest): boolean {
+    const { table } = this.#streams;
+    const group = table.groups.get(request.group);
+    return group !== undefined && (group.ready.size === 0 || isShutOut(table, group, request));
   }
 
   /** Whether any claim can be decided now. Do not ask before the barrier is committed. */
@@ -97,7 +104,8 @@ export class Claims {
     const group = this.#streams.table.groups.get(request.group);
     if (!group) return true;
     if (this.#waitsForSweep(group)) return false;
-    return !request.waits || group.nextTurn(this.#streams.clock) !== undefined;
+    if (!request.waits) return true;
+    return !isShutOut(this.#streams.table, group, request) && group.nextTurn(this.#streams.clock) !== undefined;
   }
   #waitsForSweep(group: Group): boolean {
     if (!this.#streams.isSweeping(group.row.id)) return false;
@@ -154,7 +162,9 @@ export class Claims {
   mustYield(group: Group, worker: string): boolean {
     const { id } = group.row;
     const awake = this.#held.filter(({ request }) => request.group === id && request.waits);
-    return mustYield(group, worker, (this.#parked.get(id) ?? []).concat(awake), this.#clock.now());
+    const waiting = (this.#parked.get(id) ?? []).concat(awake);
+    const eligible = waiting.filter(({ request }) => !isShutOut(this.#streams.table, group, request));
+    return mustYield(group, worker, eligible, this.#clock.now());
   }
 
   /** If the claim is no longer held, its node learns the outcome from the log. */
