@@ -137,23 +137,43 @@ export class PrefixReader implements Reader {
   }
 }
 
+/** The entries up to `before` lie at or before an offset, and those after `through` lie beyond it. */
+interface IndexesAround {
+  readonly before: Index;
+  readonly through: Index;
+}
+
 /**
- * The end of the batches that lie at or before an offset, by a binary search. Every entry takes at least one Lamport time, which narrows
- * it down if the offset is recent.
+ * Finds the batch of an offset by a binary search. Every entry takes at least one Lamport time, which narrows it down if the offset is
+ * recent. Both bounds hold even if a later scan finds other batches there, because one of the two is compacted and the other is not.
  */
-export async function indexAt(streams: StreamsFacade, view: StreamsView, offset: Lamport): Promise<Index | HttpError> {
+export async function indexesAround(
+  streams: StreamsFacade,
+  view: StreamsView,
+  offset: Lamport,
+): Promise<IndexesAround | HttpError> {
   const { commit, commitIndex, startIndex, localStart, localStartIndex } = view;
   const firstIndex = offset + 1 >= localStart ? localStartIndex : startIndex;
   let low = Math.max(firstIndex - 1, commitIndex - (commit - offset));
+  let through = commitIndex;
   for (let high = commitIndex; low < high; ) {
     const batches = await streams.scan(Math.floor((low + high) / 2), 1);
     if ('kind' in batches) return refusalOf(batches);
     const [batch] = batches;
     if (!batch) break;
     if (batch.endLamport <= offset) low = batch.endIndex;
-    else high = batch.baseIndex - 1;
+    else {
+      high = batch.baseIndex - 1;
+      through = Math.min(through, batch.endIndex);
+    }
   }
-  return low;
+  return { before: low, through };
+}
+
+/** The end of the batches that lie at or before an offset. */
+export async function indexAt(streams: StreamsFacade, view: StreamsView, offset: Lamport): Promise<Index | HttpError> {
+  const indexes = await indexesAround(streams, view, offset);
+  return indexes instanceof HttpError ? indexes : indexes.before;
 }
 
 /** The messages of a prefix that these batches hold between two offsets. */

@@ -14,7 +14,7 @@ import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { HttpError, refusalOf } from '../errors.ts';
 import { failureOf } from './answers.ts';
-import { indexAt, messagesBelow } from './prefixReader.ts';
+import { indexesAround, messagesBelow } from './prefixReader.ts';
 import { firstPiece, offsetGone, pieceBytes, unreadable } from './reader.ts';
 
 /**
@@ -104,12 +104,12 @@ export async function prefixMessagesBefore(
   let previous = Math.min(before, 1 + (rest ? view.commit : Math.max(0, ...rows.map(({ tail }) => tail))));
   if (previous <= first) return { messages: [], previous: null };
   if (previous <= view.start) return offsetGone(`${prefix}*`, 0);
-  const index = await indexAt(streams, view, previous - 1);
-  if (index instanceof HttpError) return index;
+  const indexes = await indexesAround(streams, view, previous - 1);
+  if (indexes instanceof HttpError) return indexes;
 
   const floor = Math.max(0, view.startIndex - 1);
   let found: StreamMessage[] = [];
-  let [high, span] = [Math.min(index + 1, view.commitIndex), count];
+  let [high, span] = [indexes.through, count];
   for (let i = 0; i < maxWindows && high > floor && previous > first && found.length < count; i++) {
     if (i > 0) await nextTurn();
     const read = await streams.scan(Math.max(floor, high - span), windowBytes);

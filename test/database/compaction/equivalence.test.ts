@@ -5,6 +5,7 @@ import { liveBytesOf } from '../../../actors/database/compaction/compaction.ts';
 import { holdingsOf } from '../../../actors/database/compaction/judge.ts';
 import { cutOf, rangeOfPart } from '../../../actors/database/reading/reading.ts';
 import type { StreamRow } from '../../../actors/database/schema/rows.ts';
+import type { StreamsFacade } from '../../../actors/facade.ts';
 import { type Batch, compactedAfter, decodeBatch } from '../../../actors/protocol/formats/batch.ts';
 import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { orThrow } from '../../../http/errors.ts';
@@ -66,6 +67,23 @@ Compacted(
         await assertSame(logs, random, (log) => readAll(new PrefixReader(log.streams, view, prefix, offset)));
         await assertSame(logs, random, (log) => readPrefixBackwards(logs, log, prefix, offset));
       }
+  }),
+);
+
+Compacted(
+  'gives the same to a reader of a prefix whose scans find now one version and now the other',
+  inRandomLogs(async (logs, _, random) => {
+    const { view, original, compacted } = logs;
+    const scan: StreamsFacade['scan'] = (...args) => random.pick([original, compacted]).streams.scan(...args);
+    const streams = { ...compacted.streams, scan };
+    for (let i = 0; i < 10; i++) {
+      const offset = random.int(view.commit);
+      const readBothWays = async (log: Pick<Log, 'streams'>): Promise<string[][]> => [
+        await readAll(new PrefixReader(log.streams, view, '', offset)),
+        await readPrefixBackwards(logs, log, '', offset),
+      ];
+      assert.equal(await readBothWays({ streams }), await readBothWays(original), `seed ${random.seed}, at ${offset}`);
+    }
   }),
 );
 

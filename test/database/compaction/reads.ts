@@ -20,7 +20,12 @@ export async function readAll(reader: Reader): Promise<string[]> {
   return lines;
 }
 
-export async function readPrefixBackwards({ view }: TwoLogs, log: Log, prefix: string, end: number): Promise<string[]> {
+export async function readPrefixBackwards(
+  { view }: TwoLogs,
+  log: Pick<Log, 'streams'>,
+  prefix: string,
+  end: number,
+): Promise<string[]> {
   const lines: string[] = [];
   for (let before: number | null = end; before !== null; ) {
     const page = await prefixMessagesBefore(log.streams, view, prefix, before, 7);
