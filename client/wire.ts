@@ -17,6 +17,7 @@ import type { getMessage } from '../http/api/messages.ts';
 import type { putQueue } from '../http/api/queueControls.ts';
 import type { deleteQueue } from '../http/api/queueDeletion.ts';
 import type { getQueue } from '../http/api/queues.ts';
+import type { listSteps, sendEvent } from '../http/api/steps.ts';
 import type { listStreams } from '../http/api/streamReads.ts';
 import type { changeStream, deleteStreams } from '../http/api/streams.ts';
 import type { listTimers } from '../http/api/timers.ts';
@@ -98,6 +99,9 @@ export type QueueDeletionStep = AnswerOf<typeof deleteQueue>;
 export type AddedJobs = AnswerOf<typeof addJobs>;
 export type CompletedJobs = AnswerOf<typeof completeJobs>;
 
+export type JobSteps = Parsed<AnswerOf<typeof listSteps>>;
+
+export type JobEventBody = Unchecked<SentBodyOf<typeof sendEvent>>;
 export type QueueBody = SentBodyOf<typeof putQueue>;
 export type QueueDeletionBody = SentBodyOf<typeof deleteQueue>;
 export type JobIdsBody = SentBodyOf<typeof awaitJobs>;

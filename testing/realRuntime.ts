@@ -17,6 +17,7 @@ export const realRuntime: Runtime = {
   monotonicNow: () => process.uptime() * 1000,
   setTimer,
   afterTurn: setImmediate,
+  hasTurns: true,
   fetch: httpFetch,
   openSocket,
 };

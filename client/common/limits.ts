@@ -149,6 +149,8 @@ export const formatOfShortcuts = 9;
 export const formatOfClaimSlots = 10;
 /** From this one on, a worker can say that it never began a job that it releases (R124). */
 export const formatOfUnstartedJobs = 10;
+/** From this log format on, a job can store steps. */
+export const formatOfSteps = 10;
 /** From this one on, a stream can have a tenant. */
 export const formatOfTenants = 7;
 /**

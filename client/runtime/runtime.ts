@@ -19,6 +19,8 @@ export interface Runtime extends AsyncContexts {
   soon(callback: () => void): void;
   /** Calls back once the event loop has read all that has arrived. Where a platform cannot tell, that is the end of the tick. */
   afterTurn(callback: () => void): void;
+  /** Whether `afterTurn` really waits for the event loop, and so for every promise that can settle without it. */
+  readonly hasTurns?: boolean;
   /** Returns a number in [0, 1) with 32 random bits. Idempotency keys are made of these, so they must be unpredictable. */
   random(): number;
   readonly fetch: typeof fetch;
@@ -73,7 +75,12 @@ function realSetImmediate(): typeof soon | undefined {
 /** `setImmediate` is taken now, because a test may fake it later. */
 function withTurnsOfNode(runtime: Runtime): Runtime {
   const atEndOfTurn = realSetImmediate() ?? soon;
-  return { ...runtime, soon: (callback) => soon(callback), afterTurn: (callback) => atEndOfTurn(callback) };
+  return {
+    ...runtime,
+    soon: (callback) => soon(callback),
+    afterTurn: (callback) => atEndOfTurn(callback),
+    hasTurns: atEndOfTurn !== soon,
+  };
 }
 /** Bun, Deno and Cloudflare Workers offer Node's module too. An import of it would fail on the platforms that do not. */
 function withContextsOfNode(runtime: Runtime): Runtime {

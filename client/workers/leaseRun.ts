@@ -14,11 +14,12 @@
 import { LogError } from '../common/errors.ts';
 import { sliceMs } from '../common/limits.ts';
 import { StopWithSignal, within } from '../runtime/waiting.ts';
+import type { EncodedAppend } from '../streams/calls.ts';
 import type { Reservation } from '../streams/shortcuts.ts';
 import type { Lease } from '../wire.ts';
 import type { Held } from './context.ts';
 import { deliveryOf } from './delivery.ts';
-import type { LeaseControl, LeasedJob, Observer } from './plan.ts';
+import type { LeaseControl, LeasedJob, Observer, Return, StoredAppends } from './plan.ts';
 import { readable } from './reasons.ts';
 import { needsShare } from './shares.ts';
 import { Starts } from './starts.ts';
@@ -249,9 +250,23 @@ export class LeaseRun implements LeaseControl {
   lose(reason: Error): void {
     this.#held.lose(reason);
   }
-  release(): void {
-    this.#held.settlement.returnsTo = 'back';
+  release(to: Return = 'back'): void {
+    this.#held.settlement.returnsTo = to;
     this.interrupt(new Error('the work was given back'), 0);
+  }
+  get isStopping(): boolean {
+    return this.#held.context.stopping.aborted;
+  }
+  async storeSteps(appends: readonly EncodedAppend[]): Promise<StoredAppends | undefined> {
+    const stored = await this.#held.context.calls.renewAndAppend(this.lease, appends, this.interruption);
+    if (stored) Object.assign(this.lease, { failures: 0 });
+    return stored;
+  }
+  isLastOf(tries = this.#held.context.calls.triesOf(this.lease)): boolean {
+    return tries > 0 && this.lease.failures + 1 >= tries;
+  }
+  replaceTries(tries: number): void {
+    this.#held.settlement.tries = tries;
   }
   leaveHandler(): void {
     const state = this.#state;

@@ -3,7 +3,7 @@
 import type { LogError } from '../common/errors.ts';
 import { shareClass } from '../copies.ts';
 import type { Stop } from '../runtime/waiting.ts';
-import type { StreamSource } from '../streams/calls.ts';
+import type { EncodedAppend, StreamSource } from '../streams/calls.ts';
 import type { Reservation, Taker } from '../streams/shortcuts.ts';
 import type { Append, Consumer, Delivery, WorkerOptions } from '../types.ts';
 
@@ -40,6 +40,8 @@ export interface GroupWork {
   readonly options: WorkerOptions;
   /** Each lease has one message. Unlike a worker with `max: 1`, this one claims ahead. It needs log format 7. */
   readonly isSingle?: boolean;
+  /** The handler knows steps, so it may get jobs that have stored some. It needs log format 10. */
+  readonly knowsSteps?: boolean;
   /** Whether two handlers for this stream must not run at once (R88). Default: true. */
   keepsOrder?(stream: string): boolean;
   /** Receives the log format once the group exists, and again after each claim. The first claim waits for it. It must not reject. */
@@ -69,6 +71,19 @@ export interface LeasedJob {
   /** It is missing if it is the message's time. */
   readonly added_at?: string;
   readonly due?: string;
+  readonly has_steps?: true;
+}
+
+/**
+ * Where a released stream goes. It keeps its place in the queue, goes to the back, or cools down for so many milliseconds. A job can also
+ * be parked until its stream of steps has so many messages.
+ */
+export type Return = 'place' | 'back' | number | { readonly park: number };
+
+/** The response to a renewal with appends. `count` is the number of messages in the first stream, unless the write was a repeat. */
+export interface StoredAppends {
+  readonly offsets: readonly string[];
+  readonly count?: number;
 }
 
 export type Handled = readonly Append[] | Settling | Completion;
@@ -102,8 +117,16 @@ export interface LeaseControl {
   isHeld(): Promise<boolean>;
   /** Gives the lease up without settling it, and aborts the signal with this reason. */
   lose(reason: Error): void;
-  /** Ends the run without using a try. Whatever the handler returns is dropped. */
-  release(): void;
+  /** Ends the run without using a try. Whatever the handler returns is dropped. Default: the stream goes to the back. */
+  release(to?: Return): void;
+  /** Whether the worker has begun to stop. */
+  readonly isStopping: boolean;
+  /** Writes the appends if the lease holds, which resets the job's failures. Resolves with undefined if the run is interrupted first. */
+  storeSteps(appends: readonly EncodedAppend[]): Promise<StoredAppends | undefined>;
+  /** Whether a failure now would use the last of these tries. Default: those of the group. */
+  isLastOf(tries?: number): boolean;
+  /** If the handler fails, these tries apply instead of the group's. 0 means no limit. */
+  replaceTries(tries: number): void;
   /** Stops waiting for a handler that has ignored its signal. The test kit calls this instead of letting `leaseMs` pass. */
   leaveHandler(): void;
   /** This is for a lease with one message. */

@@ -14,7 +14,7 @@ export function subjectOf({ lease, stream, context }: Held): string {
 const tryOf = ({ settlement, lease }: Held): number => 1 + (settlement.handled === 0 ? lease.failures : 0);
 
 export function isLastTry(held: Held, { fields }: Failure): boolean {
-  const tries = held.context.calls.triesOf(held.lease);
+  const tries = held.settlement.tries ?? held.context.calls.triesOf(held.lease);
   return fields.permanent === true || fields.isUnwritable || (!fields.hold && tries > 0 && tryOf(held) >= tries);
 }
 

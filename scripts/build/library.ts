@@ -22,6 +22,7 @@ const entries = {
   client: 'client/node',
   portable: 'client/index',
   xstate: 'client/xstate',
+  steps: 'client/steps/index',
   testing: 'testing/index',
 };
 const bundledPackages = ['devalue', 'ws'];

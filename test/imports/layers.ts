@@ -17,12 +17,14 @@ interface Rule {
 
 /** The public entry points of the library, and the modules that it keeps for the rest of this project. */
 const library = [
-  ...['index', 'node', 'browser', 'xstate'].map((name) => `client/${name}.ts`),
+  ...['index', 'node', 'browser', 'xstate', 'steps/index'].map((name) => `client/${name}.ts`),
   ...['host', 'copies', 'raw', 'stored', 'types', 'wire', 'workflows/inspection'].map((name) => `client/${name}.ts`),
 ];
 /** The one module that the nodes, the library and the dashboard share. */
 const jobNames = 'actors/database/schema/jobNames.ts';
 const jobWording = 'actors/database/schema/jobWording.ts';
+const stepEntries = 'actors/database/schema/stepEntries.ts';
+const sha256 = 'actors/protocol/formats/sha256.ts';
 const logFormats = 'actors/protocol/formats/logFormats.ts';
 const pure = ['actors/protocol/', 'actors/database/'];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', ...pure];
@@ -64,6 +66,8 @@ const rules: readonly Rule[] = [
   { of: jobNames, may: [] },
   { of: logFormats, may: [] },
   { of: jobWording, may: [jobNames] },
+  { of: sha256, may: [] },
+  { of: stepEntries, may: [jobNames, sha256] },
   { of: 'actors/protocol/dedup/keys.ts', may: [...pure, 'node:crypto'] }, // For hashing, never for randomness.
   { of: 'actors/database/decide/streams/schedules.ts', may: [...pure, 'croner'] }, // It is given the time, and sets no timer.
   ...pure.map((of) => ({ of, may: [...pure, 'node:buffer', 'node:zlib'] })),
@@ -94,6 +98,7 @@ const rules: readonly Rule[] = [
   { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
   { of: 'client/wire.ts', may: ['client/', 'http/api/', 'http/schema/'] },
   { of: 'client/queues/', may: ['client/', jobNames, jobWording] },
+  { of: 'client/steps/', may: ['client/', jobNames, stepEntries, sha256] },
   { of: 'client/workers/tryReports.ts', may: ['client/', jobNames] },
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.

@@ -156,8 +156,7 @@ export class StepFold {
     }
     if (step.isFinal || (step.state === 'done' && !step.call)) return;
     const seen = Math.min(numberIn(after) ?? Infinity, step.order ?? Infinity, this.count - 1);
-    // A child may have been replayed since the handler got its failure.
-    for (const child of step.call?.children ?? []) child.reports = child.reports.filter(({ number }) => number <= seen);
+    if (step.call) rewind(step.call, seen);
     const endedAt = step.endedAt ?? this.#time;
     this.#end(step, { error: { name: textIn(error.name) ?? 'Error', message: textIn(error.message) ?? '' } });
     Object.assign(step, { order: orderOfFailure(seen, this.count), endedAt, isFinal: true });
@@ -239,6 +238,12 @@ export class StepFold {
     step.error = error;
     this.#openWaits.delete(step);
   }
+}
+
+/** Forgets the later reports. A child may have been replayed between the delivery of its failure and the write that stores it. */
+function rewind(call: Call, number: number): void {
+  for (const child of call.children) child.reports = child.reports.filter((report) => report.number <= number);
+  call.missing = call.size - call.children.filter(outcomeOfChild).length;
 }
 
 function outcomeIn({ state, result, error }: ChildEntry['outcome']): StepOutcome | undefined {

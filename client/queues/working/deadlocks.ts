@@ -33,7 +33,7 @@ export class Slot {
 }
 
 /** Formatting a trace takes much longer than taking it, and happens only when `stack` is read. */
-function traceHere(): Error {
+export function traceHere(): Error {
   const limit = Reflect.get(Error, 'stackTraceLimit');
   Reflect.set(Error, 'stackTraceLimit', maxFrames);
   const trace = new Error('a wait for a result');

@@ -35,6 +35,19 @@ export interface JobFacts {
   readonly watch: ((signal: AbortSignal) => Promise<boolean>) | undefined;
 }
 
+/** A handler with this property knows steps (../../steps/). It may come from another copy of the library. */
+export const knowsStepsKey = /* @__PURE__ */ Symbol.for('distributed-log.knowsSteps');
+
+/** What a handler with steps needs of its run. */
+export interface RunParts {
+  readonly context: QueueContext;
+  readonly lease: LeaseControl;
+  readonly facts: JobFacts;
+  isCancelled(): boolean;
+}
+
+export const partsOf = (job: RunningJob<unknown>): RunParts => (Reflect.get(job, runKey) as Run).parts;
+
 export class Run {
   readonly attached: Append[] = [];
   isCancelled = false;
@@ -59,6 +72,10 @@ export class Run {
     this.#delivery = delivery;
     this.#lease = lease;
     this.#facts = facts;
+  }
+
+  get parts(): RunParts {
+    return { context: this.#context, lease: this.#lease, facts: this.#facts, isCancelled: () => this.isCancelled };
   }
 
   get #record(): string {
@@ -172,7 +189,7 @@ export class Run {
   }
 }
 
-const runKey = Symbol();
+const runKey: unique symbol = Symbol.for('distributed-log.run');
 /** A signal takes longer to make than many handlers run, so it is made on demand. All jobs share this getter. */
 const signalProperty = {
   enumerable: true,

@@ -15,6 +15,7 @@ import { jobNotFound } from '../responses.ts';
 import { Deadlocks } from './deadlocks.ts';
 import { Handover } from './handover.ts';
 import { deathsWork } from './onDead.ts';
+import { knowsStepsKey } from './run.ts';
 import { jobIn, Runner, type Turn, turnOf } from './runner.ts';
 
 const defaultConcurrency = 10;
@@ -45,6 +46,7 @@ export function workOnQueue(...[context, handle, options]: Parameters<Work>): Co
         group: name,
         options: { ...settings, streams: `${prefix}*`, concurrency },
         isSingle: true,
+        knowsSteps: knowsStepsKey in handle,
         takers: context.ownJobs.takers,
         // Any other job is the only one in its stream.
         keepsOrder: (stream) => folderOf(stream) !== undefined,

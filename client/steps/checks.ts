@@ -1,0 +1,61 @@
+/** Checks the arguments and the results of steps. Pure. */
+import { stepLimits } from '../../actors/database/schema/stepEntries.ts';
+import { PermanentFailure } from '../common/handlerErrors.ts';
+import { byteLength } from '../messages/write.ts';
+import { checkJson, checkKey, checkOptions } from '../queues/checks.ts';
+import type { Due } from '../types.ts';
+import { reasonOf } from '../workers/reasons.ts';
+
+const maxDelayMs = 10 * 365 * 86_400_000;
+const maxAwaitedEvents = 100;
+
+export function checkName(what: string, name: unknown): asserts name is string {
+  checkKey(what, name);
+  if (byteLength(name) > stepLimits.nameBytes || /[\p{Cc}\p{Cs}]/u.test(name))
+    throw new TypeError(`${what} must have at most ${stepLimits.nameBytes} bytes, and no control characters`);
+}
+
+export function checkTries(tries: unknown): void {
+  if (tries !== undefined && !(Number.isSafeInteger(tries) && Number(tries) >= 0))
+    throw new TypeError(`tries must be a whole number, or 0 for no limit, not ${tries}`);
+}
+
+export function checkedEvents(events: string | readonly string[]): string[] {
+  const names = [events].flat();
+  if (names.length === 0 || names.length > maxAwaitedEvents)
+    throw new TypeError(`waitFor takes the name of an event, or a list of 1 to ${maxAwaitedEvents}`);
+  for (const name of names) checkName('the name of an event', name);
+  return names;
+}
+
+/** Returns the time as it is stored, with a whole number of milliseconds or a text. */
+export function checkedDue(
+  due: Due,
+): { readonly afterMs: number; readonly at?: never } | { readonly at: string; readonly afterMs?: never } {
+  const { at, afterMs } = Object(due);
+  if ((at === undefined) === (afterMs === undefined)) throw new TypeError('a time is either { afterMs } or { at }');
+  checkOptions('a time', due, ['afterMs', 'at']);
+  if (at === undefined) {
+    if (typeof afterMs === 'number' && afterMs >= 0 && afterMs <= maxDelayMs) return { afterMs: Math.ceil(afterMs) };
+    throw new TypeError(`afterMs must be a number of milliseconds from 0 to ten years, not ${afterMs}`);
+  }
+  // The nodes check a text, because `Date` would read one without an offset in this machine's time zone.
+  const text: unknown = typeof at === 'string' ? at : Object(at).toJSON?.();
+  if (typeof text !== 'string') throw new TypeError('at must be a valid Date, or a time in RFC 3339 notation');
+  return { at: text };
+}
+
+/** The first run gets a result as later runs will. If it cannot be stored, another try would only repeat the step's effects. */
+export function storedCopyOf(result: unknown): unknown {
+  try {
+    checkJson(result, 'its result');
+    const json: string | undefined = JSON.stringify(result);
+    if (json === undefined) return undefined;
+    if (byteLength(json) <= stepLimits.resultBytes) return JSON.parse(json);
+  } catch (error) {
+    throw new PermanentFailure(`${reasonOf(error)}. Make the step return plain data, or nothing`);
+  }
+  throw new PermanentFailure(
+    'its result has more than 1 MiB as JSON. Store large data elsewhere, and return a reference to it',
+  );
+}

@@ -1,0 +1,11 @@
+/**
+ * The entry point `distributed-log/steps`: queues whose handlers store their steps, and wait without a worker.
+ *
+ *   stepQueue.ts   the queue, with `send` and `steps`
+ *   stepJob.ts     what a handler gets: `step`, `sleep`, `waitFor`, `call` and `callAll`
+ *   stepRun.ts     one run of a handler: it delivers the outcomes, and decides when the job parks
+ *   stepStream.ts  the run's copy of the job's stream of steps, and the writes to it
+ */
+export { StepFailed } from './stepFailed.ts';
+export { stepQueue } from './stepQueue.ts';
+export type * from './types.ts';

@@ -1,0 +1,19 @@
+import { PermanentFailure } from '../common/handlerErrors.ts';
+import { shareClass } from '../copies.ts';
+import type { StepError } from './types.ts';
+
+/** A step has failed for good. Unless the handler catches this, the job is dead. */
+export class StepFailed extends PermanentFailure {
+  override readonly name: string = 'StepFailed';
+  /** The name of the step. */
+  readonly step: string;
+  /** Every run must see the same failure, so only the name and the message of the step's error are kept. */
+  readonly reason: StepError;
+
+  constructor(step: string, reason: StepError) {
+    super(`the step ${JSON.stringify(step)} has failed: ${reason.message}`);
+    this.step = step;
+    this.reason = reason;
+  }
+}
+shareClass(StepFailed, 'StepFailed');

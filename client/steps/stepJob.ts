@@ -1,0 +1,143 @@
+/** What a handler with steps gets. Each call says what to store if its step is new, and how to read its outcome. */
+import { queueNameOf } from '../../actors/database/schema/jobNames.ts';
+import { outcomeOfChild, type StepOutcome, stepKeyOf } from '../../actors/database/schema/stepEntries.ts';
+import { checkOptions } from '../queues/checks.ts';
+import type { RunningJob } from '../queues/types.ts';
+import { streamsAfterAttaching } from '../queues/working/attachments.ts';
+import type { Append, Due } from '../types.ts';
+import { checkedDue, checkedEvents, checkTries, storedCopyOf } from './checks.ts';
+import { writeOfCall, writesOfCallAll } from './children.ts';
+import { callStepFunction } from './mistakes.ts';
+import { StepFailed } from './stepFailed.ts';
+import type { Outcome, Performed, StepRun } from './stepRun.ts';
+import type { StepWrite } from './stepStream.ts';
+import type { CallAllOptions, CallChildOptions, ChildQueue, RunningStep, StepJob, StepOptions } from './types.ts';
+import { Wait } from './wait.ts';
+
+type StepFunction = (step: RunningStep) => unknown;
+type AnyQueue = ChildQueue<unknown, unknown>;
+/** The calls know nothing of the application's types, which only `StepJob` relates to each other. */
+type UntypedJob = Record<keyof StepJob<unknown>, unknown>;
+
+export function stepJobOf(job: RunningJob<unknown>, run: StepRun): UntypedJob {
+  const { id, value, headers, tenant, failures, addedAt, due } = job;
+  return {
+    id,
+    value,
+    headers,
+    tenant,
+    failures,
+    addedAt,
+    due,
+    get signal() {
+      return job.signal;
+    },
+    progress: (progress: unknown) => run.keepAwake(job.progress(progress)),
+
+    step(name: string, stepFunction: StepFunction, options: StepOptions = {}) {
+      run.begin(name, 'step', (stored) => {
+        if (typeof stepFunction !== 'function') throw new TypeError('step takes a name, and then a function');
+        checkOptions('step', options, ['tries']);
+        checkTries(options.tries);
+        if (!stored) run.start(name, options.tries, () => perform(job, run, name, stepFunction));
+      });
+      const result = run.outcomeOf(name, resultOf);
+      result.catch(() => {}); // The handler may await it only after another step.
+      return result;
+    },
+
+    sleep(name: string, due: Due) {
+      run.begin(name, 'sleep', (stored) => stored || run.store(writeOfWait(name, undefined, checkedDue(due))));
+      return new Wait(() => run.outcomeOf(name, resultOf));
+    },
+
+    waitFor(name: string, events: string | readonly string[], timeout?: Due) {
+      run.begin(name, 'waitFor', (stored) => {
+        if (stored) return;
+        run.store(writeOfWait(name, checkedEvents(events), timeout === undefined ? undefined : checkedDue(timeout)));
+      });
+      return new Wait(() => run.outcomeOf(name, resultOf));
+    },
+
+    call(name: string, queue: AnyQueue, value: unknown, options: CallChildOptions = {}) {
+      run.begin(
+        name,
+        'call',
+        (stored) => stored || run.store(writeOfCall(name, { parent: run, queue, options }, value)),
+      );
+      return new Wait(() => run.outcomeOf(name, resultOf));
+    },
+
+    callAll(
+      name: string,
+      queue: AnyQueue,
+      values: Iterable<unknown>,
+      options: CallAllOptions & { readonly settled?: boolean } = {},
+    ) {
+      run.begin(name, 'callAll', (stored) => {
+        if (typeof values === 'string' || !(Symbol.iterator in Object(values)))
+          throw new TypeError('callAll takes a list of values');
+        for (const write of writesOfCallAll(name, { parent: run, queue, options }, [...values], stored))
+          run.store(write);
+      });
+      return new Wait(() => run.outcomeOf(name, options?.settled ? settledResultsOf : resultOf));
+    },
+  };
+}
+
+/** Calls the function of a step, and resolves with the write that stores its result. */
+async function perform(
+  job: RunningJob<unknown>,
+  run: StepRun,
+  name: string,
+  stepFunction: StepFunction,
+): Promise<Performed> {
+  const appends: Append[] = [];
+  let streams: readonly string[] = [run.streamName];
+  let hasReturned = false;
+  const step: RunningStep = {
+    get key() {
+      return stepKeyOf(queueNameOf(run.record) as string, job.id, run.addedAtMs, name);
+    },
+    get signal() {
+      return job.signal;
+    },
+    attach(...more) {
+      if (hasReturned)
+        throw new TypeError('attach was called after its step had returned; await the work that calls it');
+      if (!more.every((append) => typeof append?.stream === 'string'))
+        throw new TypeError("attach takes appends, such as what a queue's prepare returns");
+      streams = streamsAfterAttaching(streams, more);
+      appends.push(...more);
+    },
+  };
+  try {
+    return { result: storedCopyOf(await callStepFunction(() => stepFunction(step))), appends };
+  } finally {
+    hasReturned = true;
+  }
+}
+
+function writeOfWait(
+  name: string,
+  events: string[] | undefined,
+  due: ReturnType<typeof checkedDue> | undefined,
+): StepWrite {
+  const entry = { wait: name, events, after_ms: due?.afterMs, at: due?.at };
+  return { name, entry, timers: due && { [name]: { ...due, value: { step: name } } } };
+}
+
+function resultOf({ name, result, error }: Outcome): unknown {
+  if (error) throw new StepFailed(name, error);
+  return result;
+}
+
+function settledResultsOf(outcome: Outcome): unknown {
+  const { name, call } = outcome;
+  // If some children could not even be added, the step as a whole has failed.
+  if (call?.missing !== 0) return resultOf(outcome);
+  return call.children.map((child): PromiseSettledResult<unknown> => {
+    const { result, error } = outcomeOfChild(child) as StepOutcome;
+    return error ? { status: 'rejected', reason: new StepFailed(name, error) } : { status: 'fulfilled', value: result };
+  });
+}

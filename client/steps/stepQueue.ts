@@ -1,0 +1,101 @@
+/** Implements `stepQueue()`. It is an ordinary queue, whose worker wraps the handler in a `StepRun`. */
+import { streamOf } from '../../actors/database/schema/jobNames.ts';
+import { InvalidAnswer, LogError } from '../common/errors.ts';
+import { Attempts } from '../connection/attempts.ts';
+import { sourceOf } from '../copies.ts';
+import { callOptions, checkJson, checkKey, checkOptions } from '../queues/checks.ts';
+import { asJobError } from '../queues/failures.ts';
+import { jobNotFound } from '../queues/responses.ts';
+import type { QueueOptions, RunningJob, Stored } from '../queues/types.ts';
+import { knowsStepsKey, partsOf } from '../queues/working/run.ts';
+import { ask, confirmed, jsonType, keyFor, type StreamSource, tracked, write } from '../streams/calls.ts';
+import type { CallOptions, Session } from '../types.ts';
+import type { JobEventBody, JobSteps } from '../wire.ts';
+import { checkName } from './checks.ts';
+import { stepJobOf } from './stepJob.ts';
+import { StepRun } from './stepRun.ts';
+import type { ListedStep, StepJob, StepQueue } from './types.ts';
+
+/**
+ * Returns a queue whose handlers can store steps, sleep, and wait for events and other jobs.
+ *
+ * @param log A client, a session, an embedded log or a test log.
+ * @param options The same as for `log.queue()`.
+ */
+export function stepQueue<Value, Result = unknown, Events = Record<string, unknown>, Delivered = Stored<Value>>(
+  log: Pick<Session<unknown>, 'queue'>,
+  name: string,
+  options?: QueueOptions<Value, Delivered>,
+): StepQueue<Value, Result, Events, Delivered> {
+  const source = sourceOf<StreamSource>(log);
+  const queue = log.queue<Value, Result, Delivered>(name, options);
+
+  /** Makes a call about one job, and words its error in terms of jobs. */
+  const aboutJob = async <R>(id: string, call: () => Promise<R>): Promise<R> => {
+    checkKey('id', id);
+    if (source.closing.aborted) throw new LogError('CLOSED', 'the client was closed', { outcome: 'not_done' });
+    return call().catch((error) => {
+      throw asJobError(name, error.code === 'QUEUE_NOT_FOUND' ? jobNotFound(streamOf(name, id)) : error);
+    });
+  };
+
+  return {
+    ...queue,
+
+    work(handle, settings) {
+      if (typeof handle !== 'function') throw new TypeError('work takes a handler first, and then its options');
+      const runWithSteps = (job: RunningJob<Delivered>): Promise<Result> => {
+        const run = new StepRun(job, partsOf(job));
+        return run.run(() => handle(stepJobOf(job, run) as StepJob<Delivered, Events>)) as Promise<Result>;
+      };
+      return queue.work(Object.assign(runWithSteps, { [knowsStepsKey]: true }), settings);
+    },
+
+    async send(id, event, data, options = {}) {
+      checkOptions('send', options, ['eventId', ...callOptions]);
+      checkName('the name of an event', event);
+      if (options.eventId !== undefined) checkName('eventId', options.eventId);
+      checkJson(data, 'data');
+      return aboutJob(id, () => sendEvent(source, name, { id, event, data, event_id: options.eventId }, options));
+    },
+
+    async steps(id, options = {}) {
+      checkOptions('steps', options, callOptions);
+      const { steps } = await aboutJob(id, () => getSteps(source, name, id, options));
+      return steps.map(listedStepOf);
+    },
+  };
+}
+
+function sendEvent(source: StreamSource, queue: string, event: JobEventBody, options: CallOptions): Promise<void> {
+  const body = JSON.stringify(event);
+  return write(source, options, {
+    key: keyFor(source),
+    call: (tryMs) => ({ path: `/v1/queues/${queue}/send?timeout=${tryMs}`, headers: jsonType, body }),
+    read: confirmed,
+  });
+}
+
+function getSteps(source: StreamSource, queue: string, id: string, options: CallOptions): Promise<JobSteps> {
+  const query = new URLSearchParams({ id, consistency: 'linearizable' });
+  return tracked(source, options, (bounds) =>
+    ask(source, {
+      ...bounds,
+      tries: new Attempts('read'),
+      call: (tryMs) => ({ path: `/v1/queues/${queue}/steps?${query}&timeout=${tryMs}` }),
+      read: async ({ response }) => {
+        const json = Object(await response.json());
+        if (!Array.isArray(json.steps)) throw new InvalidAnswer('a list of steps');
+        return json;
+      },
+    }),
+  );
+}
+
+const dateOf = (time: string | undefined): Date | undefined => (time === undefined ? undefined : new Date(time));
+
+function listedStepOf(step: JobSteps['steps'][number]): ListedStep {
+  const { name, kind, state, result, error, events, queue, jobs } = step;
+  const times = { beganAt: new Date(step.began_at), endedAt: dateOf(step.ended_at), until: dateOf(step.until) };
+  return { name, kind, state, ...times, result, error, events, queue, jobs };
+}

@@ -1,0 +1,413 @@
+/**
+ * One run of a handler with steps. It ends when the handler does, when a step fails, or when all that is left is to wait.
+ *
+ * - The handler gets one outcome in each turn of the event loop, in the order of the stream. So each run decides a race alike (R168).
+ * - It sees only what is stored, except for a final failure. That is stored before anything that the handler begins afterwards (R169).
+ * - A run that ends before its handler leaves the promises pending, so that no `catch` can take that end for a failure (R170).
+ */
+import { streamOf } from '../../actors/database/schema/jobNames.ts';
+import { type EndEntry, orderOfFailure, type Step, type StepKind } from '../../actors/database/schema/stepEntries.ts';
+import type { LogError } from '../common/errors.ts';
+import { isPermanentFailure, isRetryLater, PermanentFailure } from '../common/handlerErrors.ts';
+import { asJobError } from '../queues/failures.ts';
+import type { RunningJob } from '../queues/types.ts';
+import type { RunParts } from '../queues/working/run.ts';
+import { bindContext } from '../runtime/asyncContext.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { onAbort } from '../runtime/waiting.ts';
+import type { Append } from '../types.ts';
+import type { LeaseControl, Return } from '../workers/plan.ts';
+import { readable, reasonOf, storedErrorOf } from '../workers/reasons.ts';
+import { refusalOf } from '../workers/refusals.ts';
+import { checkName } from './checks.ts';
+import { findRenamedWait, isInStepFunction, LostRaces } from './mistakes.ts';
+import { StepFailed } from './stepFailed.ts';
+import { type RefusedWrite, StepStream, type StepWrite } from './stepStream.ts';
+
+/** How long a job rests if the nodes are still reading its queue, as after a restore. */
+const notReadyMs = 500;
+const streamFull =
+  "the job's steps have reached their limit of 25,000 messages or 32 MiB. Let a long job attach its successor, and return";
+
+/** How a step has ended. */
+export type Outcome = Pick<Step, 'name' | 'order' | 'result' | 'error' | 'isFinal' | 'call'>;
+
+/** What the function of a step has returned and attached. */
+export interface Performed {
+  readonly result: unknown;
+  readonly appends: readonly Append[];
+}
+
+/** A final failure that is not in the stream. */
+interface Failure extends Outcome {
+  readonly entry: EndEntry;
+  readonly thrown: unknown;
+}
+
+interface Subscriber {
+  /** How many steps the handler had called when it began to await this one. */
+  readonly calledBefore: number;
+  deliver(outcome: Outcome): void;
+}
+
+type Ending = { readonly result: unknown } | { readonly error: unknown };
+
+export class StepRun {
+  /** The name of the job's record. */
+  readonly record: string;
+  readonly sequence: string | undefined;
+  readonly addedAtMs: number;
+  readonly #parts: RunParts;
+  readonly #lease: LeaseControl;
+  readonly #runtime: Runtime;
+  readonly #stream: StepStream;
+
+  /** The names that the handler has used, and those whose outcome it awaits. */
+  readonly #called = new Set<string>();
+  readonly #awaited = new Map<string, Subscriber>();
+  readonly #failures = new Map<string, Failure>();
+  /** The final failures that the handler has got. They are stored if it goes on. */
+  readonly #unstored: EndEntry[] = [];
+  /** The functions that wait for those to be stored, or that will not start because the worker stops. */
+  readonly #unstarted: (() => void)[] = [];
+  readonly #lostRaces = new LostRaces();
+
+  /** The number of running functions, and of writes of progress. */
+  #running = 0;
+  #reporting = 0;
+  #isWriting = false;
+  #isStoringFailure = false;
+  #isScheduled = false;
+  #following: AbortController | undefined;
+  /** How the run is to end. Once this is set, nothing begins, and nothing is delivered. */
+  #ending: Ending | undefined;
+  #state: 'running' | 'parked' | 'ended' = 'running';
+  #resolveEnd = (): void => {};
+
+  constructor(job: RunningJob<unknown>, parts: RunParts) {
+    const { context, lease, facts } = parts;
+    this.record = context.layout.streamOf(facts.recordId);
+    this.sequence = facts.stored.sequence;
+    this.addedAtMs = job.addedAt.getTime();
+    this.#parts = parts;
+    this.#lease = lease;
+    this.#runtime = context.source().runtime;
+    this.#stream = new StepStream(
+      streamOf(context.layout.name, facts.recordId, 'steps'),
+      context,
+      lease,
+      () => job.signal,
+    );
+  }
+
+  get streamName(): string {
+    return this.#stream.name;
+  }
+
+  /** Settles as the job's try is to end. If the run has released the lease, the worker ignores its result. */
+  async run(handle: () => unknown): Promise<unknown> {
+    const lease = this.#lease;
+    if (!lease.job) return lease.release(notReadyMs);
+    if (lease.job.has_steps) {
+      lease.clearDeadline();
+      await this.#stream.catchUp();
+      lease.restartDeadline();
+    }
+    await new Promise<void>((resolve) => {
+      this.#resolveEnd = resolve;
+      onAbort(lease.interruption, () => this.#schedule());
+      (async () => await handle())().then(
+        (result) => this.#noteHandlerEnd({ result }),
+        (error) => this.#noteHandlerEnd({ error: readable(error) }),
+      );
+    });
+    if (this.#ending && 'error' in this.#ending) throw this.#ending.error;
+    return this.#ending?.result;
+  }
+
+  #noteHandlerEnd(ending: Ending): void {
+    this.#warnIfParked('has ended');
+    if ('result' in ending) this.#storeFailures();
+    this.#ending ??= 'error' in ending ? { error: this.#fatalIfFinal(ending.error) } : ending;
+    this.#advance();
+  }
+
+  /** After a final failure, another try would run that step again. So the job dies, and only a replay does that. */
+  #fatalIfFinal(error: unknown): unknown {
+    // The job's attempts then show where the step's own error was thrown.
+    if (error instanceof StepFailed) error.cause ??= this.#failures.get(error.step)?.thrown;
+    return this.#unstored.length > 0 ? asPermanent(error) : error;
+  }
+
+  #warnIfParked(what: string): void {
+    if (this.#state !== 'parked') return;
+    this.#lease.warn(
+      `was parked, but its handler ${what} since, which counts for nothing. Race or join a wait only with steps and other waits`,
+    );
+  }
+
+  // ------------------------------------------------------------------------------------------- what the handler calls
+
+  /** Checks a call of the handler, and lets `act` start or store what is missing of it. A mistake makes the job dead (R172). */
+  begin(name: string, kind: StepKind, act: (stored: Step | undefined) => unknown): void {
+    this.#warnIfParked(`has reached the step ${JSON.stringify(name)}`);
+    if (this.#running > 0 && isInStepFunction()) {
+      const error = new PermanentFailure(
+        `${kind} ${JSON.stringify(name)} was called inside the function of another step, which later runs skip. Call it from the handler`,
+      );
+      this.#ending ??= { error };
+      throw error;
+    }
+    this.#schedule();
+    if (this.#ending || this.#state !== 'running') return;
+    try {
+      checkName('its name', name);
+      if (this.#called.has(name))
+        throw new TypeError("the job has used that name before. In a loop, put the item's id into the name");
+      this.#called.add(name);
+      this.#lostRaces.noteCall();
+      const stored = this.#stream.fold.steps.get(name);
+      if (stored && stored.kind !== kind)
+        throw new TypeError(
+          `an earlier run has stored that name for a call of ${stored.kind}. Give the new step another name`,
+        );
+      this.#storeFailures();
+      act(stored);
+    } catch (error) {
+      this.#ending ??= {
+        error: new PermanentFailure(`${kind} ${JSON.stringify(name)} is invalid: ${reasonOf(error)}`, { cause: error }),
+      };
+    }
+  }
+
+  store(write: StepWrite): void {
+    this.#stream.unwritten.push(write);
+  }
+
+  start(name: string, tries: number | undefined, perform: () => Promise<Performed>): void {
+    const start = (): void => void this.#perform(name, tries, perform);
+    if (this.#mayStart) start();
+    else this.#unstarted.push(bindContext(this.#runtime, start));
+  }
+
+  /** Resolves with what `read` makes of the step's outcome, when it is that step's turn. */
+  outcomeOf(name: string, read: (outcome: Outcome) => unknown): Promise<unknown> {
+    this.#schedule();
+    return new Promise((resolve, reject) => {
+      const deliver = (outcome: Outcome): void => {
+        try {
+          resolve(read(outcome));
+        } catch (error) {
+          reject(error);
+        }
+      };
+      this.#awaited.set(name, { calledBefore: this.#called.size, deliver });
+    });
+  }
+
+  /** Keeps the job from parking until this work of the library has ended, because the handler may await it. */
+  async keepAwake(work: Promise<void>): Promise<void> {
+    this.#reporting++;
+    await work;
+    this.#reporting--;
+    this.#schedule();
+  }
+
+  // --------------------------------------------------------------------------------------------------------- functions
+
+  get #isInterrupted(): boolean {
+    return this.#lease.interruption.aborted || this.#parts.isCancelled();
+  }
+
+  get #mayStart(): boolean {
+    return !this.#ending && !this.#isStoringFailure && !this.#lease.isStopping && !this.#isInterrupted;
+  }
+
+  async #perform(name: string, tries: number | undefined, perform: () => Promise<Performed>): Promise<void> {
+    const startedAt = this.#runtime.monotonicNow();
+    const elapsedMs = (): number => Math.round(this.#runtime.monotonicNow() - startedAt);
+    this.#running++;
+    try {
+      const { result, appends } = await perform();
+      this.store({ name, entry: { step: name, result, ms: elapsedMs() }, appends, tries });
+    } catch (error) {
+      this.#noteThrow({ step: name, ms: elapsedMs() }, readable(error), tries);
+    }
+    this.#running--;
+    // Functions that end in the same turn share a write.
+    if (this.#running === 0) this.#advance();
+    else this.#schedule();
+  }
+
+  /** The handler sees only a final failure. Any other fails the try (R171). */
+  #noteThrow(entry: EndEntry, thrown: unknown, tries: number | undefined): void {
+    const usesTry = !(isRetryLater(thrown) && thrown.hold);
+    if (isPermanentFailure(thrown) || (usesTry && this.#lease.isLastOf(tries)))
+      return this.#noteFinalFailure(entry, thrown);
+    if (this.#ending) return;
+    if (tries !== undefined && !this.#isInterrupted) this.#lease.replaceTries(tries);
+    this.#storeFailures();
+    this.#ending = { error: thrown };
+  }
+
+  #noteFinalFailure(entry: EndEntry, thrown: unknown): void {
+    const { name, message } = storedErrorOf(thrown);
+    const error = { name, message };
+    const after = this.#stream.fold.count;
+    const order = orderOfFailure(after, this.#failures.size + 1);
+    this.#failures.set(entry.step, { name: entry.step, order, error, entry: { ...entry, error, after }, thrown });
+  }
+
+  #storeFailures(): void {
+    if (this.#ending) return;
+    for (const entry of this.#unstored.splice(0)) {
+      this.store({ name: entry.step, entry });
+      this.#isStoringFailure = true;
+    }
+  }
+
+  // --------------------------------------------------------------------------------------------------- what comes next
+
+  /** Goes on once the handler has done all that it can do without a further outcome. */
+  #schedule(): void {
+    if (this.#isScheduled || this.#state !== 'running') return;
+    this.#isScheduled = true;
+    const goOn = (): void => {
+      this.#isScheduled = false;
+      this.#advance();
+    };
+    if (this.#runtime.hasTurns) this.#runtime.afterTurn(goOn);
+    else this.#runtime.setTimer(0, goOn);
+  }
+
+  #advance(): void {
+    if (this.#state !== 'running') return;
+    if (this.#isInterrupted) {
+      // As in any job, code that still runs keeps its slot.
+      if (this.#running === 0 && (this.#ending || this.#awaited.size > 0)) this.#end('ended');
+      return;
+    }
+    if (!this.#isWriting && this.#stream.unwritten.length > 0) void this.#write();
+    while (this.#mayStart && this.#unstarted.length > 0) this.#unstarted.shift()?.();
+    if (this.#ending) {
+      // After an error, the other steps may finish, so that the next try need not repeat them.
+      if (!this.#isWriting && (this.#running === 0 || 'result' in this.#ending)) this.#end('ended');
+      return;
+    }
+    if (this.#isScheduled || this.#deliverNext() || this.#isWriting) return;
+
+    const { steps } = this.#stream.fold;
+    const waits = [...this.#awaited.keys()].flatMap((name) => steps.get(name) ?? []);
+    if (this.#running > 0) {
+      if (waits.length > 0) this.#follow();
+    } else if (this.#unstarted.length > 0) this.#release('place');
+    else if (waits.length > 0 && this.#reporting === 0) this.#park(waits);
+  }
+
+  /** Gives the handler the earliest outcome that it awaits. Returns false if there is none. */
+  #deliverNext(): boolean {
+    const { fold, spentTimers } = this.#stream;
+    this.#lostRaces.endTurn();
+    let next: Outcome | Failure | undefined;
+    for (const name of this.#awaited.keys()) {
+      const outcome = this.#failures.get(name) ?? fold.steps.get(name);
+      if ((outcome?.order ?? Infinity) < (next?.order ?? Infinity)) next = outcome;
+    }
+    if (!next) return false;
+
+    const { name, order, error, isFinal } = next;
+    const subscriber = this.#awaited.get(name) as Subscriber;
+    if (error && !isFinal) this.#unstored.push('entry' in next ? next.entry : { step: name, error, after: order });
+    const step = fold.steps.get(name);
+    if (step?.kind === 'waitFor' && step.result) {
+      if (step.until !== undefined) spentTimers.push(name);
+      if (this.#called.size > subscriber.calledBefore) this.#lostRaces.suspect(step);
+    }
+    this.#awaited.delete(name);
+    subscriber.deliver(next);
+    this.#schedule();
+    return true;
+  }
+
+  /** A wait must be able to end while a function runs. If this read fails, the wait ends after the function. */
+  #follow(): void {
+    if (this.#following) return;
+    this.#following = new AbortController();
+    this.#stream.follow(this.#following.signal, () => this.#schedule()).catch(() => {});
+  }
+
+  #park(waits: readonly Step[]): void {
+    const { fold } = this.#stream;
+    const renamed = findRenamedWait(fold, this.#called, waits);
+    if (renamed) this.#ending = { error: new PermanentFailure(renamed) };
+    this.#storeFailures();
+    if (renamed || this.#isStoringFailure) return this.#advance();
+
+    const lostEvent = this.#lostRaces.findLostEvent(waits);
+    if (lostEvent) this.#lease.warn(lostEvent);
+    const missing = waits.reduce((least, { call }) => Math.min(least, call?.missing ?? 1), Infinity);
+    this.#release({ park: fold.count + missing });
+  }
+
+  #release(to: Return): void {
+    this.#end(typeof to === 'object' ? 'parked' : 'ended');
+    this.#lease.release(to);
+  }
+
+  #end(state: 'parked' | 'ended'): void {
+    this.#state = state;
+    this.#following?.abort();
+    this.#resolveEnd();
+  }
+
+  // ----------------------------------------------------------------------------------------------------------- writing
+
+  async #write(): Promise<void> {
+    const lease = this.#lease;
+    this.#isWriting = true;
+    if (this.#running === 0) lease.clearDeadline();
+    try {
+      const refused = await this.#stream.writeNext();
+      if (refused) this.#noteRefusal(refused);
+    } catch (error) {
+      this.#noteWriteError(error as LogError);
+    }
+    lease.restartDeadline();
+    this.#isWriting = false;
+    this.#isStoringFailure &&= this.#stream.unwritten.some(({ entry }) => 'error' in entry);
+    this.#advance();
+  }
+
+  #noteRefusal({ write: { name, entry, tries }, error: refusal, isConflict }: RefusedWrite): void {
+    const error = asJobError(this.#parts.context.layout.name, refusal);
+    if ('call' in entry) {
+      const isTaken = error.code === 'OFFSET_CONFLICT';
+      const thrown = isTaken ? idTaken(error.stream) : error;
+      this.#noteFinalFailure({ step: name, kind: entry.of === undefined ? 'call' : 'callAll' }, thrown);
+    } else if ('result' in entry) this.#noteThrow({ step: name }, isConflict ? error : asPermanent(error), tries);
+    else this.#abandon(new PermanentFailure(`the step ${JSON.stringify(name)} cannot be stored`, { cause: error }));
+  }
+
+  #noteWriteError(error: LogError): void {
+    if (this.#isInterrupted) return;
+    if (/^JOB_(FINISHED|NOT_FOUND)$/.test(error.code)) this.#lease.release();
+    else if (refusalOf(error) === 'over' || /^(QUEUE_DELETING|GROUP_NOT_FOUND)$/.test(error.code))
+      this.#lease.lose(error);
+    else if (this.#stream.isFull(error)) this.#abandon(new PermanentFailure(streamFull));
+    else this.#abandon(asJobError(this.#parts.context.layout.name, error));
+  }
+
+  /** Fails the try, even if the handler has returned, because something that it has begun is not stored. */
+  #abandon(error: unknown): void {
+    this.#stream.unwritten = [];
+    if (!this.#ending || 'result' in this.#ending) this.#ending = { error };
+  }
+}
+
+const asPermanent = (error: unknown): unknown =>
+  isPermanentFailure(error) ? error : new PermanentFailure(storedErrorOf(error).message, { cause: error });
+
+const idTaken = (record: string | undefined): Error =>
+  Object.assign(new Error(`${record} exists already, so the child was not added. Give it another id, or none`), {
+    name: 'JobExists',
+  });

@@ -1,0 +1,149 @@
+/** The public types of jobs with steps. */
+import type { Append, CallOptions, Due } from '../common/types.ts';
+import type { JobOptions, Queue, QueueWorkerOptions, RunningJob, Stored } from '../queues/types.ts';
+import type { Consumer } from '../workers/types.ts';
+
+/** A queue whose handlers have steps, as returned by `stepQueue()`. `Events` maps the name of each event to the type of its data. */
+export interface StepQueue<Value, Result = unknown, Events = Record<string, unknown>, Delivered = Stored<Value>>
+  extends Omit<Queue<Value, Result, Delivered>, 'work'> {
+  /** Runs jobs until it is stopped. `tries` and `handlerMs` apply to each step. It needs log format 10. */
+  work(handle: StepHandler<Delivered, Result, Events>, options?: QueueWorkerOptions<Delivered, Result>): Consumer;
+  /**
+   * Stores an event for the job with this id, which keeps it until a wait takes it. Rejects with JOB_NOT_FOUND if the job is unknown,
+   * and with JOB_FINISHED if it is done or cancelled.
+   */
+  send<Name extends keyof Events & string>(
+    id: string,
+    event: Name,
+    data: Events[Name],
+    options?: SendOptions,
+  ): Promise<void>;
+  /** Lists the steps of the job with this id, in the order in which they were stored. Rejects with JOB_NOT_FOUND if it is unknown. */
+  steps(id: string, options?: CallOptions): Promise<ListedStep[]>;
+}
+
+export interface SendOptions extends CallOptions {
+  /** The job ignores a further event with the same `eventId`. It has up to 255 bytes. */
+  readonly eventId?: string | undefined;
+}
+
+/** Runs from its start whenever its job goes on. Side effects, clocks and random numbers therefore belong in steps. */
+export type StepHandler<Delivered, Result, Events = Record<string, unknown>> = (
+  job: StepJob<Delivered, Events>,
+) => Result | Promise<Result>;
+
+/**
+ * What a handler with steps gets. Each `name` has up to 255 bytes, and may be used only once in a job.
+ *
+ * The last four calls are *waits*. When the handler awaits only those, the job is parked: its worker is free, and the handler's promises
+ * stay pending, so neither `catch` nor `finally` runs. Race or join a wait only with these five calls.
+ */
+export interface StepJob<Delivered, Events = Record<string, unknown>> extends Omit<RunningJob<Delivered>, 'attach'> {
+  /**
+   * Calls `run` and stores its result, which is JSON of up to 1 MiB. Later runs get that result without the call. If `run` throws, the
+   * job is tried again. Only after the last try, or a `PermanentFailure`, does this reject, with `StepFailed`.
+   */
+  readonly step: <T>(
+    name: string,
+    run: (step: RunningStep) => T | PromiseLike<T>,
+    options?: StepOptions,
+  ) => Promise<Stored<T>>;
+  /** Waits until a time of the cluster's clock. */
+  readonly sleep: (name: string, due: Due) => Promise<void>;
+  /** Waits for one of these events, which may also have come earlier. With a timeout, it resolves with undefined if that is first. */
+  readonly waitFor: {
+    <Name extends keyof Events & string>(
+      name: string,
+      events: Name | readonly Name[],
+    ): Promise<ReceivedEvent<Events, Name>>;
+    <Name extends keyof Events & string>(
+      name: string,
+      events: Name | readonly Name[],
+      timeout: Due | undefined,
+    ): Promise<ReceivedEvent<Events, Name> | undefined>;
+  };
+  /** Adds a child job, and resolves with its result. Rejects with `StepFailed` if the child does not succeed, or its `id` is taken. */
+  readonly call: <Value, Result>(
+    name: string,
+    queue: ChildQueue<Value, Result>,
+    value: NoInference<Value>,
+    options?: CallChildOptions,
+  ) => Promise<Stored<Result>>;
+  /**
+   * Adds a child job for each value, and resolves with their results in the same order. If one has not succeeded, it rejects with
+   * `StepFailed` once all have ended. With `settled`, it resolves like `Promise.allSettled` instead.
+   */
+  readonly callAll: {
+    <Value, Result>(
+      name: string,
+      queue: ChildQueue<Value, Result>,
+      values: Iterable<NoInference<Value>>,
+      options?: CallAllOptions & { readonly settled?: false | undefined },
+    ): Promise<Stored<Result>[]>;
+    <Value, Result>(
+      name: string,
+      queue: ChildQueue<Value, Result>,
+      values: Iterable<NoInference<Value>>,
+      options: CallAllOptions & { readonly settled: true },
+    ): Promise<PromiseSettledResult<Stored<Result>>[]>;
+  };
+}
+
+/** Makes the queue alone decide the type of a child's value. `NoInfer` would need TypeScript 5.4. */
+type NoInference<T> = [T][T extends unknown ? 0 : never];
+
+export interface StepOptions {
+  /** How often the step is tried. 0 means no limit. Default: the queue's `tries`. */
+  readonly tries?: number | undefined;
+}
+
+/** What the function of a step gets. */
+export interface RunningStep {
+  /** An idempotency key of 32 hex digits. It is the same whenever this step of this job runs, and differs from that of any other. */
+  readonly key: string;
+  /** The job's signal. */
+  readonly signal: AbortSignal;
+  /** Adds up to 99 appends, such as prepared jobs, to the write that stores the step's result. So they happen exactly once. */
+  readonly attach: (...appends: Append[]) => void;
+}
+
+export type ReceivedEvent<Events, Name extends keyof Events = keyof Events> = {
+  [Each in Name]: { readonly event: Each; readonly data: Stored<Events[Each]> };
+}[Name];
+
+/** Any queue, with or without steps. */
+export type ChildQueue<Value, Result> = Pick<Queue<Value, Result, unknown>, 'prepare' | 'job'>;
+
+/** A child has the options of any job, except for a unique key. It cannot be in its parent's sequence. */
+export type CallChildOptions = JobOptions & {
+  readonly unique?: never;
+  readonly replace?: never;
+  /** Lets the child go on if its parent is cancelled. Default: false. */
+  readonly detached?: boolean | undefined;
+};
+export type CallAllOptions = CallChildOptions & { readonly id?: never };
+
+/** The class and the message of an error. For a child, the name is `JobDead` or `JobCancelled`. */
+export interface StepError {
+  readonly name: string;
+  readonly message: string;
+}
+
+/** A step in a listing. A function that is still running, or that will be tried again, is not listed yet. */
+export interface ListedStep {
+  readonly name: string;
+  readonly kind: 'step' | 'sleep' | 'waitFor' | 'call' | 'callAll';
+  readonly state: 'waiting' | 'done' | 'failed';
+  readonly beganAt: Date;
+  readonly endedAt: Date | undefined;
+  /** What the call has resolved with. */
+  readonly result: unknown;
+  readonly error: StepError | undefined;
+  /** The events that end a `waitFor`. */
+  readonly events: readonly string[] | undefined;
+  /** While the step waits, when its sleep ends or its time is up. */
+  readonly until: Date | undefined;
+  /** The queue of its children, and their ids. */
+  readonly queue: string | undefined;
+  readonly jobs: readonly string[] | undefined;
+}
