@@ -29,6 +29,7 @@ import * as queueDeleting from './queues/deleting.ts';
 import * as jobListing from './queues/listing.ts';
 import * as jobOutcomes from './queues/outcomes.ts';
 import * as jobStatus from './queues/status.ts';
+import * as jobSteps from './queues/steps.ts';
 import * as queueWorkers from './queues/workers.ts';
 import { Route } from './routing/route.ts';
 import * as socket from './socket/route.ts';
@@ -72,6 +73,7 @@ const files: readonly object[] = [
   jobListing,
   jobOutcomes,
   jobStatus,
+  jobSteps,
   // The node.
   socket,
   status,

@@ -21,7 +21,8 @@ import { restoreGroups } from './restore.ts';
 import { sessionCalls } from './session.ts';
 import { inspectActors, openSocket, watchLive } from './sockets.ts';
 import { streamCalls } from './streams.ts';
-import { workerCalls } from './workers.ts';
+import { stepCalls } from './steps.ts';
+import { endingCalls, runningCalls } from './workers.ts';
 
 export const calls: readonly Call[] = [
   // Plain messages.
@@ -42,7 +43,9 @@ export const calls: readonly Call[] = [
   addJob,
   ...jobCalls,
   ...queueCalls,
-  ...workerCalls,
+  ...runningCalls,
+  ...stepCalls,
+  ...endingCalls,
   ...jobActionCalls,
   ...batchCalls,
   ...queueControlCalls,

@@ -2,8 +2,9 @@
 
 import { streamOf } from '../../actors/database/schema/jobNames.ts';
 import { maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
+import { stepLimits } from '../../actors/database/schema/stepEntries.ts';
 import * as field from '../schema/fields.ts';
-import { atMostOne, excludes } from '../schema/rules.ts';
+import { atMostOne, excludes, needs } from '../schema/rules.ts';
 import * as shape from '../schema/shapes.ts';
 import { type Call, call } from './call.ts';
 import { readQuery } from './common.ts';
@@ -17,7 +18,6 @@ import { changingQueue, jobErrors, mails, queueErrors, queueName, readingQueue }
 import { jobSteps } from './stepShapes.ts';
 import { first, jobReceipt, renewedJob, withReceipt } from './workers.ts';
 
-const maxValueBytes = 1024 * 1024;
 const maxAwaitedEvents = 100;
 
 /** The name under which to look up the steps of a job. A long id is cut, as in `recordToFind`. */
@@ -31,7 +31,7 @@ const child = field.object(
   {
     queue: shape.about('The queue of the child.', queueName),
     ...childFields,
-    id: field.nullish(jobKey('The id of the child. The default follows from the key of the step.')),
+    id: field.nullish(jobKey('The id of the child. The default is a new id.')),
     detached: option('Lets the child go on if its parent is cancelled.'),
   },
   atMostOne('at', 'after_ms'),
@@ -42,13 +42,14 @@ const newStep = field.object(
   {
     receipt: jobReceipt,
     name: jobKey('The name of the step. Use each name once in a job.'),
-    result: field.optional(field.json('What the function has returned.', { maxBytes: maxValueBytes })),
+    result: field.optional(field.json('What the function has returned.', { maxBytes: stepLimits.resultBytes })),
     error: field.nullish(
       field.object('A final failure of a function or a child. Store it only if the handler goes on to another step.', {
         name: anyText('The class of the error. It is cut at 255 bytes.'),
         message: anyText('What went wrong. It is cut at 4 KiB.'),
       }),
     ),
+    kind: field.nullish(field.oneOf('With `error`, says that the step is a call whose child could not be added.', ['call'])),
     ms: field.nullish(field.integer('How long the function has run.', 0, timerLimits.delayMs)),
     after_ms: field.nullish(
       field.integer('Sleeps for this long. With `events`, it is their timeout.', 0, timerLimits.delayMs),
@@ -61,6 +62,7 @@ const newStep = field.object(
   },
   atMostOne('result', 'error', 'after_ms', 'at', 'job'),
   excludes('events', 'result', 'error', 'job'),
+  needs('kind', 'error'),
   excludes('ms', 'after_ms', 'at', 'events', 'job'),
 );
 
@@ -97,7 +99,7 @@ export const storeStep = call({
 const jobEvent = field.object('An event for a job.', {
   id: soughtId,
   event: eventName,
-  data: field.optional(field.json('Any JSON value, which the wait returns.', { maxBytes: maxValueBytes })),
+  data: field.optional(field.json('Any JSON value, which the wait returns.', { maxBytes: stepLimits.resultBytes })),
   event_id: field.nullish(jobKey('The job ignores a further event with the same `event_id`.')),
 });
 
@@ -152,4 +154,5 @@ export const listSteps = call({
   ],
 });
 
+/** Their examples belong between those that claim a job and those that end it. */
 export const stepCalls: readonly Call[] = [storeStep, sendEvent, listSteps];

@@ -48,6 +48,7 @@ const claimedJob = shape.object('A job that no other worker gets until its lease
   added_at: shape.optional(addedAt),
   due: shape.optional(due),
   has_steps: shape.optional(shape.about('The job has a stream of steps, which its worker must read first.', hasSteps)),
+  tries: shape.optional(shape.integer("With `steps`, the queue's `tries`, which tells whether a failure is final. 0 means no limit.")),
   record: shape.optional(shape.text('The id under which a replay runs, if a newer job has taken its own.')),
 });
 export type ClaimedJob = shape.TypeOf<typeof claimedJob>;
@@ -215,4 +216,5 @@ export const releaseJob = call({
   examples: [{ path: `${mails}/release`, body: sentJson(JSON.stringify(second)), status: 204 }],
 });
 
-export const workerCalls: readonly Call[] = [claimJob, renewJob, reportProgress, completeJob, failJob, releaseJob];
+export const runningCalls: readonly Call[] = [claimJob, renewJob, reportProgress];
+export const endingCalls: readonly Call[] = [completeJob, failJob, releaseJob];

@@ -3,6 +3,7 @@
 import { companionIn } from '../../actors/database/decide/jobs/declaring.ts';
 import { needsSweep } from '../../actors/database/decide/jobs/sweep.ts';
 import { isActive, queueNamed } from '../../actors/database/reading/jobState.ts';
+import { shortened } from '../../actors/database/schema/limits.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
 import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
@@ -26,6 +27,9 @@ export function requireQueueFormat({ format }: StreamsView): void {
 
 export const queueNotFound = (name: string): HttpError =>
   new HttpError('QUEUE_NOT_FOUND', `the queue ${JSON.stringify(name)} has not been declared`);
+
+export const noSuchJob = (queue: string, id: string): HttpError =>
+  new HttpError('JOB_NOT_FOUND', `the queue ${JSON.stringify(queue)} has no job ${JSON.stringify(shortened(id))}`);
 
 /** Waits a moment for the queue's sweep (R93), and for the letters of the jobs that have died by now. */
 export async function activeQueue(

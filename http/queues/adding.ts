@@ -29,7 +29,7 @@ export const addJob = route(api.addJob, async ({ edge, ctx, params: { name }, bo
 });
 
 /** A repeat with an idempotency key must make the same write at any node, so its id follows from the call. Other ids sort by time. */
-function newIdFor({ node }: Pick<Edge, 'node'>, { key, body }: Write): string {
+export function newIdFor({ node }: Pick<Edge, 'node'>, { key, body }: Write): string {
   if (key !== undefined) return createHash('sha256').update(`${key}\n`).update(body).digest('hex').slice(0, 24);
   const view = node.streams.view();
   const now = view.kind === 'view' ? view.wallClock.now() : Date.now(); // This node's own clock may be wrong (R101).

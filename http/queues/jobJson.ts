@@ -1,13 +1,14 @@
 /** Shows a job, from its record or from its dead letter. Pure. */
 
 import type { DeadJob } from '../../actors/database/decide/jobs/letters.ts';
-import { type Outcome, originOf } from '../../actors/database/reading/jobMessages.ts';
-import type { JobStatus } from '../../actors/database/reading/jobState.ts';
+import { type Outcome, originOf, textOf } from '../../actors/database/reading/jobMessages.ts';
+import type { JobRow, JobStatus } from '../../actors/database/reading/jobState.ts';
 import { isJson, offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
 import { noReason } from '../../actors/database/schema/groupRows.ts';
-import { folderOf, keyOf } from '../../actors/database/schema/jobNames.ts';
+import { isParked } from '../../actors/database/schema/jobMetadata.ts';
+import { folderOf, keyOf, placeOf } from '../../actors/database/schema/jobNames.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { membersIn, membersOf } from '../../actors/protocol/formats/json.ts';
+import { membersIn, membersOf, parsed } from '../../actors/protocol/formats/json.ts';
 import type { job as jobShape } from '../api/jobStatus.ts';
 import type { TypeOf } from '../schema/shapes.ts';
 import { objectJson, type TextsOf } from './objectJson.ts';
@@ -38,9 +39,21 @@ export const endingOf = (
   result: outcome?.result,
 });
 
+/** Any client can name a parent in a job's message, so that counts only if the leader has linked the two. */
+function stepFieldsOf(record: JobRow | undefined, message: Members): Pick<Job, 'has_steps' | 'parked' | 'parent'> {
+  if (!record) return {};
+  const { job } = record;
+  const parent = job.parent === undefined ? undefined : placeOf(textOf(parsed(message?.get('parent'))) ?? '');
+  return {
+    has_steps: job.hasSteps,
+    parked: isParked(job) || undefined,
+    parent: parent && { queue: parent.queue, id: parent.key },
+  };
+}
+
 export function jobJson(
   snapshot: Snapshot,
-  { first, outcome, progress, attempts }: Contents,
+  { first, outcome, progress, attempts, waits }: Contents,
   withValue: boolean,
 ): string {
   const { record, status, tenant } = snapshot;
@@ -60,6 +73,8 @@ export function jobJson(
       due: origin?.due,
       tenant,
       priority: record.settings.priority,
+      ...stepFieldsOf(record, message),
+      awaits: waits,
     },
     {
       ...endingOf(status, outcome),
@@ -71,10 +86,10 @@ export function jobJson(
   );
 }
 
-export function deadJobJson(job: DeadJob, letter: Lamport): string {
+export function deadJobJson(job: DeadJob, letter: Lamport, record: JobRow | undefined): string {
   const message = membersOf(job.message);
   return objectJson<Job>(
-    { id: job.id, state: 'dead', letter: offsetText(letter), ...job.routing },
+    { id: job.id, state: 'dead', letter: offsetText(letter), ...job.routing, ...stepFieldsOf(record, message) },
     {
       added_at: job.addedAt,
       due: job.due,

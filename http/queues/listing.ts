@@ -140,7 +140,7 @@ async function recordPage(
   const texts = await readPiece(
     turn,
     records.map((record) => snapshotOf(queue, record)),
-    ({ record, progress }) => record.bytes + (progress?.bytes ?? 0),
+    ({ record, progress, steps }) => record.bytes + (progress?.bytes ?? 0) + (steps?.bytes ?? 0),
     async (snapshot) => {
       const contents = await readContents(streams, snapshot);
       return contents === 'outdated' ? '' : jobJson(snapshot, contents, true);
@@ -167,9 +167,10 @@ async function letterPage(
     const letters = orThrow(await reader.next());
     for (const { offset, count, value } of letters) {
       const stored = group.letters.isOpen(count) ? deadJobIn(queue, value) : undefined;
-      const job = stored && asListed(view.table, stored, recordOfLetter(view.table, stored, { offset, count }));
+      const record = stored && recordOfLetter(view.table, stored, { offset, count });
+      const job = stored && asListed(view.table, stored, record);
       if (job && (id ?? job.id) === job.id && (tenant ?? job.routing.tenant) === job.routing.tenant)
-        jobs.push(deadJobJson(job, offset));
+        jobs.push(deadJobJson(job, offset, record));
       bytes += value.length;
       if ((jobs.length === limit || bytes >= pieceBytes) && offset < upTo)
         return { jobs, next: { after: offset, upTo } };

@@ -13,7 +13,11 @@ import type { addJob } from '../api/jobs.ts';
 import { HttpError } from '../errors.ts';
 import { objectJson } from './objectJson.ts';
 
-export type NewJob = BodyOf<typeof addJob>;
+export interface NewJob extends BodyOf<typeof addJob> {
+  /** For a child, the name of its parent's record. */
+  readonly parent?: string;
+  readonly detached?: true | undefined;
+}
 type Append = Step<AppendRequest>;
 
 /** `id` is the job's own id, if it has one. Throws an `HttpError` if a name or the whole job is too long. */
@@ -76,9 +80,9 @@ function appendsOf(queue: string, id: string, job: NewJob): readonly Append[] {
   return [{ head: { ...record, timers }, messages: [message] }];
 }
 
-function messageOf(id: string, { value, sequence, at, after_ms, unique, headers }: NewJob): string {
+function messageOf(id: string, { value, sequence, at, after_ms, unique, headers, parent, detached }: NewJob): string {
   const values = { id: sequence && id, sequence, at: at === undefined ? undefined : timeText(at), after_ms, unique };
-  const options = objectJson(values, { headers }).slice(1, -1);
+  const options = objectJson(values, { headers, parent: JSON.stringify(parent), detached: JSON.stringify(detached) }).slice(1, -1);
   // With the value first, the leader recognises a job without parsing it.
   return oneLine(`{"value":${value}${options && ','}${options}}`);
 }

@@ -14,13 +14,15 @@ import {
 } from '../../actors/database/reading/jobMessages.ts';
 import { asJob, type JobRow, type JobStatus, statusOf, tenantOf } from '../../actors/database/reading/jobState.ts';
 import { isOutdated, type StreamMessage } from '../../actors/database/reading/reading.ts';
-import { isOpen } from '../../actors/database/schema/jobMetadata.ts';
+import { isOpen, isParked } from '../../actors/database/schema/jobMetadata.ts';
 import { siblingOf } from '../../actors/database/schema/jobNames.ts';
 import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import { type ErrorCode, HttpError, orThrow, refusalOf } from '../errors.ts';
 import { messagesBefore } from '../streams/scrollback.ts';
 import type { Queue } from './calls.ts';
+import { openWaitsOf, type Wait } from './stepJson.ts';
+import { readSteps, stepsRowOf } from './storedSteps.ts';
 
 export interface Snapshot {
   readonly view: StreamsView;
@@ -29,6 +31,8 @@ export interface Snapshot {
   readonly tenant: string | undefined;
   readonly progress: StreamRow | undefined;
   readonly attempts: StreamRow | undefined;
+  /** Only a parked job has this, and only if its steps are quick to read. */
+  readonly steps: StreamRow | undefined;
 }
 
 /** What a job's messages add to its snapshot. Retention may have removed some, if their stream is not kept. */
@@ -37,10 +41,13 @@ export interface Contents {
   readonly outcome: Outcome | undefined;
   readonly progress: Buffer | undefined;
   readonly attempts: readonly string[];
+  readonly waits: readonly Wait[] | undefined;
 }
 
 /** A record has a few messages, unless a client has appended others. We look for its outcome among this many. */
 const maxRecordMessages = 100;
+/** A page lists many jobs, so it does not read the steps of a job that has more than this. */
+const maxStepsBytes = 256 * 1024;
 const goneCodes: readonly ErrorCode[] = ['STREAM_NOT_FOUND', 'OFFSET_GONE'];
 
 const existing = (row: StreamRow | undefined): StreamRow | undefined => (row?.isDeleted ? undefined : row);
@@ -51,6 +58,7 @@ export const recordWithId = ({ view }: Queue, id: StreamId): JobRow | undefined 
 export function snapshotOf({ view, group }: Queue, record: JobRow): Snapshot {
   const { table } = view;
   const { name, job } = record;
+  const steps = isParked(job) ? stepsRowOf(view, record) : undefined;
   return {
     view,
     record,
@@ -58,6 +66,7 @@ export function snapshotOf({ view, group }: Queue, record: JobRow): Snapshot {
     tenant: tenantOf(table, record),
     progress: job.hasProgress && existing(table.named(siblingOf(name, 'progress'))),
     attempts: job.hasAttempts && existing(table.named(siblingOf(name, 'attempts'))),
+    steps: steps && steps.bytes <= maxStepsBytes ? steps : undefined,
   };
 }
 
@@ -92,11 +101,13 @@ export async function readOutcome(
 
 export async function readContents(streams: StreamsFacade, snapshot: Snapshot): Promise<Contents | 'outdated'> {
   const { view, record } = snapshot;
-  const [own, progress, failed] = await Promise.all([
+  const [own, progress, failed, steps] = await Promise.all([
     lastOf(streams, view, record, maxRecordMessages),
     lastOf(streams, view, snapshot.progress, 1),
     lastOf(streams, view, snapshot.attempts, maxAttempts),
+    snapshot.steps && readSteps(streams, view, snapshot.steps),
   ]);
+  if (steps === 'outdated') return steps;
   const oldest = own[0]?.offset === record.first ? own : await lastOf(streams, view, record, 1, record.first);
   const now = streams.view();
   if (isError(now)) throw refusalOf(now);
@@ -117,5 +128,6 @@ export async function readContents(streams: StreamsFacade, snapshot: Snapshot): 
       failed.map(({ value }) => value),
       outcome,
     ),
+    waits: steps && openWaitsOf(steps),
   };
 }

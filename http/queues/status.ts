@@ -1,13 +1,13 @@
 /** `GET /v1/queues/NAME/job`: the status of one job. */
 import { siblingOf } from '../../actors/database/schema/jobNames.ts';
-import { shortened } from '../../actors/database/schema/limits.ts';
 import * as api from '../api/jobs.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, invalid, orThrow } from '../errors.ts';
+import { invalid, orThrow } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
 import { waitForLetters } from '../groups/deaths.ts';
 import { maxTimeoutMs } from '../request/query.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
+import { noSuchJob } from './access.ts';
 import { readyQueue } from './calls.ts';
 import { jobJson } from './jobJson.ts';
 import { waitForJobs } from './outcomes.ts';
@@ -21,10 +21,7 @@ export const getJob = route(api.getJob, async ({ edge, ctx, turn, params: { name
   for (let hasAwaitedLetter = false; !ctx.res.closed; ) {
     const queue = orThrow(readyQueue(edge, name));
     const record = recordNamed(queue, api.recordToFind(name, id));
-    if (!record) {
-      const detail = `the queue ${JSON.stringify(name)} has no job ${JSON.stringify(shortened(id))}`;
-      throw new HttpError('JOB_NOT_FOUND', detail);
-    }
+    if (!record) throw noSuchJob(name, id);
     // A dead job without a letter would look discarded. If the letter is late, the job is still shown.
     if (record.job.state === 'dying' && !hasAwaitedLetter) {
       turn.pass();
@@ -42,8 +39,8 @@ export const getJob = route(api.getJob, async ({ edge, ctx, turn, params: { name
 
 /** A token may have the right to read only the job's record. That holds an error only once the job is dead. */
 function readablePartOf({ access }: Edge, { req }: LiveExchange, snapshot: Snapshot): Snapshot {
-  const { record, status, progress, attempts } = snapshot;
-  const mayRead = (folder: 'progress' | 'attempts'): boolean =>
+  const { record, status, progress, attempts, steps } = snapshot;
+  const mayRead = (folder: 'progress' | 'attempts' | 'steps'): boolean =>
     !access.refusalOf(req, [`read=${siblingOf(record.name, folder)}`]);
   const seesTries = mayRead('attempts');
   return {
@@ -51,5 +48,6 @@ function readablePartOf({ access }: Edge, { req }: LiveExchange, snapshot: Snaps
     status: seesTries || status.state === 'dead' ? status : { ...status, error: undefined },
     progress: mayRead('progress') ? progress : undefined,
     attempts: seesTries ? attempts : undefined,
+    steps: steps && mayRead('steps') ? steps : undefined,
   };
 }

@@ -1,6 +1,6 @@
 /** The calls of a worker that knows nothing of streams. Each becomes the matching request to the queue's group. */
 
-import { isActive, jobAt } from '../../actors/database/reading/jobState.ts';
+import { isActive, type JobRow, jobAt } from '../../actors/database/reading/jobState.ts';
 import { limitsConcurrency, type Position, type Receipt } from '../../actors/database/schema/groupRows.ts';
 import { folderOf, isOrderedFolder, siblingOf } from '../../actors/database/schema/jobNames.ts';
 import { nameError } from '../../actors/database/schema/limits.ts';
@@ -20,6 +20,8 @@ import { setHeaders } from '../streams/answers.ts';
 import type { Appends } from '../streams/appends.ts';
 import { activeQueue, notReady } from './access.ts';
 import { declareForWorker, findForWorker, findQueue, type Queue } from './calls.ts';
+import { streamsFor } from './reads.ts';
+import { spentTimersOf } from './storedSteps.ts';
 
 export const claimJob = route(api.claimJob, async ({ edge, ctx, turn, params: { name }, body, write }) => {
   // The call's own timeout is about the wait for a job, and may be 0.
@@ -28,7 +30,8 @@ export const claimJob = route(api.claimJob, async ({ edge, ctx, turn, params: { 
     ? declareForWorker(edge, ctx, name, options)
     : findForWorker(edge, name, options));
   if (!isActive(group)) await activeQueue(edge, name, view, defaultTimeoutMs);
-  return runClaim(edge, ctx, turn, name, write, { worker: body.worker, max: defaultLeaseMessages, asJob: true });
+  const { worker, steps } = body;
+  return runClaim(edge, ctx, turn, name, write, { worker, max: defaultLeaseMessages, asJob: true, steps });
 });
 
 async function settleJob(
@@ -53,6 +56,19 @@ async function queueWithLease(edge: Edge, name: string, receipt: Receipt, option
   return positionOf(known, receipt) ? known : findQueue(edge, name, options, true);
 }
 
+/** There is no record if the job has been cancelled, or if the lease has ended. */
+export async function leasedJobOf(
+  edge: Edge,
+  name: string,
+  receipt: Receipt,
+  options: WriteOptions,
+): Promise<{ readonly queue: Queue; readonly record: JobRow | undefined }> {
+  const queue = await queueWithLease(edge, name, receipt, options);
+  if (!isActive(queue.group)) throw notReady(queue.view, name);
+  const position = positionOf(queue, receipt);
+  return { queue, record: position && jobAt(queue.view.table, position) };
+}
+
 /**
  * The lease of a cancelled job continues if the job is in a sequence or a schedule, so that the next job does not start
  * while the handler still runs (R88).
@@ -62,11 +78,12 @@ function isCancelled(queue: Queue, receipt: Receipt): boolean {
   return !!position && isActive(queue.group) && !jobAt(queue.view.table, position);
 }
 
-async function renew(input: Input<typeof api.renewJob>, appends: Appends = []): Promise<api.JobRenewed> {
+export async function renew(input: Input<typeof api.renewJob>, appends: Appends = []): Promise<api.JobRenewed> {
   const { edge, params, body, write } = input;
   const { text } = await settleJob(input, renewLeases, { ...renewalOf(body), appends });
   const queue = await findQueue(edge, params.name, write);
-  return { ...JSON.parse(text), ...(isCancelled(queue, body.receipt) && { cancelled: true }) };
+  const { lease_ms }: api.JobRenewed = JSON.parse(text);
+  return { offsets: [], lease_ms, ...(isCancelled(queue, body.receipt) && { cancelled: true }) };
 }
 
 export const renewJob = route(api.renewJob, (input) => renew(input));
@@ -74,10 +91,7 @@ export const renewJob = route(api.renewJob, (input) => renew(input));
 /** The progress is in one write with a renewal, so a try that has lost its lease cannot overwrite that of a later one. */
 export const reportProgress = route(api.reportProgress, async (input) => {
   const { edge, params, body, write } = input;
-  const queue = await queueWithLease(edge, params.name, body.receipt, write);
-  if (!isActive(queue.group)) throw notReady(queue.view, params.name);
-  const position = positionOf(queue, body.receipt);
-  const record = position && jobAt(queue.view.table, position);
+  const { queue, record } = await leasedJobOf(edge, params.name, body.receipt, write);
   if (!record) return renew(input); // The job is cancelled or the lease is lost, and the renewal says which.
   const stream = siblingOf(record.name, 'progress');
   if (nameError(stream)) throw new HttpError('STREAM_NAME_INVALID', "the job's id is too long to store its progress");
@@ -111,7 +125,10 @@ export const releaseJob = route(api.releaseJob, async ({ edge, ctx, params: { na
   // The job's receipt stands behind its message, and would acknowledge it.
   const receipt = { ...body.receipt, offset: position.offset, count: position.count };
   const linger = body.still_running && isExclusive(queue, position);
-  const settlement = acknowledgementOf({ receipt, linger, keep_place: !linger, unstarted: body.unstarted });
+  const record = body.park === undefined ? undefined : jobAt(queue.view.table, position);
+  const appends = record ? await spentTimersOf(streamsFor(edge, write.timeoutMs), queue.view, record) : [];
+  const ending = body.park ? { park: body.park } : { linger, keep_place: !linger, unstarted: body.unstarted };
+  const settlement = { ...acknowledgementOf({ receipt, ...ending }), appends };
   const [answer] = await endLeases(edge, ctx, name, [{ settlement, key: undefined }], write);
   if (answer instanceof HttpError && answer.code !== 'LEASE_LOST') throw answer;
   return undefined;

@@ -19,11 +19,15 @@ import {
   prefixOf,
   queueNameOf,
   queueOfDeathsGroup,
+  recordOfSteps,
   streamsOf,
 } from '../../actors/database/schema/jobNames.ts';
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
+import type { Step } from '../../actors/database/schema/steps.ts';
+import { childLinkIn } from '../../actors/database/reading/children.ts';
+import { isEvent } from '../../actors/database/reading/jobSteps.ts';
 import type { Part, StreamsView } from '../../actors/facade.ts';
-import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
+import { formatOfJobs, formatOfSteps } from '../../actors/protocol/formats/logFormats.ts';
 import type { Grant } from '../api/rights.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
@@ -87,19 +91,49 @@ export function objectionToGroup(edge: Needs, ctx: Exchange, group: Wanted): Obj
     queueNamed(table, queue) || (format >= formatOfJobs && isPair(table, queue, group)) ? denial : undefined;
 }
 
-/** A queue's dead letters, sequences and schedules hold many jobs, so changing them needs the right to all jobs. */
+/**
+ * A queue's dead letters, sequences and schedules hold many jobs, so changing them needs the right to all jobs. So does changing a job's
+ * steps, because the right to that stream is meant only for sending events.
+ */
 export function objectionToStream(edge: Needs, ctx: Exchange, stream: string): Objection | undefined {
   if (!edge.access.isNeeded) return undefined;
-  const queue = queueOfLetters(stream) ?? (isOrderedFolder(folderOf(stream)) ? queueNameOf(stream) : undefined);
+  const isForSteps = recordOfSteps(stream) !== undefined;
+  const isGuarded = isForSteps || isOrderedFolder(folderOf(stream));
+  const queue = queueOfLetters(stream) ?? (isGuarded ? queueNameOf(stream) : undefined);
   if (queue === undefined) return undefined;
   const denial = denialFor(edge, ctx, queue, stream, [`write:${prefixOf(queue)}`]);
-  return denial && (({ table }) => queueNamed(table, queue) && denial);
+  if (!denial) return undefined;
+  return ({ table, format }) => {
+    // An earlier release may have added a job under such a name.
+    const isRecord = isForSteps && (format < formatOfSteps || table.named(stream)?.job);
+    return queueNamed(table, queue) && !isRecord ? denial : undefined;
+  };
 }
 
+/** Whether a request only adds events to a job's steps. Timers would add other messages, and the other options could end the stream. */
+function isSending({ head, messages }: Step<StreamRequest>): boolean {
+  if (head.kind !== 'append' || recordOfSteps(head.name) === undefined) return false;
+  const { timers, close, finish, ttlSeconds, routing } = head;
+  return !timers?.length && !close && !finish && typeof ttlSeconds !== 'number' && !routing && messages.every(isEvent);
+}
+
+/** A parent gets its child's outcome, so its worker must be allowed to read the child's record. */
+export const denialToCall = (edge: Needs, ctx: Exchange, child: string): HttpError | undefined =>
+  edge.access.tokenFor === 'all' ? requireRights(edge, ctx, [`read=${child}`]) : undefined;
+
 /** A request that has a group's id instead of a name is checked when the group is found (../groups/calls.ts). */
-function objectionTo(edge: Needs, ctx: Exchange, head: StreamRequest): Objection | undefined {
+function objectionTo(edge: Needs, ctx: Exchange, step: Step<StreamRequest>, mayAddChild: boolean): Objection | undefined {
+  const { head, messages } = step;
   if (head.kind === 'putGroup') return objectionToGroup(edge, ctx, head);
-  return 'name' in head ? objectionToStream(edge, ctx, head.name) : undefined;
+  if (!('name' in head) || isSending(step)) return undefined;
+  const denial = mayAddChild && childLinkIn(head.name, messages[0]) && denialToCall(edge, ctx, head.name);
+  return denial ? () => denial : objectionToStream(edge, ctx, head.name);
+}
+
+function objectionsTo(edge: Needs, ctx: Exchange, { steps }: Part): readonly Objection[] {
+  const kind = steps[0]?.head.kind;
+  const mayAddChild = kind === 'renewAndAppend' || kind === 'park';
+  return steps.flatMap((step) => objectionTo(edge, ctx, step, mayAddChild) ?? []);
 }
 
 /** Returns undefined at once if nothing speaks against any of these writes. Otherwise it resolves with the error of each, if it has one. */
@@ -110,9 +144,7 @@ export function queueDenials(
   timeoutMs: number,
 ): Promise<readonly (HttpError | undefined)[]> | undefined {
   if (!edge.access.isNeeded) return undefined;
-  const objections = writes.map((write) =>
-    write instanceof HttpError ? [] : write.steps.flatMap(({ head }) => objectionTo(edge, ctx, head) ?? []),
-  );
+  const objections = writes.map((write) => (write instanceof HttpError ? [] : objectionsTo(edge, ctx, write)));
   if (objections.every(({ length }) => length === 0)) return undefined;
   return viewAt(edge.node, { timeoutMs, linearizable: true }).then((view) =>
     objections.map((all) => all.map((objection) => (view instanceof HttpError ? view : objection(view))).find(Boolean)),

@@ -1,0 +1,55 @@
+/** Shows the steps of a job. Results and the data of events stay text on their way through the fold, so that they keep all their digits. Pure. */
+
+import { timeText } from '../../actors/database/schema/envelopes.ts';
+import type { Step, StepFold } from '../../actors/database/schema/stepEntries.ts';
+import { membersIn, membersOf, objectIn } from '../../actors/protocol/formats/json.ts';
+import type { step as stepShape, wait as waitShape } from '../api/stepShapes.ts';
+import type { TypeOf } from '../schema/shapes.ts';
+import { objectJson } from './objectJson.ts';
+
+export type Wait = TypeOf<typeof waitShape>;
+
+const maxShownWaits = 10;
+
+/** A message for the fold, in which each value of a user is its JSON. */
+export function entryIn(message: Buffer): unknown {
+  const entry = objectIn(message);
+  const members = membersIn(message);
+  const outcome = { ...Object(entry.outcome), result: membersOf(members?.get('outcome') ?? '{}')?.get('result') };
+  return { ...entry, result: members?.get('result'), data: members?.get('data'), outcome };
+}
+
+function resultJson({ kind, result }: Step): string | undefined {
+  if (result === undefined || typeof result === 'string') return result;
+  if (kind === 'callAll') return `[${(result as readonly (string | undefined)[]).map((each) => each ?? 'null')}]`;
+  const { event, data } = result as { readonly event: string; readonly data: string | undefined };
+  return objectJson({ event }, { data });
+}
+
+const waitOf = ({ name, kind, state, events, until, call }: Step): Wait => ({
+  name,
+  kind,
+  events,
+  until: state === 'waiting' && until !== undefined ? timeText(until) : undefined,
+  queue: call?.queue,
+});
+
+export const stepJson = (step: Step): string =>
+  objectJson<TypeOf<typeof stepShape>>(
+    {
+      ...waitOf(step),
+      state: step.state,
+      began_at: timeText(Math.max(0, step.beganAt)),
+      ended_at: step.endedAt === undefined ? undefined : timeText(step.endedAt),
+      jobs: step.call?.children.map(({ id }) => id),
+      error: step.error,
+      is_final: step.isFinal || undefined,
+    },
+    { result: resultJson(step) },
+  );
+
+export const openWaitsOf = ({ steps }: StepFold): Wait[] =>
+  [...steps.values()]
+    .filter(({ state }) => state === 'waiting')
+    .slice(0, maxShownWaits)
+    .map(waitOf);

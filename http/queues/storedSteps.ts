@@ -1,0 +1,49 @@
+/** Finds and reads the stream of a job's steps. */
+
+import type { JobRow } from '../../actors/database/reading/jobState.ts';
+import { siblingOf } from '../../actors/database/schema/jobNames.ts';
+import { timerLimits } from '../../actors/database/schema/limits.ts';
+import { keptAppend } from '../../actors/database/schema/requests.ts';
+import { timersOf } from '../../actors/database/schema/timers.ts';
+import type { Appends } from '../streams/appends.ts';
+import type { StreamRow } from '../../actors/database/schema/rows.ts';
+import { StepFold } from '../../actors/database/schema/stepEntries.ts';
+import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { HttpError } from '../errors.ts';
+import { SkippingReader } from '../streams/reader.ts';
+import { entryIn } from './stepJson.ts';
+
+export function stepsRowOf({ table }: StreamsView, { name, job }: JobRow): StreamRow | undefined {
+  const row = job.hasSteps && table.named(siblingOf(name, 'steps'));
+  return row && !row.isDeleted && !row.job ? row : undefined;
+}
+
+/** The steps up to the row's tail. They are outdated if their stream has been deleted or truncated during the read. */
+export async function readSteps(
+  streams: StreamsFacade,
+  view: StreamsView,
+  row: StreamRow,
+): Promise<StepFold | 'outdated'> {
+  const fold = new StepFold();
+  const reader = new SkippingReader(streams, view, row, Math.max(row.id, row.cut.offset));
+  while (!reader.isUpToDate) {
+    const messages = await reader.next();
+    if (messages instanceof HttpError) throw messages;
+    for (const { value, time } of messages) fold.apply(entryIn(value), time);
+  }
+  return fold.count < row.count - row.cut.count ? 'outdated' : fold;
+}
+
+/** The append that removes the timeouts of the waits whose events have come. Each would otherwise wake the parked job for nothing. */
+export async function spentTimersOf(streams: StreamsFacade, view: StreamsView, record: JobRow): Promise<Appends> {
+  const row = stepsRowOf(view, record);
+  const pending = row ? [...timersOf(view.table.timers.all, row.id)] : [];
+  if (!row || pending.length === 0) return [];
+  const fold = await readSteps(streams, view, row);
+  if (fold === 'outdated') return [];
+  const timers = pending
+    .filter(({ name }) => fold.steps.get(name)?.state === 'done')
+    .slice(0, timerLimits.inWrite)
+    .map(({ name }) => ({ name, value: null, ms: 0, isDelay: false }));
+  return timers.length > 0 ? [{ head: keptAppend(row.name, { timers }), messages: [] }] : [];
+}
