@@ -12,6 +12,8 @@ Copy this file into your project. It needs Python 3.9 or later, and only the sta
 A handler can run more than once for a job, for example if its worker crashes just before it
 reports. So give other systems the job's id as an idempotency key.
 
+A StepQueue is a queue whose handlers can also store steps, sleep, and wait for events and jobs.
+
 Problems are reported to the logger "distributed_log". The manual's page
 docs/guides/other-languages.md is the guide to this file.
 """
@@ -24,6 +26,7 @@ import collections
 import concurrent.futures
 import contextlib
 import functools
+import hashlib
 import http.client
 import inspect
 import json
@@ -38,7 +41,7 @@ import time
 import traceback
 import uuid
 from datetime import datetime, timezone
-from typing import Any, Awaitable, Callable, Coroutine, Iterable, Iterator, NamedTuple
+from typing import Any, Awaitable, Callable, Coroutine, Iterable, Iterator, NamedTuple, NoReturn
 from urllib.parse import quote, urlencode, urlsplit
 
 logger = logging.getLogger("distributed_log")
@@ -46,6 +49,7 @@ logger = logging.getLogger("distributed_log")
 MAX_REQUEST_BYTES = 4 * 1024 * 1024
 MAX_BATCH_BYTES = 1024 * 1024
 MAX_BATCH_JOBS = 1000
+MAX_STEP_BYTES = 1024 * 1024
 MAX_WAIT_MS = 30 * 24 * 3600 * 1000
 
 # A node that has not answered after this time is left for the next one.
@@ -81,6 +85,19 @@ class Unavailable(QueueError):
 
 class PermanentFailure(Exception):
     """A handler raises this to make its job dead at once."""
+
+
+class StepFailed(PermanentFailure):
+    """A step has failed for good. Every run gets only the `name` and the `message` of its error."""
+
+    def __init__(self, step: str, name: str, message: str):
+        super().__init__(step, name, message)
+        self.step = step
+        self.name = name
+        self.message = message
+
+    def __str__(self) -> str:
+        return f"the step {self.step} has failed: {self.message}"
 
 
 class RetryLater(Exception):
@@ -130,6 +147,7 @@ class Queue:
             urls = _trim(urls).replace(",", " ").split()
         token = _parse_token(token or os.environ.get("API_TOKEN", ""))
         path = f"/v1/queues/{quote(name, safe='')}"
+        self._name = name
         self._nodes = _Nodes(_parse_urls(urls), path, token, timeout_ms / 1000)
 
     def add(self, value: Any, **options: Any) -> Added:
@@ -217,9 +235,12 @@ class Queue:
                 "that loop, or as: await asyncio.to_thread(queue.work, handler, stop=event)"
             )
         name = worker or f"{socket.gethostname()}:{os.getpid()}"
-        _Worker(self._nodes, name, handler, handler_ms / 1000, stop).run(
+        self._create_worker(name, handler, handler_ms / 1000, stop).run(
             settings, concurrency, grace_ms / 1000
         )
+
+    def _create_worker(self, name: str, handler: Callable, *options: Any) -> _Worker:
+        return _Worker(self._nodes, name, handler, *options)
 
     def _add_alone(self, job: dict) -> Added:
         answer = self._nodes.write("/jobs", job)
@@ -439,10 +460,13 @@ class _Worker:
             while not self.stop.is_set():
                 claimed = self._claim()
                 if claimed:
-                    _Try(self, claimed).run()
+                    self._create_try(claimed).run()
         except Exception as error:
             self.error = error
             self.stop.set()
+
+    def _create_try(self, claimed: dict) -> _Try:
+        return _Try(self, claimed)
 
     def _claim(self) -> Any:
         """Fails if the queue has been deleted, instead of creating it again."""
@@ -479,6 +503,7 @@ class _Try:
         self.receipt: str = claimed["receipt"]
         self.lease: float = claimed["lease_ms"] / 1000
         self.renewed_at = time.monotonic()
+        self.deadline = math.inf
         self.result: Any = None
         self.error: BaseException | None = None
         self.has_ended = threading.Event()
@@ -522,16 +547,21 @@ class _Try:
 
     def _call_handler(self) -> None:
         try:
-            returned = self.worker.handler(self.job)
-            if isinstance(returned, concurrent.futures.Future):
-                returned = returned.result()
-            if inspect.isawaitable(returned):
-                self.result = self.worker.loop.run(_await_result(returned), self.job.aborted)
-            else:
-                self.result = _copy_result(returned)
+            self.result = self._handle()
         except BaseException as error:  # Even sys.exit() only fails the job.
             self.error = error
         self.has_ended.set()
+
+    def _handle(self) -> Any:
+        return self._resolve(self.worker.handler(self.job))
+
+    def _resolve(self, returned: Any) -> Any:
+        """Waits for a future or an awaitable, and returns a copy of the result."""
+        if isinstance(returned, concurrent.futures.Future):
+            returned = returned.result()
+        if inspect.isawaitable(returned):
+            return self.worker.loop.run(_await_result(returned), self.job.aborted)
+        return _copy_result(returned)
 
     def _see_through(self) -> None:
         """Keeps the lease while the handler runs, and then reports how the try has ended."""
@@ -557,9 +587,9 @@ class _Try:
 
     def _keep_lease(self, seconds: float) -> bool:
         """Waits for the end of the handler or of the grace period. Returns False on a timeout."""
-        deadline = time.monotonic() + seconds
+        self.deadline = time.monotonic() + seconds
         while not self.has_ended.wait(TICK_SECONDS) and not self.worker.grace_is_over.is_set():
-            if time.monotonic() >= deadline:
+            if time.monotonic() >= self.deadline:
                 return False
             self._send_progress()
             if time.monotonic() >= self.renewed_at + self.lease / 3:
@@ -708,6 +738,317 @@ def _wait_until(is_reached: Callable[[], bool], seconds: float = math.inf) -> bo
     while not is_reached() and time.monotonic() < deadline:
         time.sleep(TICK_SECONDS)
     return is_reached()
+
+
+# ------------------------------------------------------------------------------------------- steps
+
+
+class StepQueue(Queue):
+    """A queue whose handlers get a StepJob. It needs nodes of 0.13.0 or later.
+
+    Whenever a job goes on, its handler runs from the start, and each stored step returns its result
+    at once. So use each name once in a job, and keep side effects, clocks and chance inside steps.
+    The handler cannot be `async def`, but the function of a step can. `handler_ms` and `tries` apply
+    to each step.
+    """
+
+    def send(self, id: str, event: str, data: Any = None, *, event_id: str | None = None) -> None:
+        """Stores an event for a job. The job ignores a further one with the same `event_id`."""
+        body = {"id": id, "event": event, "data": _copy_of(data), "event_id": event_id}
+        self._nodes.write("/send", body)
+
+    def steps(self, id: str) -> list[dict]:
+        """Lists a job's steps, each with its `name`, `kind`, `state`, and `result` or `error`."""
+        return _readable(self._nodes.call("GET", "/steps", query={"id": id})["steps"])
+
+    def _create_worker(self, name: str, handler: Callable, *options: Any) -> _Worker:
+        if inspect.iscoroutinefunction(handler):
+            raise TypeError("a handler with steps cannot be async def, but a step's function can")
+        return _StepWorker(self._name, self._nodes, name, handler, *options)
+
+
+class RunningStep(NamedTuple):
+    """What the function of a step gets. Give `key` to other systems as an idempotency key."""
+
+    key: str
+
+
+class Received(NamedTuple):
+    """The event that has ended a wait."""
+
+    event: str
+    data: Any
+
+
+class StepJob(Job):
+    """What a handler of a StepQueue gets. Its calls run one at a time.
+
+    If a call must wait, or if a step is to be tried again, the run ends with an exception that
+    `except Exception` does not catch. `finally` blocks do run then, but they cannot begin a step.
+    """
+
+    def __init__(self, claimed: dict, report: Callable[[Any], None], attempt: _StepTry):
+        super().__init__(claimed, report)
+        self._try = attempt
+
+    def step(self, name: str, run: Callable[[RunningStep], Any], *, tries: int | None = None) -> Any:
+        """Calls `run` unless its result is stored. Raises StepFailed if it has failed for good."""
+        return self._try.take("step", name, lambda: self._try.run_function(name, run, tries))
+
+    def sleep(self, name: str, *, after_ms: float | None = None, at: datetime | None = None) -> None:
+        """Waits without a worker, by the time of the cluster."""
+        if (after_ms is None) == (at is None):
+            raise TypeError("sleep takes either after_ms or at")
+        self._try.take("sleep", name, lambda: self._try.begin_wait(name, _due_of(after_ms, at)))
+
+    def wait_for(
+        self,
+        name: str,
+        events: str | Iterable[str],
+        *,
+        after_ms: float | None = None,
+        at: datetime | None = None,
+    ) -> Received | None:
+        """Waits for one of the events. Returns None if the time is up first."""
+        wait = {"events": [events] if isinstance(events, str) else list(events)}
+        wait.update(_due_of(after_ms, at))
+        result = self._try.take("waitFor", name, lambda: self._try.begin_wait(name, wait))
+        return result and Received(result["event"], result.get("data"))
+
+    def call(self, name: str, queue: Queue | str, value: Any, **options: Any) -> Any:
+        """Adds a child job, and returns its result. Raises StepFailed unless the child succeeds.
+
+        The options are those of `add`, without `unique`. If this job is cancelled, so is the child,
+        unless it has detached=True.
+        """
+        child = {**_new_job(value, options), "queue": queue if isinstance(queue, str) else queue._name}
+        return self._try.take("call", name, lambda: self._try.begin_wait(name, {"job": child}))
+
+
+def _due_of(after_ms: float | None, at: datetime | None) -> dict:
+    return {
+        "after_ms": None if after_ms is None else math.ceil(max(after_ms, 0)),
+        "at": _format_time(at) if isinstance(at, datetime) else at,
+    }
+
+
+def _step_key(queue: str, id: str, added_at: str, name: str) -> str:
+    """The library computes the same key, so this must never change."""
+    added_ms = round(1000 * datetime.fromisoformat(added_at.replace("Z", "+00:00")).timestamp())
+    return hashlib.sha256(_encode([queue, id, added_ms, name])).hexdigest()[:32]
+
+
+class _StepWorker(_Worker):
+    def __init__(self, queue: str, *arguments: Any):
+        super().__init__(*arguments)
+        self.queue = queue
+
+    def _create_try(self, claimed: dict) -> _Try:
+        return _StepTry(self, claimed)
+
+    def _claim(self) -> Any:
+        body = {"worker": self.name, "declare": False, "steps": True}
+        try:
+            return self._ask("POST", "/claim", body, wait=CLAIM_SECONDS)
+        except QueueError as error:
+            if error.code != "PARAMETER_INVALID" or "unknown field" not in error.message:
+                raise
+            reason = "steps need nodes of 0.13.0 or later. Upgrade all nodes of the cluster"
+            raise QueueError("FORMAT_TOO_OLD", reason) from error
+
+
+class _RunEnded(BaseException):
+    """Unwinds a handler whose run is over. The try ends in the same way if the handler catches it."""
+
+
+class _Release(Exception):
+    """Ends a run without using a try. With `park`, the job waits until it has that many messages."""
+
+    def __init__(self, park: int | None = None):
+        super().__init__("the job is given back")
+        self.park = park
+
+
+class _StepTry(_Try):
+    """One run of a handler with steps. The nodes derive the steps, so it only looks them up by name."""
+
+    # Another try could not store the step either.
+    PERMANENT_CODES = (
+        "BODY_TOO_LARGE",
+        "JOB_INVALID",
+        "JSON_UNREADABLE",
+        "PARAMETER_INVALID",
+        "STREAM_FULL",
+        "STREAM_NAME_INVALID",
+    )
+
+    def __init__(self, worker: _StepWorker, claimed: dict):
+        super().__init__(worker, claimed)
+        self.job = StepJob(claimed, self._note_progress, self)
+        self.queue = worker.queue
+        self.record: str = claimed.get("record", claimed["id"])
+        self.has_steps = "has_steps" in claimed
+        self.tries: int = claimed["tries"]
+        self.failures: int = claimed["failures"]
+        self.steps: dict[str, dict] = {}
+        # How many messages the job's stream of steps had when it was last read.
+        self.count = 0
+        self.names: set[str] = set()
+        # A final failure is stored only if the handler goes on, so that a replay can repeat the step.
+        self.unstored: dict | None = None
+        self.ending: BaseException | None = None
+        self.turn = threading.Lock()
+
+    def _handle(self) -> Any:
+        try:
+            if self.has_steps:
+                self._read_steps()
+            result = super()._handle()
+            self._check_running()
+            self._store_failure()
+            return result
+        except BaseException as error:
+            if self.ending:
+                raise self.ending from self.ending.__cause__
+            if self.unstored and not isinstance(error, PermanentFailure):
+                # Another try would run the step that has failed for good.
+                raise PermanentFailure(_message_of(error)) from error
+            raise
+
+    def _fail(self, error: BaseException) -> None:
+        if isinstance(error, _Release):
+            self._send("/release", {"park": error.park})
+        else:
+            super()._fail(error)
+
+    def take(self, kind: str, name: str, begin: Callable[[], dict]) -> Any:
+        """Returns the outcome of a step. `begin` is called only if the step is not stored yet."""
+        if _is_in_event_loop() or not self.turn.acquire(blocking=False):
+            self._refuse(f"the step {name} was begun inside a step, beside one, or in a coroutine")
+        try:
+            step = self._find_or_begin(kind, name, begin)
+        finally:
+            self.turn.release()
+        if step["state"] == "waiting":
+            self._park(step)
+        if step["state"] == "done":
+            return step.get("result")
+        if not step.get("is_final"):
+            self.unstored = {"name": name, "error": step["error"], **step.get("unstored", {})}
+        raise StepFailed(name, step["error"]["name"], step["error"]["message"])
+
+    def _find_or_begin(self, kind: str, name: str, begin: Callable[[], dict]) -> dict:
+        self._check_running()
+        if not isinstance(name, str) or not 0 < len(name.encode(errors="replace")) <= 255:
+            self._refuse(f"the name of a step must be a string of 1 to 255 bytes, not {name!r}")
+        if name in self.names:
+            self._refuse(f"two steps have the name {name}. In a loop, put the item's id into it")
+        self.names.add(name)
+        self._store_failure()
+        step = self.steps.get(name)
+        if step and step["kind"] != kind:
+            self._refuse(f"{name} was stored as a {step['kind']}, and is now a {kind}. Rename it")
+        if not step and self.worker.stop.is_set():
+            self._end(_Release())
+        return step or begin()
+
+    def run_function(self, name: str, run: Callable[[RunningStep], Any], tries: int | None) -> dict:
+        key = _step_key(self.queue, self.job.id, self.job.added_at, name)
+        began_at = time.monotonic()
+        try:
+            result = self._resolve(run(RunningStep(key)))
+            if len(_encode(result)) > MAX_STEP_BYTES:
+                raise PermanentFailure("its result has over 1 MiB. Return a reference to the data")
+            error = None
+        except BaseException as raised:
+            error = raised
+        ms = round(1000 * (time.monotonic() - began_at))
+        self._check_running()
+        if error is None:
+            self._store({"name": name, "result": result, "ms": ms})
+            return {"state": "done", "result": result}
+        if not self._is_final(error, self.tries if tries is None else tries):
+            self._end(error)
+        logger.warning("the step %s of the job %s has failed", name, self.job.id, exc_info=error)
+        return _failed_step(type(error).__name__, _message_of(error), ms=ms)
+
+    def _is_final(self, error: BaseException, tries: int) -> bool:
+        if isinstance(error, RetryLater) and error.hold:
+            return False
+        return isinstance(error, PermanentFailure) or 0 < tries <= self.failures + 1
+
+    def begin_wait(self, name: str, wait: dict) -> dict:
+        """The wait may end at once, for example because its event has come early."""
+        try:
+            self._store({"name": name, **wait})
+        except QueueError:
+            return _failed_step("JobExists", f"the id {wait['job']['id']} is taken", kind="call")
+        self._read_steps()
+        return self.steps[name]
+
+    def _park(self, step: dict) -> NoReturn:
+        for other in self.steps.values():
+            if other["kind"] != "waitFor" or other["name"] in self.names:
+                continue
+            held = [other["result"]["event"]] if "result" in other else []
+            if set(step.get("events", ())) & set(other["events"] if other["state"] == "waiting" else held):
+                self._refuse(
+                    f"{step['name']} would wait for an event that goes to the stored wait "
+                    f"{other['name']}. If you have renamed that wait, restore its name"
+                )
+        self._end(_Release(park=self.count + 1))
+
+    def _read_steps(self) -> None:
+        query = {"id": self.record, "consistency": "linearizable"}
+        with self._ending_on_error():
+            answer = self.worker.nodes.call("GET", "/steps", query=query, retry_for=600)
+            self.steps = {step["name"]: step for step in _readable(answer["steps"])}
+            self.count = answer["count"]
+
+    def _store_failure(self) -> None:
+        if self.unstored:
+            self._store(self.unstored)
+            self.unstored = None
+
+    def _store(self, step: dict) -> None:
+        with self._ending_on_error():
+            self._renew("/step", step, retry_for=600)
+        self._check_running()
+        self.failures = 0
+        self.deadline = time.monotonic() + self.worker.timeout
+
+    @contextlib.contextmanager
+    def _ending_on_error(self) -> Iterator[None]:
+        """The handler must not take the worker's own trouble for the failure of a step."""
+        try:
+            yield
+        except RecursionError as error:  # The request is one level deeper than the result.
+            self._end(_unstorable(error))
+        except QueueError as error:
+            if error.code == "OFFSET_CONFLICT":  # The id of a child is taken.
+                raise
+            if error.code in ("LEASE_LOST", "JOB_NOT_FOUND"):
+                self.job.aborted.set()
+                self._end(_Release())
+            self._end(PermanentFailure(str(error)) if error.code in self.PERMANENT_CODES else error)
+
+    def _check_running(self) -> None:
+        if self.ending or self.job.aborted.is_set():
+            self._end(_Release())
+
+    def _refuse(self, reason: str) -> NoReturn:
+        self._end(PermanentFailure(reason))
+
+    def _end(self, ending: BaseException) -> NoReturn:
+        """The first ending counts."""
+        self.ending = self.ending or ending
+        raise _RunEnded()
+
+
+def _failed_step(name: str, message: str, **unstored: Any) -> dict:
+    """The error is cut here, so that the first run gets it as later ones will."""
+    error = {"name": name[:60], "message": message[:600]}
+    return {"state": "failed", "error": error, "unstored": unstored}
 
 
 # -------------------------------------------------------------------------------------- coroutines
@@ -875,6 +1216,7 @@ class _Nodes:
         self.timeout = timeout
         # The log's Lamport time after the latest write, and the wall time at which that was sent.
         self.last_write = ("0", -math.inf)
+        self.warned_at = -math.inf
         self.headers = {"Content-Type": "application/json"}
         if token:
             self.headers["Authorization"] = f"Bearer {token}"
@@ -954,6 +1296,9 @@ class _Nodes:
             if sickness := response.getheader("Node-Sick"):
                 # A sick node still works, so it goes before those that have failed in the last minute.
                 self._leave(url, sickness, time.monotonic() - 60)
+            if (warning := response.getheader("Log-Warning")) and time.monotonic() > self.warned_at + 60:
+                self.warned_at = time.monotonic()
+                logger.warning("%s: %s", self.path, warning)
             if response.status < 300:
                 if "Idempotency-Key" in headers and (since := response.getheader("Lamport-Time")):
                     self.last_write = (since, sent_at)
