@@ -642,9 +642,9 @@ class _Try:
                 raise
             self._fail(_unstorable(error))
 
-    def _fail(self, error: BaseException) -> None:
+    def _fail(self, error: BaseException, **options: Any) -> None:
         details = _details_of(error)
-        failure: dict = {"error": details}
+        failure: dict = {"error": details, **options}
         if isinstance(error, RetryLater):
             failure.update(retry_after_ms=error.after_ms, hold=error.hold)
         else:
@@ -890,6 +890,8 @@ class _StepTry(_Try):
         self.has_steps = "has_steps" in claimed
         self.tries: int = claimed["tries"]
         self.failures: int = claimed["failures"]
+        # The `tries` of the step whose failure has ended this run.
+        self.tries_of_step: int | None = None
         self.steps: dict[str, dict] = {}
         # How many messages the job's stream of steps had when it was last read.
         self.count = 0
@@ -915,11 +917,11 @@ class _StepTry(_Try):
                 raise PermanentFailure(_message_of(error)) from error
             raise
 
-    def _fail(self, error: BaseException) -> None:
+    def _fail(self, error: BaseException, **options: Any) -> None:
         if isinstance(error, _Release):
             self._send("/release", {"park": error.park})
         else:
-            super()._fail(error)
+            super()._fail(error, tries=self.tries_of_step, **options)
 
     def take(self, kind: str, name: str, begin: Callable[[], dict]) -> Any:
         """Returns the outcome of a step. `begin` is called only if the step is not stored yet."""
@@ -968,6 +970,7 @@ class _StepTry(_Try):
             self._store({"name": name, "result": result, "ms": ms})
             return {"state": "done", "result": result}
         if not self._is_final(error, self.tries if tries is None else tries):
+            self.tries_of_step = tries
             self._end(error)
         logger.warning("the step %s of the job %s has failed", name, self.job.id, exc_info=error)
         return _failed_step(type(error).__name__, _message_of(error), ms=ms)

@@ -20,8 +20,8 @@ import { queueCalls } from './queues.ts';
 import { restoreGroups } from './restore.ts';
 import { sessionCalls } from './session.ts';
 import { inspectActors, openSocket, watchLive } from './sockets.ts';
-import { streamCalls } from './streams.ts';
 import { stepCalls } from './steps.ts';
+import { streamCalls } from './streams.ts';
 import { endingCalls, runningCalls } from './workers.ts';
 
 export const calls: readonly Call[] = [

@@ -49,7 +49,9 @@ const newStep = field.object(
         message: anyText('What went wrong. It is cut at 4 KiB.'),
       }),
     ),
-    kind: field.nullish(field.oneOf('With `error`, says that the step is a call whose child could not be added.', ['call'])),
+    kind: field.nullish(
+      field.oneOf('With `error`, says that the step is a call whose child could not be added.', ['call']),
+    ),
     ms: field.nullish(field.integer('How long the function has run.', 0, timerLimits.delayMs)),
     after_ms: field.nullish(
       field.integer('Sleeps for this long. With `events`, it is their timeout.', 0, timerLimits.delayMs),

@@ -1,5 +1,6 @@
 /** The calls of a worker that knows nothing of streams. Pure. */
 import { holdScopes } from '../../actors/database/schema/groupLimits.ts';
+import { groupLimits } from '../../actors/database/schema/groupRows.ts';
 import * as field from '../schema/fields.ts';
 import { atLeastOne, atMostOne, excludes, needs } from '../schema/rules.ts';
 import * as shape from '../schema/shapes.ts';
@@ -48,7 +49,9 @@ const claimedJob = shape.object('A job that no other worker gets until its lease
   added_at: shape.optional(addedAt),
   due: shape.optional(due),
   has_steps: shape.optional(shape.about('The job has a stream of steps, which its worker must read first.', hasSteps)),
-  tries: shape.optional(shape.integer("With `steps`, the queue's `tries`, which tells whether a failure is final. 0 means no limit.")),
+  tries: shape.optional(
+    shape.integer("With `steps`, the queue's `tries`, which tells whether a failure is final. 0 means no limit."),
+  ),
   record: shape.optional(shape.text('The id under which a replay runs, if a newer job has taken its own.')),
 });
 export type ClaimedJob = shape.TypeOf<typeof claimedJob>;
@@ -158,6 +161,13 @@ const jobFailure = field.object(
     receipt: jobReceipt,
     error: field.verbatim(field.either('What went wrong.', anyText(''), detailedError)),
     retry_after_ms: retryDelay,
+    tries: field.nullish(
+      field.integer(
+        "For the failure of a step, replaces the queue's `tries`. 0 means no limit. It needs log format 10.",
+        0,
+        groupLimits.maxTries,
+      ),
+    ),
     permanent: option('Makes the job dead at once.'),
     hold: field.nullish(
       field.oneOf(

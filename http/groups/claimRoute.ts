@@ -159,7 +159,7 @@ export async function runClaim(
 }
 
 /** Returns undefined at once if the cluster is known to have that format. Otherwise this node may have missed an upgrade. */
-function requireFormatOfSteps({ node }: Needs): Promise<void> | undefined {
+export function requireFormatOfSteps({ node }: Pick<Edge, 'node'>): Promise<void> | undefined {
   const now = node.streams.view();
   if (now.kind === 'view' && now.format >= formatOfSteps) return undefined;
   return viewAt(node, { timeoutMs: step.timeoutMs, linearizable: true }).then((view) => {

@@ -5,7 +5,6 @@ import { type Outcome, originOf, textOf } from '../../actors/database/reading/jo
 import type { JobRow, JobStatus } from '../../actors/database/reading/jobState.ts';
 import { isJson, offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
 import { noReason } from '../../actors/database/schema/groupRows.ts';
-import { isParked } from '../../actors/database/schema/jobMetadata.ts';
 import { folderOf, keyOf, placeOf } from '../../actors/database/schema/jobNames.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { membersIn, membersOf, parsed } from '../../actors/protocol/formats/json.ts';
@@ -40,13 +39,12 @@ export const endingOf = (
 });
 
 /** Any client can name a parent in a job's message, so that counts only if the leader has linked the two. */
-function stepFieldsOf(record: JobRow | undefined, message: Members): Pick<Job, 'has_steps' | 'parked' | 'parent'> {
+function stepFieldsOf(record: JobRow | undefined, message: Members): Pick<Job, 'has_steps' | 'parent'> {
   if (!record) return {};
   const { job } = record;
   const parent = job.parent === undefined ? undefined : placeOf(textOf(parsed(message?.get('parent'))) ?? '');
   return {
     has_steps: job.hasSteps,
-    parked: isParked(job) || undefined,
     parent: parent && { queue: parent.queue, id: parent.key },
   };
 }
@@ -74,6 +72,7 @@ export function jobJson(
       tenant,
       priority: record.settings.priority,
       ...stepFieldsOf(record, message),
+      parked: status.isParked,
       awaits: waits,
     },
     {

@@ -82,7 +82,11 @@ function appendsOf(queue: string, id: string, job: NewJob): readonly Append[] {
 
 function messageOf(id: string, { value, sequence, at, after_ms, unique, headers, parent, detached }: NewJob): string {
   const values = { id: sequence && id, sequence, at: at === undefined ? undefined : timeText(at), after_ms, unique };
-  const options = objectJson(values, { headers, parent: JSON.stringify(parent), detached: JSON.stringify(detached) }).slice(1, -1);
+  const options = objectJson(values, {
+    headers,
+    parent: JSON.stringify(parent),
+    detached: JSON.stringify(detached),
+  }).slice(1, -1);
   // With the value first, the leader recognises a job without parsing it.
   return oneLine(`{"value":${value}${options && ','}${options}}`);
 }

@@ -11,7 +11,7 @@ import type { BodyOf } from '../api/call.ts';
 import type { sendEvent, storeStep } from '../api/steps.ts';
 import { HttpError } from '../errors.ts';
 import { thrownOf } from '../groups/thrown.ts';
-import type { Appends, AppendStep } from '../streams/appends.ts';
+import type { AppendStep, Appends } from '../streams/appends.ts';
 import { appendsForJob } from './newJob.ts';
 import { objectJson } from './objectJson.ts';
 

@@ -12,9 +12,16 @@ import {
   outcomeIn,
   outcomeStateOf,
 } from '../../actors/database/reading/jobMessages.ts';
-import { asJob, type JobRow, type JobStatus, statusOf, tenantOf } from '../../actors/database/reading/jobState.ts';
+import {
+  asJob,
+  type JobRow,
+  type JobStatus,
+  statusOf,
+  stepsOf,
+  tenantOf,
+} from '../../actors/database/reading/jobState.ts';
 import { isOutdated, type StreamMessage } from '../../actors/database/reading/reading.ts';
-import { isOpen, isParked } from '../../actors/database/schema/jobMetadata.ts';
+import { isOpen } from '../../actors/database/schema/jobMetadata.ts';
 import { siblingOf } from '../../actors/database/schema/jobNames.ts';
 import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
@@ -22,7 +29,7 @@ import { type ErrorCode, HttpError, orThrow, refusalOf } from '../errors.ts';
 import { messagesBefore } from '../streams/scrollback.ts';
 import type { Queue } from './calls.ts';
 import { openWaitsOf, type Wait } from './stepJson.ts';
-import { readSteps, stepsRowOf } from './storedSteps.ts';
+import { readSteps } from './storedSteps.ts';
 
 export interface Snapshot {
   readonly view: StreamsView;
@@ -58,11 +65,12 @@ export const recordWithId = ({ view }: Queue, id: StreamId): JobRow | undefined 
 export function snapshotOf({ view, group }: Queue, record: JobRow): Snapshot {
   const { table } = view;
   const { name, job } = record;
-  const steps = isParked(job) ? stepsRowOf(view, record) : undefined;
+  const status = statusOf(table, group, record, view.streamClock());
+  const steps = status.isParked && stepsOf(table, record);
   return {
     view,
     record,
-    status: statusOf(table, group, record, view.streamClock()),
+    status,
     tenant: tenantOf(table, record),
     progress: job.hasProgress && existing(table.named(siblingOf(name, 'progress'))),
     attempts: job.hasAttempts && existing(table.named(siblingOf(name, 'attempts'))),

@@ -1,20 +1,17 @@
 /** `GET /v1/queues/NAME/steps`, `POST …/step` and `POST …/send`. Parking a job is one way to release it (workers.ts). */
 
-import { isActive } from '../../actors/database/reading/jobState.ts';
+import { isActive, stepsOf } from '../../actors/database/reading/jobState.ts';
 import { streamOf } from '../../actors/database/schema/jobNames.ts';
 import { nameError } from '../../actors/database/schema/limits.ts';
-import { formatOfSteps } from '../../actors/protocol/formats/logFormats.ts';
 import { recordToFind } from '../api/jobs.ts';
 import * as api from '../api/steps.ts';
-import type { Edge } from '../edge.ts';
-import { HttpError, orThrow } from '../errors.ts';
+import { orThrow } from '../errors.ts';
 import { errorFor } from '../groups/calls.ts';
-import type { WriteOptions } from '../request/writes.ts';
+import { requireFormatOfSteps } from '../groups/claimRoute.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
 import { commit } from '../streams/calls.ts';
 import { denialToCall } from '../streams/queueRights.ts';
 import { denialToAppend } from '../streams/transactions.ts';
-import { viewAt } from '../streams/views.ts';
 import { activeQueue, noSuchJob } from './access.ts';
 import { newIdFor } from './adding.ts';
 import { declareQueue, findQueue, readyQueue } from './calls.ts';
@@ -22,7 +19,7 @@ import { appendForEvent, appendsForStep } from './newStep.ts';
 import { finishRead, queueToRead, streamsFor } from './reads.ts';
 import { recordNamed } from './snapshots.ts';
 import { stepJson } from './stepJson.ts';
-import { readSteps, stepsRowOf } from './storedSteps.ts';
+import { readSteps } from './storedSteps.ts';
 import { leasedJobOf, renew } from './workers.ts';
 
 export const listSteps = route(api.listSteps, async ({ edge, ctx, turn, params: { name }, query }) => {
@@ -31,7 +28,7 @@ export const listSteps = route(api.listSteps, async ({ edge, ctx, turn, params: 
     const queue = orThrow(readyQueue(edge, name));
     const record = recordNamed(queue, recordToFind(name, query.id));
     if (!record) throw noSuchJob(name, query.id);
-    const row = stepsRowOf(queue.view, record);
+    const row = stepsOf(queue.view.table, record);
     if (!row) return finishRead(edge, ctx, { steps: [], count: 0 });
     await turn.expect(row.bytes);
     const fold = await readSteps(turn.counting(streamsFor(edge, query.timeout)), queue.view, row);
@@ -45,7 +42,7 @@ export const listSteps = route(api.listSteps, async ({ edge, ctx, turn, params: 
 /** The step is in one write with a renewal, so a try that has lost its lease stores nothing. */
 export const storeStep = route(api.storeStep, async (input) => {
   const { edge, ctx, params, body, write } = input;
-  await requireStepFormat(edge, write);
+  await requireFormatOfSteps(edge);
   const { record } = await leasedJobOf(edge, params.name, body.receipt, write);
   if (!record) return renew(input); // The job is cancelled or the lease is lost, and the renewal says which.
   const child = body.job && { ...body.job, id: body.job.id ?? newIdFor(edge, write) };
@@ -59,21 +56,12 @@ export const storeStep = route(api.storeStep, async (input) => {
 
 /** In an older log format, or in a queue that is not ready, the leader would take the event for an ordinary message. */
 export const sendEvent = route(api.sendEvent, async ({ edge, ctx, params: { name }, body, write }) => {
-  await requireStepFormat(edge, write);
+  await requireFormatOfSteps(edge);
   const { view, group } = await findQueue(edge, name, write);
   if (!isActive(group)) await activeQueue(edge, name, view, write.timeoutMs);
   const stream = api.stepsToFind(name, body.id);
   if (nameError(stream)) throw noSuchJob(name, body.id);
   const { head } = await commit(edge, ctx, [appendForEvent(stream, body)], write);
-  if (head?.kind === 'refused') throw errorFor(head, name);
-  return undefined;
+  if (head?.kind !== 'refused') return undefined;
+  throw head.reason === 'jobNotFound' ? noSuchJob(name, body.id) : errorFor(head, name);
 });
-
-/** This node may have missed an upgrade, so it asks the leader before it refuses. */
-async function requireStepFormat({ node }: Pick<Edge, 'node'>, { timeoutMs }: WriteOptions): Promise<void> {
-  const known = node.streams.view();
-  if (known.kind === 'view' && known.format >= formatOfSteps) return;
-  const { format } = orThrow(await viewAt(node, { timeoutMs, linearizable: true }));
-  if (format < formatOfSteps)
-    throw new HttpError('FORMAT_TOO_OLD', `steps need log format ${formatOfSteps}, and the cluster uses ${format}`);
-}

@@ -1,22 +1,16 @@
-/** Finds and reads the stream of a job's steps. */
+/** Reads the stream of a job's steps. */
 
-import type { JobRow } from '../../actors/database/reading/jobState.ts';
-import { siblingOf } from '../../actors/database/schema/jobNames.ts';
+import { type JobRow, stepsOf } from '../../actors/database/reading/jobState.ts';
 import { timerLimits } from '../../actors/database/schema/limits.ts';
 import { keptAppend } from '../../actors/database/schema/requests.ts';
-import { timersOf } from '../../actors/database/schema/timers.ts';
-import type { Appends } from '../streams/appends.ts';
 import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import { StepFold } from '../../actors/database/schema/stepEntries.ts';
+import { timersOf } from '../../actors/database/schema/timers.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import { HttpError } from '../errors.ts';
+import type { Appends } from '../streams/appends.ts';
 import { SkippingReader } from '../streams/reader.ts';
 import { entryIn } from './stepJson.ts';
-
-export function stepsRowOf({ table }: StreamsView, { name, job }: JobRow): StreamRow | undefined {
-  const row = job.hasSteps && table.named(siblingOf(name, 'steps'));
-  return row && !row.isDeleted && !row.job ? row : undefined;
-}
 
 /** The steps up to the row's tail. They are outdated if their stream has been deleted or truncated during the read. */
 export async function readSteps(
@@ -36,7 +30,7 @@ export async function readSteps(
 
 /** The append that removes the timeouts of the waits whose events have come. Each would otherwise wake the parked job for nothing. */
 export async function spentTimersOf(streams: StreamsFacade, view: StreamsView, record: JobRow): Promise<Appends> {
-  const row = stepsRowOf(view, record);
+  const row = stepsOf(view.table, record);
   const pending = row ? [...timersOf(view.table.timers.all, row.id)] : [];
   if (!row || pending.length === 0) return [];
   const fold = await readSteps(streams, view, row);

@@ -31,7 +31,8 @@ export const claimJob = route(api.claimJob, async ({ edge, ctx, turn, params: { 
     : findForWorker(edge, name, options));
   if (!isActive(group)) await activeQueue(edge, name, view, defaultTimeoutMs);
   const { worker, steps } = body;
-  return runClaim(edge, ctx, turn, name, write, { worker, max: defaultLeaseMessages, asJob: true, steps });
+  const job = await runClaim(edge, ctx, turn, name, write, { worker, max: defaultLeaseMessages, asJob: true, steps });
+  return job && steps ? new JsonText(`${job.text.slice(0, -1)},"tries":${group.row.tries}}`) : job;
 });
 
 async function settleJob(

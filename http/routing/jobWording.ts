@@ -1,5 +1,5 @@
 /** Words the errors of the calls below /v1/queues/NAME in terms of jobs. Their codes and fields stay. Pure. */
-import { queueNamePattern } from '../../actors/database/schema/jobNames.ts';
+import { queueNamePattern, recordOfSteps } from '../../actors/database/schema/jobNames.ts';
 import { inWordsOfJobs, wordingOf } from '../../actors/database/schema/jobWording.ts';
 import type { Call } from '../api/call.ts';
 import type { HttpError } from '../errors.ts';
@@ -9,6 +9,8 @@ export function wordedFor({ path }: Call, error: HttpError, name = ''): HttpErro
   if (!path.startsWith('/v1/queues/')) return error;
   const { code, detail, fields = {} } = error;
   const stream = fields.stream === undefined ? undefined : `${fields.stream}`;
+  // The errors about a job's steps are in terms of jobs already.
+  if (stream !== undefined && recordOfSteps(stream) !== undefined) return error;
   const wording = wordingOf(queueNamePattern.test(name) ? name : 'QUEUE', code, stream);
   // The detail of an error that is about no stream or group has the exact figure of this call.
   const isOfParts = (stream ?? fields.group) !== undefined;

@@ -8,7 +8,9 @@
  */
 
 import { companionIn } from '../../actors/database/decide/jobs/declaring.ts';
+import { childLinkIn } from '../../actors/database/reading/children.ts';
 import { queueNamed } from '../../actors/database/reading/jobState.ts';
+import { isEvent } from '../../actors/database/reading/jobSteps.ts';
 import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
 import { deadLettersOf, type GroupRow } from '../../actors/database/schema/groupRows.ts';
 import {
@@ -24,8 +26,6 @@ import {
 } from '../../actors/database/schema/jobNames.ts';
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { Step } from '../../actors/database/schema/steps.ts';
-import { childLinkIn } from '../../actors/database/reading/children.ts';
-import { isEvent } from '../../actors/database/reading/jobSteps.ts';
 import type { Part, StreamsView } from '../../actors/facade.ts';
 import { formatOfJobs, formatOfSteps } from '../../actors/protocol/formats/logFormats.ts';
 import type { Grant } from '../api/rights.ts';
@@ -122,7 +122,12 @@ export const denialToCall = (edge: Needs, ctx: Exchange, child: string): HttpErr
   edge.access.tokenFor === 'all' ? requireRights(edge, ctx, [`read=${child}`]) : undefined;
 
 /** A request that has a group's id instead of a name is checked when the group is found (../groups/calls.ts). */
-function objectionTo(edge: Needs, ctx: Exchange, step: Step<StreamRequest>, mayAddChild: boolean): Objection | undefined {
+function objectionTo(
+  edge: Needs,
+  ctx: Exchange,
+  step: Step<StreamRequest>,
+  mayAddChild: boolean,
+): Objection | undefined {
   const { head, messages } = step;
   if (head.kind === 'putGroup') return objectionToGroup(edge, ctx, head);
   if (!('name' in head) || isSending(step)) return undefined;

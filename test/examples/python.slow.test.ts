@@ -1,4 +1,4 @@
-/** examples/python/distributed_log.py with all kinds of handlers and inputs. The scenarios are in handlers.py and calls.py. */
+/** examples/python/distributed_log.py with all kinds of handlers and inputs. The scenarios are in handlers.py, steps.py and calls.py. */
 import type { RequestListener } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -32,6 +32,10 @@ withPython('runs, cancels and separates handlers of every kind', () =>
     const kinds = ['awaitables', 'generators', 'contexts', 'results', 'loops'];
     return playAll('handlers.py', [...kinds, 'failures', 'cancellations', 'shutdown', 'unstarted', 'cleanup'], url);
   }),
+);
+
+withPython('stores steps, waits, retries each step, and refuses mistakes', () =>
+  withLocalNode(({ url }) => playAll('steps.py', ['waits', 'retries', 'mistakes', 'stopping'], url)),
 );
 
 withPython('stops when its queue is deleted, and does not bring it back', () =>

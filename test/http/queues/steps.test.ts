@@ -150,7 +150,12 @@ test('an event for a job that cannot take it is refused', async ([one]) => {
 test('a step is only one thing', async ([one]) => {
   const queue = new QueueCalls(one, 'invalid');
   const job = { queue: 'invalid', value: 1 };
-  const mixtures = [{ result: 1, after_ms: 1 }, { result: null, events: ['e'] }, { job, events: ['e'] }, { job, ms: 1 }];
+  const mixtures = [
+    { result: 1, after_ms: 1 },
+    { result: null, events: ['e'] },
+    { job, events: ['e'] },
+    { job, ms: 1 },
+  ];
   for (const fields of [...mixtures, { events: [] }, { kind: 'call' }, { job: { ...job, unique: 'key' } }]) {
     const answer = await queue.call('POST', '/step', { receipt: anyReceipt, name: 'step', ...fields });
     assert.is(errorOf(answer), '400 PARAMETER_INVALID', JSON.stringify(fields));
@@ -178,7 +183,10 @@ Steps(
     const timers = { wait: { after_ms: 0, value: { step: 'wait' } } };
     for (const fields of [{ values: [{ value: 1 }] }, { timers }, { finish: { keep_seconds: 0 } }, { ttl_seconds: 1 }])
       assert.is(errorOf(await append(fields)), '403 RIGHT_MISSING', JSON.stringify(fields));
-    assert.is(errorOf(await callAt(node, '/v1/stream/jobs/q/steps/a', { method: 'DELETE', headers })), '403 RIGHT_MISSING');
+    assert.is(
+      errorOf(await callAt(node, '/v1/stream/jobs/q/steps/a', { method: 'DELETE', headers })),
+      '403 RIGHT_MISSING',
+    );
     assert.is((await stepsOf(queue)).count, 2);
   }, guarded),
 );

@@ -17,6 +17,7 @@ const rightsTo = {
   render: toConsume('render', 'jobs/render/*'),
   'pdf.dead': toConsume('pdf.dead', 'dead/pdf'),
   mail: toManage('mail'),
+  flow: toManage('flow'),
   paused: toManage('paused'),
   'mail.dead': toUseSecond('mail'),
   'halted.dead': toUseSecond('halted'),
@@ -90,6 +91,24 @@ function workerSamples(scene: Scene): readonly Sample[] {
   ];
 }
 
+function stepSamples(scene: Scene): readonly Sample[] {
+  const { flow: receipt, orderLease } = scene.receipts;
+  const appends = [
+    { stream: 'jobs/flow/steps/flow-running', values: [{ call: 'a', queue: 'mail', jobs: ['fresh'] }] },
+    { stream: 'jobs/mail/fresh', values: [{ value: 1, parent: 'jobs/flow/flow-running' }], expected: '-1', keep: true },
+  ];
+  const toCall: readonly Grant[] = ['read=jobs/mail/fresh', 'write=jobs/mail/fresh'];
+  return [
+    post('flow', 'claim?timeout=0', { steps: true }),
+    post('flow', 'renew', { receipt, appends }, toCall),
+    post('flow', 'ack', { receipt, appends, park: 4 }, toCall),
+    post('flow', 'fail', { receipt, error: 'no', tries: 9 }),
+    ...appendLists(scene).map((list) =>
+      post('billing', 'renew', { receipt: orderLease, appends: list.appends }, list.rights),
+    ),
+  ];
+}
+
 function operatorSamples({ letters, offsets }: Scene): readonly Sample[] {
   const restore = (rights: readonly Grant[], body: object): Sample => sample(rights, 'POST /v1/restore', body);
   const failure = {
@@ -147,6 +166,7 @@ function readSamples({ offsets }: Scene): readonly Sample[] {
 export const groupSamples = (scene: Scene): readonly Sample[] => [
   ...settingSamples(),
   ...workerSamples(scene),
+  ...stepSamples(scene),
   ...operatorSamples(scene),
   ...readSamples(scene),
 ];

@@ -86,7 +86,7 @@ function mayWrite(token: Token, stream: string, { groups }: Effect): boolean {
   if (isOfQueue && root === 'dead' && rest.length === 0) return token.has(`write=${stream}`, ...toAddJobs(queue));
   if (!isOfQueue || root !== 'jobs') return token.has(`write=${stream}`);
   if (rest.length > 1 && (rest[0] === 'sequences' || rest[0] === 'schedules')) return token.has(...toAddJobs(queue));
-  // A job's progress and attempts go with the job.
+  // A job's progress, attempts and steps go with the job.
   return token.has(`write=${stream}`) || token.has(`write=jobs/${queue}/${rest.at(-1)}`);
 }
 

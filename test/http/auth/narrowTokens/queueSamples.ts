@@ -65,6 +65,32 @@ function writeSamples({ receipts: { job: receipt } }: Scene): readonly Sample[] 
   ];
 }
 
+function stepSamples({ receipts: { flow: receipt } }: Scene): readonly Sample[] {
+  const work = (call: string, body: object, more: readonly Grant[] = []): Sample =>
+    sample([...toManage('flow'), ...more], `POST /v1/queues/flow/${call}`, body);
+  const store = (fields: object, more?: readonly Grant[]): Sample =>
+    work('step', { receipt, name: 'a', ...fields }, more);
+  const child = { queue: 'mail', id: 'fresh', value: 1 };
+  const options = { headers: { trace: '7' }, tenant: 'acme', priority: 2, detached: true, after_ms: hourMs };
+  const event = { id: 'flow-parked', event: 'go', data: 1, event_id: 'once' };
+  return [
+    work('claim?timeout=0', { steps: true }),
+    store({ result: 1, ms: 5 }),
+    store({ error: { name: 'Error', message: 'no' }, kind: 'call' }),
+    store({ events: ['go'], after_ms: hourMs }),
+    store({ at: later }),
+    store({ job: { ...child, ...options } }, [...toFollow('fresh'), 'write=jobs/mail/fresh']),
+    store({ job: { ...child, sequence: 'line', at: later } }, [...toFollow('fresh'), ...producing]),
+    store({ job: { ...child, queue: 'fresh' } }, ['read=jobs/fresh/fresh', ...toAddJobs('fresh')]),
+    work('release', { receipt, park: 3 }),
+    work('fail', { receipt, error: 'no', tries: 9 }),
+    sample(['write=jobs/flow/steps/flow-parked'], 'POST /v1/queues/flow/send', event),
+    sample(['read=jobs/flow/steps/flow-parked'], 'GET /v1/queues/flow/steps?id=flow-parked'),
+    sample(['read=jobs/flow/flow-parked'], 'GET /v1/queues/flow/job?id=flow-parked'),
+    sample(['read:jobs/flow/'], 'GET /v1/queues/flow/jobs?state=delayed'),
+  ];
+}
+
 function readSamples({ jobCursor }: Scene): readonly Sample[] {
   const finished = ['job-done', 'job-dead', 'job-cancelled'];
   return [
@@ -87,4 +113,8 @@ function readSamples({ jobCursor }: Scene): readonly Sample[] {
   ];
 }
 
-export const queueSamples = (scene: Scene): readonly Sample[] => [...writeSamples(scene), ...readSamples(scene)];
+export const queueSamples = (scene: Scene): readonly Sample[] => [
+  ...writeSamples(scene),
+  ...stepSamples(scene),
+  ...readSamples(scene),
+];

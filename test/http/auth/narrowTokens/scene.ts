@@ -6,6 +6,7 @@
  *   orders/           the group `billing`, with a stream in every state
  *   jobs/mail/        the queue `mail`, with a job in every state, and its second group `mail.dead`
  *   jobs/paused/      a paused queue; `restoring` and `halted` are suspended, by a restore and by a pause of the second group
+ *   jobs/flow/        a queue with steps, in which one job is parked and one is running
  *   jobs/render/      the plain group `render`, which only looks like a queue; `pdf.dead` is a second group without a first
  */
 import * as assert from 'uvu/assert';
@@ -22,8 +23,8 @@ export interface Scene {
   readonly disk: string;
   /** The first and the last offset of notes/note-json, the point at which notes/note-fork begins, and the job in `paused`. */
   readonly offsets: Readonly<Record<'first' | 'tail' | 'fork' | 'pausedJob', string>>;
-  /** The receipts of the leases in `billing`, `mail` and `render`, and one of a lease that has ended. */
-  readonly receipts: Readonly<Record<'order' | 'orderLease' | 'job' | 'jobLease' | 'render' | 'lost', string>>;
+  /** The receipts of the leases in `billing`, `mail`, `flow` and `render`, and one of a lease that has ended. */
+  readonly receipts: Readonly<Record<'order' | 'orderLease' | 'job' | 'jobLease' | 'flow' | 'render' | 'lost', string>>;
   readonly letters: { readonly order: string; readonly job: string };
   /** A cursor in the listing of the jobs in `mail`. */
   readonly jobCursor: string;
@@ -210,6 +211,22 @@ async function addJobs(builder: Builder) {
   return { job: running.receipt, jobLease: running.ofLease, letter, cursor };
 }
 
+/** Resolves with the receipt of the running job. */
+async function addJobsWithSteps(builder: Builder): Promise<string> {
+  const queue = (call: string, json: object): Promise<Json> => builder.send(`POST /v1/queues/flow/${call}`, json);
+  const begin = async (id: string): Promise<string> => {
+    const secret = (what: string): string => builder.secret(what, `jobs/flow/steps/${id}`);
+    await queue('jobs', { id, value: builder.secret('value', `jobs/flow/${id}`) });
+    const { receipt } = await queue('claim', { steps: true });
+    await queue('step', { receipt, name: secret('step'), result: secret('result') });
+    await queue('step', { receipt, name: secret('wait'), events: [secret('event')], after_ms: hourMs });
+    return receipt;
+  };
+  await builder.send('PUT /v1/queues/flow', patient);
+  await queue('release', { receipt: await begin('flow-parked'), park: 3 });
+  return begin('flow-running');
+}
+
 async function addOtherQueues(builder: Builder) {
   for (const queue of ['paused', 'restoring', 'halted'])
     await builder.send(`POST /v1/queues/${queue}/jobs`, {
@@ -237,6 +254,7 @@ export async function buildScene(cluster: TestCluster): Promise<Scene> {
   const offsets = await addNotes(builder);
   const orders = await addOrders(builder);
   const jobs = await addJobs(builder);
+  const flow = await addJobsWithSteps(builder);
   const { pausedJob, render } = await addOtherQueues(builder);
   const { nodes } = await builder.send('GET /cluster');
   builder.connections.close();
@@ -247,7 +265,7 @@ export async function buildScene(cluster: TestCluster): Promise<Scene> {
     logId: builder.logId,
     disk: nodes[0].disk,
     offsets: { ...offsets, pausedJob },
-    receipts: { order, orderLease, lost, render, job: jobs.job, jobLease: jobs.jobLease },
+    receipts: { order, orderLease, lost, flow, render, job: jobs.job, jobLease: jobs.jobLease },
     letters: { order: orders.letter, job: jobs.letter },
     jobCursor: jobs.cursor,
   };

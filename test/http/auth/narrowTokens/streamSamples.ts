@@ -120,7 +120,12 @@ function queueStreamSamples(): readonly Sample[] {
   ];
   const run = { value: { value: 2 }, cron: '0 4 * * *' };
   const line = 'jobs/mail/sequences/line';
+  const steps = 'jobs/flow/steps/flow-parked';
   return [
+    appending(toWrite(steps), { stream: steps, values: [{ event: 'go' }], keep: true }),
+    sample(toAddJobs('flow'), `DELETE /v1/stream/${steps}`),
+    sample(toAddJobs('flow'), 'POST /v1/truncate', { stream: steps, before: 'now' }),
+    sample(toAddJobs('flow'), `PATCH /v1/stream/${steps}`, { keep: false, ttl_seconds: 600 }),
     ...changing(toWrite('jobs/mail/job-running'), 'jobs/mail/job-running'),
     ...changing(producing, line),
     ...changing(toChangeLetters, 'dead/mail'),

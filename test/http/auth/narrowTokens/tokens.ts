@@ -49,7 +49,7 @@ export class Tokens {
   forNamesIn({ url, body = '' }: Sample): readonly Grant[] {
     const words = new Set(`${url} ${body}`.split(/[^\w.-]+/));
     const named = this.#streams.filter(
-      (name) => words.has(name.split('/').at(-1) ?? '') && !/\/(?:progress|attempts)\//.test(name),
+      (name) => words.has(name.split('/').at(-1) ?? '') && !/\/(?:progress|attempts|steps)\//.test(name),
     );
     return named.flatMap((name): Grant[] => [`read=${name}`, `write=${name}`]);
   }
