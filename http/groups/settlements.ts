@@ -24,11 +24,15 @@ const noAppends: Appends = [];
 const appendsIn = (list: readonly string[] | undefined, otherOperations: number): Appends =>
   list?.length ? orThrow(appendsOf(list, { otherOperations })) : noAppends;
 
+export const renewalWith = (receipt: Receipt, appends: Appends, startedMsAgo?: number): Settlement => ({
+  requestTo: (group) => ({ kind: 'renewAndAppend', group, receipt, startedMsAgo }),
+  appends,
+});
+
 export function renewalOf(body: Given<typeof api.renewal>): Settlement {
   const { receipt, suspect, alone: isAlone = false, started_ms_ago: startedMsAgo } = body;
   const appends = appendsIn(body.appends, 1);
-  if (appends.length > 0)
-    return { requestTo: (group) => ({ kind: 'renewAndAppend', group, receipt, startedMsAgo }), appends };
+  if (appends.length > 0) return renewalWith(receipt, appends, startedMsAgo);
   return {
     requestTo: (group) =>
       suspect ? { kind: 'beginSuspect', group, receipt } : { kind: 'renew', group, receipt, isAlone, startedMsAgo },

@@ -8,6 +8,7 @@ import * as api from '../api/steps.ts';
 import { orThrow } from '../errors.ts';
 import { errorFor } from '../groups/calls.ts';
 import { requireFormatOfSteps } from '../groups/claimRoute.ts';
+import { renewalWith } from '../groups/settlements.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
 import { commit } from '../streams/calls.ts';
 import { denialToCall } from '../streams/queueRights.ts';
@@ -51,7 +52,7 @@ export const storeStep = route(api.storeStep, async (input) => {
     orThrow(denialToAppend(edge, ctx, appends) ?? denialToCall(edge, ctx, streamOf(child.queue, child.id)));
     await declareQueue(edge, ctx, child.queue, write);
   }
-  return renew(input, appends);
+  return renew(input, renewalWith(body.receipt, appends));
 });
 
 /** In an older log format, or in a queue that is not ready, the leader would take the event for an ordinary message. */

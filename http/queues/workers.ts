@@ -17,7 +17,6 @@ import { defaultTimeoutMs } from '../request/query.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
-import type { Appends } from '../streams/appends.ts';
 import { activeQueue, notReady } from './access.ts';
 import { declareForWorker, findForWorker, findQueue, type Queue } from './calls.ts';
 import { streamsFor } from './reads.ts';
@@ -79,9 +78,12 @@ function isCancelled(queue: Queue, receipt: Receipt): boolean {
   return !!position && isActive(queue.group) && !jobAt(queue.view.table, position);
 }
 
-export async function renew(input: Input<typeof api.renewJob>, appends: Appends = []): Promise<api.JobRenewed> {
+export async function renew(
+  input: Input<typeof api.renewJob>,
+  settlement = renewalOf({ receipt: input.body.receipt }),
+): Promise<api.JobRenewed> {
   const { edge, params, body, write } = input;
-  const { text } = await settleJob(input, renewLeases, { ...renewalOf(body), appends });
+  const { text } = await settleJob(input, renewLeases, settlement);
   const queue = await findQueue(edge, params.name, write);
   const { lease_ms }: api.JobRenewed = JSON.parse(text);
   return { offsets: [], lease_ms, ...(isCancelled(queue, body.receipt) && { cancelled: true }) };
@@ -98,7 +100,8 @@ export const reportProgress = route(api.reportProgress, async (input) => {
   if (nameError(stream)) throw new HttpError('STREAM_NAME_INVALID', "the job's id is too long to store its progress");
   const finish = queue.group.row.queue?.keep;
   const head = keptAppend(stream, { ifMissing: { keep: false }, ...(finish && { finish }) });
-  return renew(input, [{ head, messages: [Buffer.from(oneLine(body.progress))] }]);
+  const appends = [{ head, messages: [Buffer.from(oneLine(body.progress))] }];
+  return renew(input, { ...renewalOf(body), appends });
 });
 
 export const completeJob = route(api.completeJob, (input) => {
