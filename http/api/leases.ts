@@ -145,6 +145,13 @@ export const failure = field.object(
         holdScopes,
       ),
     ),
+    tries: field.nullish(
+      field.integer(
+        "For a job whose step has failed, replaces the queue's `tries` until the next failure or stored step. With 0 there is no limit. It needs log format 10.",
+        0,
+        Number.MAX_SAFE_INTEGER - 1,
+      ),
+    ),
     started_ms_ago: startedMsAgo,
     appends,
   },

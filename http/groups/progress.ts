@@ -43,15 +43,18 @@ export function positionsIn(groups: GroupsSnapshot, stream: Stream): ListedPosit
       group: group.row.name,
       unacknowledged: isOwnLetters ? 0 : count - (position?.count ?? 0),
       ...(position?.isPaused && { paused: true }),
-      ...(position && failureOf(position)),
+      ...(position && failureOf(group, position)),
     });
   }
   return positions.length > 0 ? positions : undefined;
 }
 
 /** The failures of a replayed letter are left out, because they must not count against the stream's next message. */
-function failureOf(position: Position): Partial<ListedPosition> {
-  const { failures, error, isDead, backoff, letter } = position;
+function failureOf({ row }: Group, position: Position): Partial<ListedPosition> {
+  // A backup does not hold the `tries` of a step, and a restore must not kill its job for having used more than the queue's.
+  const outlivesTries = position.tries !== undefined && !position.isDead && row.tries > 0;
+  const failures = outlivesTries ? Math.min(position.failures, row.tries - 1) : position.failures;
+  const { error, isDead, backoff, letter } = position;
   if (failures === 0 || letter) return {};
   return {
     failures,

@@ -51,8 +51,8 @@ export const renewLeases: Settle = async (edge, ctx, name, parts, options) => {
   // The setting may change before or after a renewal, so the caller takes the shorter time.
   const renewed: api.Renewed = { offsets: [], lease_ms: Math.min(before, leaseMsOf(edge, name)) };
   const json = JSON.stringify(renewed);
-  const isPlain = (part: Written | HttpError): boolean => part instanceof HttpError || part.appends.length === 0;
-  if (written.every(isPlain)) return mapParts(written, () => json);
+  if (parts.every((part) => part instanceof HttpError || !part.settlement.reportsAppends))
+    return mapParts(written, () => json);
   return mapParts(await outcomesOf(edge, written), (outcome, i) => {
     const count = countOfFirstStream(written[i] as Written);
     return `${outcome.slice(0, -1)},"lease_ms":${renewed.lease_ms}${count === undefined ? '' : `,"count":${count}`}}`;

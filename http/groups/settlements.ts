@@ -15,6 +15,8 @@ export interface Settlement {
   /** Completes the lease's job. The result is JSON. */
   readonly outcome?: { readonly result: string | undefined } | undefined;
   readonly appends: Appends;
+  /** The response to a renewal reports on its appends. That to a job's progress does not. */
+  readonly reportsAppends?: true;
 }
 
 /** A body in which every field but the receipt may be left out. */
@@ -27,6 +29,7 @@ const appendsIn = (list: readonly string[] | undefined, otherOperations: number)
 export const renewalWith = (receipt: Receipt, appends: Appends, startedMsAgo?: number): Settlement => ({
   requestTo: (group) => ({ kind: 'renewAndAppend', group, receipt, startedMsAgo }),
   appends,
+  reportsAppends: true,
 });
 
 export function renewalOf(body: Given<typeof api.renewal>): Settlement {
@@ -62,6 +65,7 @@ export function failureOf(body: Given<typeof api.failure>): Settlement {
     isPermanent: body.permanent ?? false,
     startedMsAgo: body.started_ms_ago,
     hold: body.hold,
+    tries: body.tries,
     thrown: body.thrown && thrownOf(body.thrown),
   };
   return { requestTo: (group) => ({ kind: 'fail', group, ...failure }), appends: appendsIn(body.appends, 1) };

@@ -146,7 +146,7 @@ const position = sometimes(
     isDead: flag,
     letter: maybe(record(point)),
   }),
-  record({ wakeCount: number }),
+  sometimes(record({ wakeCount: number }), record({ tries: fc.nat(200) })),
 );
 /** A row holds only positions in its own stream, and a group's id is a Lamport time, so it is never 0. Many are at the tail. */
 export const stream = record({ row, drawn: list(fc.tuple(position, flag)) }).map(({ row, drawn }) => ({
@@ -370,7 +370,11 @@ const requests: Draws<StreamRequest> = {
       isPermanent: flag,
       retryAfterMs: maybe(number),
     }),
-    fc.oneof(pacing, record({ thrown: text })),
+    fc.oneof(
+      pacing,
+      record({ thrown: text }),
+      sometimes(record({ tries: number }), record({ thrown: fc.constant('"no"') })),
+    ),
   ),
   putQueue: record({ kind: kind('putQueue'), name: text, keep: maybe(record(finishLimits)), isRestoring: maybe(flag) }),
   complete: record({ kind: kind('complete') }),

@@ -1,6 +1,6 @@
 /** Recomputes from the rows of a stream table all that the table and its groups keep count of, and lets its parts check themselves. */
 import { isDeepStrictEqual } from 'node:util';
-import { covers, deadLettersOf, isInChosenWait } from '../../actors/database/schema/groupRows.ts';
+import { covers, deadLettersOf, isInChosenWait, isParked } from '../../actors/database/schema/groupRows.ts';
 import { noStream } from '../../actors/database/schema/letters.ts';
 import type { Stream } from '../../actors/database/schema/packing.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
@@ -62,14 +62,17 @@ function compareGroup(group: Group, all: readonly Stream[]): Comparisons {
     .map((stream) => {
       const { id, name, count } = stream.row;
       const position = group.positionOf(stream);
-      const ownLag = name === dead ? 0 : count - (position?.count ?? 0);
-      const lag = ownLag + sumOf(waiting, ({ waitsIn }) => waitsIn === id);
+      const hasParkedJob = !!position && isParked(position);
+      const ownLag = name === dead || hasParkedJob ? 0 : count - (position?.count ?? 0);
+      const letters = sumOf(waiting, ({ waitsIn }) => waitsIn === id);
+      const lag = hasParkedJob ? 0 : ownLag + letters;
       return {
         id,
         tenant: stream.row.settings.tenant ?? '',
         position,
         ownLag,
         lag,
+        parkedLetters: hasParkedJob ? letters : 0,
         isHeld: !!(position?.lease || position?.isBackingOff || position?.isPaused),
       };
     });
@@ -79,7 +82,7 @@ function compareGroup(group: Group, all: readonly Stream[]): Comparisons {
   const tenants = [...new Set(streams.map(({ tenant }) => tenant))];
   const ready = group.row.isPaused ? [] : lagging.filter(({ isHeld }) => !isHeld);
   return {
-    lag: [group.lag, sumOf(streams, ({ ownLag }) => ownLag) + waiting.length],
+    lag: [group.lag, sumOf(streams, ({ ownLag, parkedLetters }) => ownLag - parkedLetters) + waiting.length],
     laggingStreams: [group.laggingStreams, lagging.length],
     lags: [group.lags, new Map(tracked.map(({ id, lag }) => [id, lag]))],
     held: [group.held, new Map(held.map(({ id, position }) => [id, position]))],

@@ -214,6 +214,7 @@ function join({ head, messages }: Run, { head: operation, messages: [message] }:
   letter: 'usual',
   hasCrashed: 'usual',
   wakeCount: 'usual',
+  tries: 'usual',
 }) satisfies Record<keyof Position, 'stored' | 'usual'>;
 
 ({

@@ -81,6 +81,8 @@ export interface Failure {
   readonly isPermanent?: boolean;
   /** What a job's handler has thrown, as JSON. */
   readonly thrown?: string | undefined;
+  /** The step that has failed has this many tries, instead of the queue's (R158). */
+  readonly tries?: number | undefined;
 }
 
 export const controlActions = ['pause', 'resume', 'retry'] as const;
@@ -197,6 +199,7 @@ export type GroupRequest =
 /** The log format that the request needs. */
 export function formatForGroup(request: GroupRequest): number {
   if (request.kind === 'claim' && request.knowsSteps) return formatOfSteps;
+  if (request.kind === 'fail' && request.tries !== undefined) return formatOfSteps;
   if (request.kind === 'renewAndAppend' || request.kind === 'park') return formatOfSteps;
   if (request.kind === 'claim' && request.slots !== undefined) return formatOfClaimSlots;
   if (request.kind === 'ack' && request.isUnstarted) return formatOfUnstartedJobs;
@@ -303,6 +306,12 @@ function readClaim(from: ByteReader): ClaimRequest {
   return Object.assign(claim, isSupervised && { isSupervised }, slots && { slots }, knowsSteps && { knowsSteps });
 }
 
+/** If `tries` follows, an empty text stands for a missing one. */
+function readThrownAndTries(from: ByteReader): Pick<Failure, 'thrown' | 'tries'> {
+  const thrown = from.text();
+  return from.left === 0 ? { thrown } : { ...(thrown && { thrown }), tries: from.varint() };
+}
+
 export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   putGroup: {
     code: 105,
@@ -400,11 +409,12 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
     write: (out, request) => {
       writeReceipt(out.varint(request.group), request.receipt);
       writeOptional(out, request.error, writeText);
-      const hasMore = hasPacing(request) || request.thrown !== undefined;
+      const hasMore = hasPacing(request) || request.thrown !== undefined || request.tries !== undefined;
       if (needsFormat6(request) || hasMore) out.bool(request.isPermanent === true);
       writeLastNumber(out, request.retryAfterMs ?? null, hasMore);
       if (hasMore) writePacing(out, request);
-      if (request.thrown !== undefined) out.text(request.thrown);
+      if (request.tries !== undefined) out.text(request.thrown ?? '').varint(request.tries);
+      else if (request.thrown !== undefined) out.text(request.thrown);
     },
     read: (from) => ({
       kind: 'fail',
@@ -414,7 +424,7 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       isPermanent: from.left > 0 && given(from, from.bool()),
       retryAfterMs: readLastNumber(from),
       ...(from.left > 0 && readPacing(from)),
-      ...(from.left > 0 && { thrown: from.text() }),
+      ...(from.left > 0 && readThrownAndTries(from)),
     }),
   },
   postpone: {

@@ -142,6 +142,8 @@ export interface Position extends Point {
    * until its stream of steps has this many messages (R159).
    */
   readonly wakeCount?: number;
+  /** The `tries` of the step that has failed last, which replaces the group's. A position with this also has a `wakeCount`. */
+  readonly tries?: number;
 }
 
 /** The Lamport time from which a stream has been ready in a group. It gives the stream its place in the ready queue (R128). */
@@ -178,6 +180,13 @@ export const startOf = (
 });
 
 export const isParked = ({ wakeCount = 0 }: Position): boolean => wakeCount > 0;
+
+/** Returns a copy of the position without what a job's steps have added to it. */
+export function withoutSteps(position: Position): Position {
+  if (position.wakeCount === undefined) return { ...position };
+  const { wakeCount: _wakeCount, tries: _tries, ...rest } = position;
+  return rest;
+}
 
 export const isInChosenWait = ({ isBackingOff, backoff }: Position): boolean =>
   isBackingOff === true && backoff?.isChosen === true;
@@ -298,7 +307,7 @@ export function writePosition(out: ByteWriter, position: Position): void {
   if (!(flags & positionFlags.hasFormat7Fields)) return;
   out.u8(crashCodes.indexOf(position.hasCrashed) | (wakeCount === undefined ? 0 : hasWakeCount));
   out.varint(position.unchargedCrashes).varint(position.place);
-  if (wakeCount !== undefined) out.varint(wakeCount);
+  if (wakeCount !== undefined) out.varint(wakeCount).varint((position.tries ?? -1) + 1);
   if (position.lease) out.u8(termsOf(position.lease));
   if (position.lease?.startedAt !== undefined) out.varint(position.lease.startedAt);
 }
@@ -322,7 +331,7 @@ export function readPosition(from: ByteReader): Position {
   if (hasCrashed === undefined) from.fail();
   const unchargedCrashes = hasMore ? from.varint() : 0;
   const place = hasMore ? from.varint() : 0;
-  const wakeCount = crashCode & hasWakeCount ? from.varint() : undefined;
+  const ofSteps = crashCode & hasWakeCount ? readFieldsOfSteps(from) : undefined;
   const terms = hasMore && lease ? from.u8() : 0;
   const position = {
     group,
@@ -342,9 +351,14 @@ export function readPosition(from: ByteReader): Position {
     unchargedCrashes,
     place,
   };
-  if (wakeCount !== undefined) return { ...position, wakeCount };
+  if (ofSteps) return { ...position, ...ofSteps };
   if (hasMore && !needsFormat7(position)) from.fail();
   return position;
+}
+function readFieldsOfSteps(from: ByteReader): Pick<Position, 'wakeCount' | 'tries'> {
+  const wakeCount = from.varint();
+  const tries = from.varint() - 1;
+  return tries < 0 ? { wakeCount } : { wakeCount, tries };
 }
 function readBackoff(from: ByteReader, isChosen: boolean): Backoff {
   const backoff = { ms: from.varint(), until: from.varint() };

@@ -1,17 +1,20 @@
 /** The nodes own a job's life (R89 to R95), through power cuts, trims and sweeps. The library's simulation checks what clients see. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isActive, jobAt } from '../../../actors/database/reading/jobState.ts';
+import { isActive, jobAt, keepsJobs, recordsIn, stepsOf } from '../../../actors/database/reading/jobState.ts';
 import type { Position } from '../../../actors/database/schema/groupRows.ts';
+import { keyOf } from '../../../actors/database/schema/jobNames.ts';
 import { keptAppend } from '../../../actors/database/schema/requests.ts';
 import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
+import type { StreamTable } from '../../../actors/database/table/table.ts';
 import { firstMessageAt } from '../../../http/streams/replies.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { seeds } from '../../support/seeds.ts';
 import { putGroup, remove } from '../../support/streamWorld.ts';
+import { miscountsOf } from '../../support/tableAudit.ts';
 import { nodes } from '../namedStreamsWorld.ts';
 import { audit } from './audit.ts';
-import { batchOf, jobSteps, noCleanup, QueueWorld, step } from './queueWorld.ts';
+import { batchOf, jobSteps, noCleanup, QueueWorld, sleepOf, step, toSteps } from './queueWorld.ts';
 
 const Jobs = suite('jobs in a cluster');
 const streamSizes = { sweepRows: 3, partBytes: 1_000, checkpointGapBytes: 8_000, imageGapBytes: 3_000, cachedRows: 4 };
@@ -160,7 +163,7 @@ Jobs('the lease of a job that a batch has completed does not run out', async () 
 });
 
 /** Each function does one thing that a client or an operator can do. */
-function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
+function movesIn(world: QueueWorld, random: SeededRandom, hasSteps: boolean): (() => unknown)[] {
   const leases: Position[] = [];
   const maybe = <T>(chance: number, value: T): T | undefined => (random.chance(chance) ? value : undefined);
   const some = <T>(all: readonly T[]): T[] => all.filter(() => random.chance(0.3));
@@ -173,7 +176,7 @@ function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
     return world.ask(...jobSteps(anyId(), ++value, options));
   };
   const claim = async () => {
-    const lease = await world.claim();
+    const lease = await world.claim(hasSteps);
     if (lease) leases.push(lease);
   };
   const settle = () => {
@@ -207,6 +210,26 @@ function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
     const truncation = step({ kind: 'truncate', name, id: row.id, cut: { offset: row.tail, count: row.count } });
     return world.ask(random.chance(0.5) ? truncation : remove(name));
   };
+  /** The lease may have ended long ago. It stays in the list unless its job is parked. */
+  const useSteps = () => {
+    const lease = leases.at(-1 - random.int(2));
+    if (!lease) return;
+    const record = jobAt(world.table, lease);
+    const id = record ? keyOf(record.name) : anyId();
+    const append = random.chance(0.5)
+      ? toSteps(id, { step: `s${++value}` })
+      : sleepOf(id, `s${++value}`, random.int(2_000));
+    if (random.chance(0.4)) return world.store(lease, append);
+    leases.splice(leases.indexOf(lease), 1);
+    const count = (record && stepsOf(world.table, record)?.count) ?? 0;
+    return world.park(lease, count + 1 + random.int(2), ...(random.chance(0.7) ? [append] : []));
+  };
+  /** Only a declared queue that is not suspended checks an event. */
+  const send = () => keepsJobs(world.group) && world.ask(toSteps(anyId(), { event: 'e' }));
+  const stepMoves = [
+    ...[useSteps, send].flatMap((move) => Array(5).fill(move)),
+    () => random.chance(0.3) && isActive(world.group) && world.ask(remove(`jobs/q/steps/${anyId()}`)),
+  ];
   const rare = [
     schedule,
     () => destroy('dead/q'),
@@ -231,6 +254,7 @@ function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
     () => world.run(random.int(500)),
     () => random.chance(0.3) && world.declare(world.group.row.queue ? false : null, 0),
     () => random.pick(rare)(),
+    ...(hasSteps ? stepMoves : []),
   ];
 }
 
@@ -239,10 +263,12 @@ for (const seed of seeds(40))
     const random = new SeededRandom(seed);
     const world = new QueueWorld(seed, { streamSizes });
     await world.ask(putGroup('q', 'jobs/q/*', { tries: 3, backoffMs: 200, leaseMs: 2_000 }));
-    const moves = movesIn(world, random);
+    const hasSteps = seed % 2 === 0;
+    const moves = movesIn(world, random, hasSteps);
     for (let i = 0; i < 400; i++) {
       await random.pick(moves)();
       audit(world.table, 'q');
+      if (i % 20 === 0) assert.equal(miscountsOf(world.table as StreamTable), []);
     }
     await world.declare(false, 0);
     await world.run(10_000);
@@ -253,7 +279,10 @@ for (const seed of seeds(40))
     for (const node of nodes) audit(world.view(node).table, 'q');
 
     await world.act('retry', { letters: await world.openLetters() });
-    for (let lease = await world.claim(); lease; lease = await world.claim()) {
+    // Two events wake any parked job.
+    for (const { name } of [...recordsIn(world.table, 'q', 'delayed')])
+      assert.is(await world.ask(toSteps(keyOf(name), { event: 'e' }, { event: 'e' })), 'done');
+    for (let lease = await world.claim(hasSteps); lease; lease = await world.claim(hasSteps)) {
       assert.ok(jobAt(world.table, lease), 'a lease has no job');
       assert.is(await world.complete(lease), 'done');
     }

@@ -48,6 +48,23 @@ export const batchOf = (...ids: string[]): Step<StreamRequest> =>
     ...ids.map((value) => ({ value })),
   );
 
+/** An append to the steps of a job. */
+export const toSteps = (id: string, ...entries: unknown[]): Step<StreamRequest> =>
+  step(keptAppend(`jobs/q/steps/${id}`), ...entries);
+
+/** The append with which a sleep begins. */
+export function sleepOf(id: string, name: string, ms: number): Step<StreamRequest> {
+  const timers = [{ name, value: JSON.stringify({ step: name }), ms, isDelay: true }];
+  return step(keptAppend(`jobs/q/steps/${id}`, { timers }), { wait: name });
+}
+
+export const ownReceiptOf = ({ stream, lease, offset, count }: Position): Receipt => ({
+  stream,
+  lease: lease!.number,
+  offset,
+  count,
+});
+
 export class QueueWorld extends World {
   /** The node that takes all calls. */
   readonly at = 1;
@@ -69,8 +86,8 @@ export class QueueWorld extends World {
     return this.ask(step({ kind: 'putQueue', name: 'q', keep: { keepSeconds, keepStreams: null }, isRestoring }));
   }
 
-  async claim(): Promise<Position | undefined> {
-    const claim = step({ kind: 'claim', group: this.group.row.id, worker: 'w', max: 1 });
+  async claim(knowsSteps = false): Promise<Position | undefined> {
+    const claim = step({ kind: 'claim', group: this.group.row.id, worker: 'w', max: 1, knowsSteps });
     const outcome = await this.until(this.write(this.at, [claim]));
     const head = outcome.kind === 'done' ? outcome.steps?.[0]?.head : undefined;
     return head?.kind === 'position' ? head.position : undefined;
@@ -97,9 +114,23 @@ export class QueueWorld extends World {
     for (const position of positions) receipts.push(await this.#receiptOf(position));
     return this.ask(step({ kind: 'completeJobs', queue: 'q', receipts }, ...receipts.map(() => ({ state: 'done' }))));
   }
-  fail({ group, stream, lease, offset, count }: Position, isPermanent = false): Promise<string> {
+  fail({ group, stream, lease, offset, count }: Position, isPermanent = false, tries?: number): Promise<string> {
     const receipt = { stream, lease: lease!.number, offset, count };
-    return this.ask(step({ kind: 'fail', group, receipt, error: 'no', isPermanent }));
+    return this.ask(step({ kind: 'fail', group, receipt, error: 'no', isPermanent, tries }));
+  }
+
+  /** Renews a lease, and makes these appends under it. */
+  store(position: Position, ...appends: Step<StreamRequest>[]): Promise<string> {
+    return this.ask(
+      step({ kind: 'renewAndAppend', group: position.group, receipt: ownReceiptOf(position) }),
+      ...appends,
+    );
+  }
+  park(position: Position, wakeCount: number, ...appends: Step<StreamRequest>[]): Promise<string> {
+    return this.ask(
+      step({ kind: 'park', group: position.group, receipt: ownReceiptOf(position), wakeCount }),
+      ...appends,
+    );
   }
 
   act(action: ActionRequest['action'], fields: Partial<ActionRequest>): Promise<string> {

@@ -3,7 +3,7 @@
 import { invariant } from '../../../protocol/logicalLog.ts';
 import type { GroupRefusalReason, PositionOperation } from '../../schema/groupOperations.ts';
 import type { ClaimRequest, Failure, Pacing, ReceiptRequest } from '../../schema/groupRequests.ts';
-import type { DecisionTime, Lease, Point, Position } from '../../schema/groupRows.ts';
+import { type DecisionTime, type Lease, type Point, type Position, withoutSteps } from '../../schema/groupRows.ts';
 import { defaultPriority, type StreamRow } from '../../schema/rows.ts';
 import {
   afterFailure,
@@ -86,7 +86,7 @@ export function settle(
 
 /** A stored step gives its job all tries again. The job has begun, so it also keeps its turn in its sequence (R158). */
 export const afterStep = (position: Position): Position =>
-  Object.assign({ ...position }, noFailures, { wakeCount: position.wakeCount ?? 0 });
+  Object.assign(withoutSteps(position), noFailures, { wakeCount: position.wakeCount ?? 0 });
 
 /** Moves a dying position past its message, which has become a dead letter (R90). */
 export function buried(position: Position, message: Point): PositionOperation {
@@ -140,7 +140,7 @@ function decideReceipt(
       return placed(position);
     case 'park':
       if (!group.row.queue) return 'receiptInvalid';
-      return placed({ ...released(position), ...noFailures, wakeCount: request.wakeCount });
+      return placed(Object.assign(afterStep(position), noLease, { wakeCount: request.wakeCount }));
     case 'beginSuspect':
       if (lease.sharing === 'unstated' || lease.sharing === 'alone') return 'receiptInvalid';
       if (isWithdrawn(table, group, position)) return 'leaseLost';
@@ -175,6 +175,7 @@ function failed(
   const lease = position.lease as Lease;
   const namesMessage = receipt.count > position.count;
   if (!namesMessage && request.isPermanent && lease.size > 1) return 'receiptInvalid';
+  if (request.tries !== undefined && !group.row.queue) return 'receiptInvalid';
   const isKnown = namesMessage && !position.letter;
   const before = isKnown ? movedTo(position, { offset: receipt.offset - 1, count: receipt.count - 1 }) : position;
   if (!request.hold) {
@@ -233,11 +234,5 @@ const movedTo = (position: Position, { offset, count }: Point): Position =>
   count === position.count ? position : Object.assign(withoutSteps(position), noFailures, { offset, count });
 const withoutLetter = (position: Position): Position =>
   Object.assign(withoutSteps(position), noFailures, { letter: null });
-/** Returns a copy. */
-function withoutSteps(position: Position): Position {
-  if (position.wakeCount === undefined) return { ...position };
-  const { wakeCount: _, ...rest } = position;
-  return rest;
-}
 /** Every job passes here and through `movedTo`. An object with a second spread would take many times as long to build. */
 const released = (position: Position): Position => Object.assign({ ...position }, noLease);

@@ -22,6 +22,7 @@ import {
   isCrashBeforeFormat7,
   type Lease,
   type Position,
+  withoutSteps,
 } from '../../schema/groupRows.ts';
 import { shortened } from '../../schema/limits.ts';
 
@@ -38,15 +39,22 @@ export function afterFailure(
   settings: GroupSettings,
   position: Position,
   suspects: number,
-  { error, retryAfterMs, isPermanent = false }: Failure,
+  { error, retryAfterMs, isPermanent = false, tries }: Failure,
   decisionTime: DecisionTime,
 ): Position {
-  const isSpared = suspects > 1 && isLastFailure(settings, position.failures + 1);
+  const isSpared = suspects > 1 && isLastFailure(settings.tries, position.failures + 1);
   const failures = isSpared ? position.failures : position.failures + 1;
   const hasCrashed = decisionTime.format < formatOfSharedLeases && isCrashBeforeFormat7(error);
   const failed = { ...position, failures, error, hasCrashed, isDead: isPermanent };
-  return backingOff(settings, failed, suspects, decisionTime, retryAfterMs);
+  return backingOff(settings, withTries(failed, tries), suspects, decisionTime, retryAfterMs);
 }
+
+/** The `tries` of a step hold from its failure until the next failure, or until a step is stored (R158). */
+function withTries(position: Position, tries: number | undefined): Position {
+  if (tries === position.tries) return position;
+  return { ...withoutSteps(position), wakeCount: position.wakeCount ?? 0, ...(tries !== undefined && { tries }) };
+}
+const triesAt = (settings: GroupSettings, position: Position): number => position.tries ?? settings.tries;
 
 /** Ends the lease of a position whose failure has been counted. The suspects are then leased one by one (R55). */
 function backingOff(
@@ -111,9 +119,9 @@ export function backoffMsOf({ backoffMs, maxBackoffMs }: GroupSettings, failures
 export const isUsualBackoff = (settings: GroupSettings, failures: number, ms: number): boolean =>
   ms <= backoffMsOf(settings, failures) * (1 + maxJitter);
 
-const isLastFailure = ({ tries }: GroupSettings, failures: number): boolean => tries > 0 && failures >= tries;
-export const hasUsedAllTries = (settings: GroupSettings, { failures, isDead }: Position): boolean =>
-  isDead || isLastFailure(settings, failures);
+const isLastFailure = (tries: number, failures: number): boolean => tries > 0 && failures >= tries;
+export const hasUsedAllTries = (settings: GroupSettings, position: Position): boolean =>
+  position.isDead || isLastFailure(triesAt(settings, position), position.failures);
 
 /** What the leader logs when a position's deadline has passed: its lease has run out, or its back-off is over (R55). */
 export function afterDeadline(settings: GroupSettings, position: Position, decisionTime: DecisionTime): Position {
@@ -168,7 +176,8 @@ function countsAfterCrash(
   }
   // Only a message that ran by itself can lose its last try. If the worker has not said so, we trust that it heeded the request to run it alone.
   const ranAlone = sharing === 'alone' ? size === 1 : mustRunAlone(settings, position);
-  const maxFailures = settings.tries === 0 ? Number.POSITIVE_INFINITY : settings.tries - (ranAlone ? 0 : 1);
+  const tries = triesAt(settings, position);
+  const maxFailures = tries === 0 ? Number.POSITIVE_INFINITY : tries - (ranAlone ? 0 : 1);
   if (sharing === 'unstated') return { failures: Math.min(failures + 1, maxFailures), unchargedCrashes };
   return { failures: Math.min(failures + unchargedCrashes + 1, maxFailures), unchargedCrashes: 0 };
 }
@@ -192,5 +201,8 @@ export function crashesOf({ hasCrashed, unchargedCrashes }: Position): number {
 export function mustRunAlone(settings: GroupSettings, position: Position): boolean {
   if (position.lease?.isSupervised) return crashesOf(position) >= crashesBeforeAlone;
   const setbacks = setbacksOf(position);
-  return position.hasCrashed !== false && (setbacks >= crashesOfSuspect || isLastFailure(settings, setbacks + 1));
+  return (
+    position.hasCrashed !== false &&
+    (setbacks >= crashesOfSuspect || isLastFailure(triesAt(settings, position), setbacks + 1))
+  );
 }
