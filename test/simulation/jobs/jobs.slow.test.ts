@@ -263,7 +263,7 @@ for (const seed of seeds(40))
     const random = new SeededRandom(seed);
     const world = new QueueWorld(seed, { streamSizes });
     await world.ask(putGroup('q', 'jobs/q/*', { tries: 3, backoffMs: 200, leaseMs: 2_000 }));
-    const hasSteps = seed % 2 === 0;
+    const hasSteps = seed % 2 === 1;
     const moves = movesIn(world, random, hasSteps);
     for (let i = 0; i < 400; i++) {
       await random.pick(moves)();
