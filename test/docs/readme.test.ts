@@ -20,6 +20,7 @@ const protocolPages = [
   'docs/how-streams-work.md',
   'docs/how-groups-work.md',
   'docs/how-queues-work.md',
+  'docs/how-steps-work.md',
   'docs/how-the-archive-works.md',
   'docs/how-compaction-works.md',
 ];

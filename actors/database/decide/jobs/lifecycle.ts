@@ -4,7 +4,7 @@
  * Invariants of an active queue, between two batches:
  * - An open job's metadata has the state that `stateOf` gives.
  * - A job that has ended has no timer, no waiting letter and no unique key. Only a dead one keeps the timers of its steps.
- * - The stream of a parked job's steps has fewer messages than its `wakeCount`.
+ * - The stream of a parked job's steps has fewer messages than its `wakeCount` (R160).
  * - Unless a sequence or schedule is leased, its position stands before an open job, or at its end. So a cancelled job gets no lease.
  */
 
