@@ -1,7 +1,12 @@
 /** The first pass of a restore over `FILE.streams`, and what the later ones need to know from it. */
 import { existsSync } from 'node:fs';
+import { isStepEntry } from '../../actors/database/reading/jobSteps.ts';
+import { recordOfSteps } from '../../actors/database/schema/jobNames.ts';
 import { hasRouting } from '../../actors/database/schema/rows.ts';
+import { formatOfSteps } from '../../actors/protocol/formats/logFormats.ts';
 import type { ListedStream } from '../../client/node.ts';
+import { tooOld } from '../../client/raw.ts';
+import { clusterNow } from '../shared/clusterCalls.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { isPipe } from '../shared/inputs.ts';
 import { isSchedule, StreamCalls, type StreamSettings, withUpgradeHint } from '../shared/streamCalls.ts';
@@ -65,6 +70,7 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   const finder = new RowFinder(calls);
   let needsFormat7 = false;
   let hasFinishes = false;
+  let hasSteps = false;
   for await (const piece of piecesIn(path, job, names)) {
     const { settings, isLast, timers, positions } = piece;
     groups.learn(piece);
@@ -72,6 +78,7 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
     addedTimes.learn(piece);
     sequenceOrder.learn(piece);
     hasFinishes ||= piece.finish !== undefined;
+    hasSteps ||= holdsSteps(piece);
     if (!isLast || verified) continue;
     needsFormat7 ||= hasRouting(settings) || timers.some(isSchedule);
     const { stream, expires_at } = settings;
@@ -94,7 +101,17 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   await groups.check(verified !== undefined);
   if (needsFormat7) await withUpgradeHint(calls.requireFormat7(), 'schedules, tenants and priorities');
   else if (hasFinishes) await withUpgradeHint(calls.requireFormat7(), 'finished streams');
+  if (hasSteps && queues.count > 0) await withUpgradeHint(requireSteps(job), 'the steps of jobs');
   return { ...plan, beganAt: Date.now() };
+}
+
+const holdsSteps = ({ settings, finish, values: [first] }: StreamPiece): boolean =>
+  recordOfSteps(settings.stream) !== undefined && finish !== undefined && first !== undefined && isStepEntry(first);
+
+/** In an older log format, the nodes would take each stream of steps for a job, and workers would repeat the stored steps. */
+async function requireSteps(job: RestoreJob): Promise<void> {
+  const { view } = await clusterNow(job);
+  if (view.format.agreed < formatOfSteps) throw tooOld();
 }
 
 /** Adds the settings that a stream gets after its creation, because an earlier run may have stopped before that. */

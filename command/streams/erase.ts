@@ -7,11 +7,13 @@
  *
  * - There is a fork of the stream or of `dead/GROUP`, which must be deleted.
  * - Earlier jobs of the job's sequence are unfinished. They must finish, or be cancelled.
+ * - The job's result or error is in the steps of its parent, which must be erased too. Only the job's record names that parent, so a
+ *   later run no longer finds it.
  * - The dead letters belong to a deleted group. Then `dead/GROUP` must be deleted, or the group created again.
  * - `dead/GROUP` has an older letter of another stream, which is open or waits for its replay. It must be discarded, or replayed and
  *   handled.
  *
- * For a job, the copies are its progress, its attempts, its timer, its dead letter, and its message in a sequence.
+ * For a job, the copies are its progress, its attempts, its steps, its timer, its dead letter, and its message in a sequence.
  */
 
 import { placeOf, siblingOf } from '../../actors/database/schema/jobNames.ts';
@@ -29,6 +31,7 @@ import { ageIn, secondsInDay } from '../shared/limits.ts';
 import { hasCode, isMissing, orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { eraseCopies } from './eraseCopies.ts';
 import { LetterEraser } from './eraseLetters.ts';
+import { holdsSteps, obstaclesInParent, parentOf } from './eraseSteps.ts';
 
 export async function erase(stream: string, context: CommandContext): Promise<void> {
   const { view } = await clusterNow(context);
@@ -49,17 +52,18 @@ export async function erase(stream: string, context: CommandContext): Promise<vo
   if (obstacles.length > 0) throw new ExitError('failed', `${obstacles.join('\n')}\nThen run again: ${again}`);
 }
 
-/** The streams with a job's progress and attempts. A queue always finishes them, which tells them from other streams of those names. */
+/** The streams with a job's progress, attempts and steps. A queue always finishes them, which tells them from other streams of those names. */
 async function helpersOf(stream: string, context: CommandContext): Promise<string[]> {
   const place = placeOf(stream);
   if (!place || place.folder) return [];
   const calls = new StreamCalls(context, { touches: false });
   const found: string[] = [];
-  for (const folder of ['progress', 'attempts'] as const) {
+  for (const folder of ['progress', 'attempts', 'steps'] as const) {
     const name = siblingOf(stream, folder);
     if (nameError(name) !== null) continue;
     const [first] = await calls.listPage({ prefix: name, limit: 1 });
-    if (first?.stream === name && first.finish) found.push(name);
+    if (first?.stream !== name || !first.finish) continue;
+    if (folder !== 'steps' || (await holdsSteps(name, calls, context.signal))) found.push(name);
   }
   return found;
 }
@@ -69,7 +73,9 @@ async function removeAll(names: readonly string[], context: CommandContext) {
   const { signal } = context;
   const deleted: string[] = [];
   const obstacles: string[] = [];
-  // The nodes delete a job's progress and attempts with its record, so we look at all streams before we delete one.
+  const record = names[0] as string;
+  const parent = await parentOf(record, calls, signal);
+  // The nodes delete a job's other streams with its record, so we look at all streams before we delete one.
   for (const name of names) if ((await stateOf(name, calls, signal)) === 'exists') deleted.push(name);
   for (const name of names) {
     if ((await stateOf(name, calls, signal)) === 'exists') await calls.delete(name);
@@ -79,6 +85,7 @@ async function removeAll(names: readonly string[], context: CommandContext) {
       );
   }
   for (const name of names) obstacles.push(...(await eraseCopies(name, calls, signal)));
+  obstacles.push(...(await obstaclesInParent(record, parent, calls, signal)));
   // The streams are gone, so only dead letters can still bring their messages to a worker.
   const eraser = new LetterEraser(names, calls, context);
   await eraser.run();

@@ -1,6 +1,7 @@
 /** Reads what ties a child job to its parent, and builds the report that the parent gets (R163, R164). Pure. */
 
 import { objectIn } from '../../protocol/formats/json.ts';
+import { isOpen, type JobMetadata } from '../schema/jobMetadata.ts';
 import { folderOf, type OutcomeState, queueNameOf } from '../schema/jobNames.ts';
 import { stepLimits } from '../schema/stepEntries.ts';
 import { outcomeIn, textOf } from './jobMessages.ts';
@@ -24,11 +25,13 @@ export function childLinkIn(stream: string, firstMessage: Buffer | undefined): C
 
 /** A replayed child is reported as `waiting`. */
 export type ReportedState = OutcomeState | 'waiting';
+export const reportedStateOf = (job: JobMetadata): ReportedState =>
+  isOpen(job) ? 'waiting' : (job.state as OutcomeState);
 
 /** The size of the largest outcome that a parent gets: a result, with its state and its try. */
 export const maxReportedBytes = stepLimits.resultBytes + 1024;
 /** The most bytes of results that one write copies to parents. A write has up to 4 MiB, and must fit into a batch with its copies. */
-export const maxReportedBytesInWrite = 3 * 1024 * 1024;
+export const maxReportedBytesInWrite = 2 * 1024 * 1024;
 
 const maxErrorBytes = 2048;
 const reportEnd = Buffer.from('}');

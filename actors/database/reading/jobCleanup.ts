@@ -8,13 +8,13 @@
  */
 
 import type { Lamport } from '../../protocol/epoch.ts';
-import { formatOfQueueCleanup } from '../../protocol/formats/logFormats.ts';
+import { formatOfQueueCleanup, formatOfSteps } from '../../protocol/formats/logFormats.ts';
 import { type FinishLimits, finishOf } from '../schema/finish.ts';
-import type { DecisionTime } from '../schema/groupRows.ts';
-import { maxRaises, type QueueSettings, type Raise } from '../schema/jobMetadata.ts';
+import { type DecisionTime, deadLettersOf } from '../schema/groupRows.ts';
+import { hasTies, maxRaises, type QueueSettings, type Raise } from '../schema/jobMetadata.ts';
 import { folderOf, queueNameOf } from '../schema/jobNames.ts';
 import type { StreamRow } from '../schema/rows.ts';
-import { queueNamed, type Table } from './jobState.ts';
+import { type JobRow, openLetterOf, queueNamed, type Table } from './jobState.ts';
 
 const higher = (a: number | null, b: number | null): number | null =>
   a === null || b === null ? null : Math.max(a, b);
@@ -62,6 +62,19 @@ export function limitsOf(table: Pick<Table, 'groups'>, row: StreamRow): FinishLi
 /** The records that a restore writes have no metadata at first, so the runs of schedules cannot be told from the other jobs. */
 export const canCountJobs = (queue: QueueSettings | undefined, format: number): boolean =>
   format < formatOfQueueCleanup || (queue?.phase !== 'suspended' && queue?.phase !== 'restored');
+
+/**
+ * Whether this is the record of a dead job whose replay needs it, because its letter holds neither its steps nor its parent (R166).
+ * Until a restored queue has been swept, any of its records may be one.
+ */
+export function isNeededForReplay(table: Table, row: StreamRow, format: number): boolean {
+  const { name, job } = row;
+  if (format < formatOfSteps || (job && job.state !== 'dead') || folderOf(name)) return false;
+  const group = queueNamed(table, queueNameOf(name));
+  if (!group) return false;
+  if (!canCountJobs(group.row.queue, format)) return table.named(deadLettersOf(group.row.name)) !== undefined;
+  return hasTies(job) && openLetterOf(table, group, row as JobRow) !== undefined;
+}
 
 /** What a run of a schedule has in its metadata, in this log format. */
 export const runFlagIn = (format: number): { readonly isRun?: true } =>

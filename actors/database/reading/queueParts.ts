@@ -44,12 +44,13 @@ export interface QueueSize {
 /** It counts streams, so it needs no states of jobs, and takes little time for any number of them. */
 export function sizeOf(table: Table, queue: string): QueueSize {
   const { own, groups, deadLetters } = partsOf(table, queue);
-  const countIn = (folder?: Folder): number => table.streams.totalsOf(rangeBelow(streamOf(queue, '', folder))).streams;
+  const countIn = (folder?: Folder | 'steps'): number =>
+    table.streams.totalsOf(rangeBelow(streamOf(queue, '', folder))).streams;
   const streams = countIn();
   const schedules = countIn('schedules');
   const storedLetters = deadLetters ? deadLetters.count - deadLetters.cut.count : 0;
   return {
-    jobs: streams - schedules - countIn('sequences') - countIn('progress') - countIn('attempts'),
+    jobs: streams - schedules - countIn('sequences') - countIn('progress') - countIn('attempts') - countIn('steps'),
     deadLetters: own ? own.letters.countOpenIn(deadLetters) : storedLetters,
     schedules,
     streams: streams + (deadLetters ? 1 : 0),

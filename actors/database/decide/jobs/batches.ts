@@ -4,6 +4,7 @@
  */
 
 import { invariant } from '../../../protocol/logicalLog.ts';
+import { maxReportedBytesInWrite } from '../../reading/children.ts';
 import { doneOutcome, outcomeStateOf } from '../../reading/jobMessages.ts';
 import { canEndPlainly, deletingQueueOf, type JobRow, jobAt, queueNamed, queueOf } from '../../reading/jobState.ts';
 import type { FinishLimits } from '../../schema/finish.ts';
@@ -74,11 +75,16 @@ export function decideCompletions(
   }
   const { keep } = group.row.queue as QueueSettings;
   const ended: Lease[] = [];
+  let reportedBytes = 0;
   for (const [place, receipt] of receipts.entries()) {
     const outcome = outcomes[place];
     const job = outcome && runningJob(table, group, receipt);
     const message = job && doneOutcome(outcome, job.lease, context.now);
-    if (message && batch.complete(job.record, message, keep)) ended.push(job.lease);
+    // The outcome of a child is copied to its parent, and the batch must have space for that (R164).
+    const isChild = message !== undefined && job?.record.job.parent !== undefined;
+    if (isChild) reportedBytes += message.length;
+    const fits = !isChild || reportedBytes <= maxReportedBytesInWrite;
+    if (message && fits && batch.complete(job.record, message, keep)) ended.push(job.lease);
     else batch.reply.leftOut.push(place);
   }
   return {

@@ -22,10 +22,18 @@ import type { BackgroundTaskPorts, ReadMessages } from '../streams/journal.ts';
 import { buryAll, type Death } from './burials.ts';
 import { jobFieldsOf, jobMemberOf } from './letters.ts';
 
-export const readsAtOnce = 16;
+const readsAtOnce = 16;
 const readBytes = 64 * 1024;
 /** Stacks are many times as large as most jobs. They may fill only this share of the stream of letters, so that further jobs can die. */
 const shareWithAttempts = 1 / 4;
+
+/** Calls `read` for each item, a few at a time. */
+export function* readEach<Item, Found>(items: readonly Item[], read: (item: Item) => Task<Found>): Task<Found[]> {
+  const found: Found[] = [];
+  while (found.length < items.length)
+    found.push(...(yield* all(items.slice(found.length, found.length + readsAtOnce).map(read), run)));
+  return found;
+}
 
 /** Writes one batch of letters. The groups share it, so that many deaths in one do not hold up the others. */
 export function* recordDeaths(ports: BackgroundTaskPorts): Task {

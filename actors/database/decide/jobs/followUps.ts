@@ -286,7 +286,9 @@ function ofDeletion(table: StreamTable, row: StreamRow | undefined): FollowUp | 
 
 /** Somebody has deleted a job's steps, so it begins again. If it stayed parked, it might wait for ever. */
 function forgetSteps(journal: Journal, record: JobRow): void {
-  journal.log({ kind: 'mark', id: record.id, job: { ...record.job, hasSteps: undefined, hasStoredStep: undefined } });
+  // A deletion of many streams may reach the record next. The flag makes that cancel its children (R165).
+  const hasSteps = journal.table.jobs.firstChildOf(record.id) === undefined ? undefined : true;
+  journal.log({ kind: 'mark', id: record.id, job: { ...record.job, hasSteps, hasStoredStep: undefined } });
   const group = queueNamed(journal.table, queueNameOf(record.name));
   if (!group) return;
   const lifecycle = new JobLifecycle(journal, group);

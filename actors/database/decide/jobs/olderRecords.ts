@@ -11,6 +11,7 @@ import type { StreamId, StreamRow } from '../../schema/rows.ts';
 import { stateAt } from '../../table/jobs/table.ts';
 import type { BackgroundTaskPorts } from '../streams/journal.ts';
 import type { JobLifecycle } from './lifecycle.ts';
+import { readContentsOfSteps } from './restoredSteps.ts';
 
 /** What the messages of a record say. */
 interface Findings {
@@ -27,11 +28,12 @@ const possibleRunId = /@\d|^~/;
 
 /** Returns undefined if the record has metadata, or if none of its messages is left. */
 export function* findingsOf(
-  { committed, read }: BackgroundTaskPorts,
+  ports: BackgroundTaskPorts,
   queue: string,
   id: StreamId,
   isRestored: boolean,
 ): Task<Findings | undefined> {
+  const { committed, read } = ports;
   const row = committed.get(id);
   if (!row || row.job || row.count === 0) return undefined;
   const { count, cut, tail, finish } = row;
@@ -50,7 +52,10 @@ export function* findingsOf(
   // A record that a replay has created gets its sequence or schedule from its letter.
   if (textOf(fields.replay_of)) return { isRun };
   if (schedule) return { line: streamOf(queue, schedule, 'schedules'), digest: digestOf(first.value), isRun };
-  const unique = textOf(fields.unique);
+  const key = textOf(fields.unique);
+  // A job that has stored a step has begun, and so has given up its key.
+  const steps = key && (yield* readContentsOfSteps(ports, committed.named(siblingOf(row.name, 'steps'))));
+  const unique = steps === 'storedStep' ? undefined : key;
   const sequence = textOf(fields.sequence);
   const hasOwnCopy = finish?.count !== count && !(last && isWake(last.value));
   if (hasOwnCopy || (!sequence && (count > 1 || hasTimer))) return { unique };

@@ -14,11 +14,12 @@ import {
   maxReportedBytesInWrite,
   oversizedOutcome,
   type ReportedState,
+  reportedStateOf,
 } from '../../reading/children.ts';
 import { outcomeStateOf } from '../../reading/jobMessages.ts';
 import { asJob, asOpenJob, deletingQueueOf, type JobRow } from '../../reading/jobState.ts';
-import { hasTies, isOpen, type JobMetadata } from '../../schema/jobMetadata.ts';
-import { type OutcomeState, siblingOf } from '../../schema/jobNames.ts';
+import { hasTies, isOpen } from '../../schema/jobMetadata.ts';
+import { siblingOf } from '../../schema/jobNames.ts';
 import { maxJobsInStep } from '../../schema/jobRequests.ts';
 import type { Operation } from '../../schema/operations.ts';
 import { keptAppend } from '../../schema/requests.ts';
@@ -59,8 +60,6 @@ export function transitionsIn(table: StreamTable, steps: readonly Step<Operation
   }
   return transitions;
 }
-
-const reportedStateOf = (job: JobMetadata): ReportedState => (isOpen(job) ? 'waiting' : (job.state as OutcomeState));
 
 /** Call this with the transitions of one write and its follow-ups, after all of those have been applied. It ends no job. */
 export function tellRelatives(journal: Journal, transitions: readonly Transition[]): void {

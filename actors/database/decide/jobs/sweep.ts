@@ -1,14 +1,14 @@
 /**
  * The background task that gives metadata to the jobs that a queue had before it was declared, or that a restore has written (R93).
  *
- *   the records --> their progress and attempts --> sequences and schedules --> the dead letters
+ *   the records --> their steps, progress and attempts --> sequences and schedules --> the dead letters --> restored children
  *     --> `linked`: advance the sequences and schedules --> `active`
  *
  * Clients go on writing meanwhile, and their writes have their usual follow-ups. So each step reads the committed log, and looks at
  * the rows again when it writes. A new leader starts from the beginning, but does not read the records that have metadata.
  */
 
-import { all, run, type Task } from '../../../protocol/task.ts';
+import type { Task } from '../../../protocol/task.ts';
 import { type JobRow, jobAt, type Table, timerOf } from '../../reading/jobState.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
 import { finishOf } from '../../schema/finish.ts';
@@ -24,13 +24,15 @@ import type { Group } from '../../table/groups/group.ts';
 import { type NameRange, nextAfter, rangeBelow } from '../../table/streams/streamMap.ts';
 import type { BackgroundTaskPorts } from '../streams/journal.ts';
 import { deletionOf } from '../streams/lifetime.ts';
-import { readsAtOnce } from './deaths.ts';
+import { readEach } from './deaths.ts';
 import { beginPhase } from './declaring.ts';
 import { logWithFollowUps, noteSideStream } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, jobOfTimer, linkCopy, linkTimer, startRun } from './lines.ts';
 import { adoptLetter, matchLetter, recordedIn } from './olderLetters.ts';
 import { findingsOf, metadataFor } from './olderRecords.ts';
+import { hasAnySteps, RestoredChildren } from './restoredChildren.ts';
+import { adoptSteps, mayHoldSteps, readContentsOfSteps } from './restoredSteps.ts';
 
 /** How long the sweep waits before it looks again at a letter that a worker has. */
 const leasedLetterMs = 100;
@@ -61,13 +63,20 @@ export class Sweep {
   }
 
   *#link(): Task {
-    yield* this.#pages(undefined, (rows) => this.#classifyRecords(rows.filter(({ name }) => !folderOf(name))));
+    yield* this.#pages(undefined, (rows) =>
+      this.#classifyRecords(rows.filter((row) => !folderOf(row.name) && !mayHoldSteps(row))),
+    );
+    yield* this.#pages('steps', (rows) => this.#adoptSteps(rows.filter(mayHoldSteps)));
     for (const folder of ['progress', 'attempts'] as const)
       yield* this.#pages(folder, (rows) => this.#each(rows, (lifecycle, row) => this.#adoptSideStream(lifecycle, row)));
     yield* this.#pages('sequences', (rows) => this.#linkSequences(rows));
     yield* this.#pages('schedules', (rows) => this.#linkRuns(rows));
     // A replay that dies before the first round has reached its letter leaves a new one.
     yield* this.#adoptLetters(yield* this.#adoptLetters(0));
+    if (this.#isRestored && hasAnySteps(this.#ports.committed)) {
+      const children = new RestoredChildren(this.#ports);
+      yield* this.#pages(undefined, (rows) => children.link(rows));
+    }
     yield* this.#write(({ journal, group }) => beginPhase(journal, group, 'linked'));
   }
 
@@ -105,7 +114,7 @@ export class Sweep {
     });
   }
 
-  *#pages(folder: Folder | undefined, use: (rows: readonly StreamRow[]) => Task): Task {
+  *#pages(folder: Folder | 'steps' | undefined, use: (rows: readonly StreamRow[]) => Task): Task {
     const { committed, sizes } = this.#ports;
     let range: NameRange | null = rangeBelow(prefixOf(this.#row.name) + (folder ? `${folder}/` : ''));
     while (range && !this.#isOutdated) {
@@ -115,19 +124,10 @@ export class Sweep {
     }
   }
 
-  *#readEach<Item, Found>(items: readonly Item[], read: (item: Item) => Task<Found>): Task<Found[]> {
-    const found: Found[] = [];
-    while (found.length < items.length)
-      found.push(...(yield* all(items.slice(found.length, found.length + readsAtOnce).map(read), run)));
-    return found;
-  }
-
   // -------------------------------------------------------------------------------------------------------- records
 
   *#classifyRecords(rows: readonly StreamRow[]): Task {
-    const findings = yield* this.#readEach(rows, ({ id }) =>
-      findingsOf(this.#ports, this.#row.name, id, this.#isRestored),
-    );
+    const findings = yield* readEach(rows, ({ id }) => findingsOf(this.#ports, this.#row.name, id, this.#isRestored));
     const changed: StreamRow[] = [];
     yield* this.#each(rows, (lifecycle, row, i) => {
       const found = findings[i];
@@ -138,6 +138,15 @@ export class Sweep {
     });
     // A timer has fired since the read, and its message decides where the job runs.
     if (changed.length > 0) yield* this.#classifyRecords(changed);
+  }
+
+  *#adoptSteps(rows: readonly StreamRow[]): Task {
+    const contents = yield* readEach(rows, (row) => readContentsOfSteps(this.#ports, row));
+    const records: StreamRow[] = [];
+    yield* this.#each(rows, (lifecycle, row, i) => {
+      if (!adoptSteps(lifecycle, row, contents[i] ?? 'noSteps')) records.push(row);
+    });
+    if (records.length > 0) yield* this.#classifyRecords(records);
   }
 
   #adoptSideStream(lifecycle: JobLifecycle, row: StreamRow): void {
@@ -234,7 +243,7 @@ export class Sweep {
       const letters = (yield* ports.read(dead.id, after, ports.sizes.partBytes)).slice(0, jobsInStep(ports.sizes));
       after = letters.at(-1)?.offset ?? dead.tail;
       const unfinished = letters.filter(({ count }) => count > recorded.count || !group.letters.isFinished(count));
-      const matches = yield* this.#readEach(unfinished, (letter) =>
+      const matches = yield* readEach(unfinished, (letter) =>
         matchLetter(ports, this.#row.name, letter, this.#isRestored),
       );
       let left = matches.filter((match) => match !== undefined);

@@ -11,7 +11,8 @@
 
 import { formatOfSharedLeases } from '../../../protocol/formats/logFormats.ts';
 import { Heap } from '../../collections/heap.ts';
-import { canCountJobs, limitsOf, queueOfRecord, raisedLimits } from '../../reading/jobCleanup.ts';
+import { canCountJobs, isNeededForReplay, limitsOf, queueOfRecord, raisedLimits } from '../../reading/jobCleanup.ts';
+import type { Table } from '../../reading/jobState.ts';
 import { type FinishLimits, finishGraceMs } from '../../schema/finish.ts';
 import { isParked } from '../../schema/groupRows.ts';
 import { isOpen } from '../../schema/jobMetadata.ts';
@@ -27,20 +28,20 @@ export const slackMsOf = (ttlSeconds: number): number => Math.min(60_000, ttlSec
 export const canExpire = ({ isDeleted, settings: { ttlSeconds, expiresAt } }: StreamRow): boolean =>
   !isDeleted && (ttlSeconds !== null || expiresAt !== null);
 
-type Obligations = Pick<StreamTable, 'timers' | 'groups'>;
-
 /**
- * Whether the stream holds something that would be lost with it: a pending timer (R71), a job that is being replayed (R91), or a group's
- * pause (R73). Leaders of 0.9.0 do not look at pauses, so those count only from log format 7. Otherwise the outcome would depend on which
- * node leads.
+ * Whether the stream holds something that would be lost with it: a pending timer (R71), a job that is being replayed (R91), a dead job's
+ * steps or parent (R166), or a group's pause (R73). Leaders of 0.9.0 do not look at pauses, so those count only from log format 7.
+ * Otherwise the outcome would depend on which node leads.
  */
-function isPinned({ timers, groups }: Obligations, { id, name, job }: StreamRow, format: number): boolean {
-  if (timers.hasAny(id) || (job?.letter && isOpen(job))) return true;
+function isPinned(table: Table, row: StreamRow, format: number): boolean {
+  const { timers, groups } = table;
+  const { id, name, job } = row;
+  if (timers.hasAny(id) || (job?.letter && isOpen(job)) || isNeededForReplay(table, row, format)) return true;
   return format >= formatOfSharedLeases && groups.covering(name).some((group) => group.held.get(id)?.isPaused);
 }
 
 /** Whether the stream is pinned or has a parked job, or a group has not handled all of it (R57) or still counts a revoked lease on it (R88). */
-export const isBusy = (table: Obligations, stream: Stream, format: number): boolean =>
+export const isBusy = (table: Table, stream: Stream, format: number): boolean =>
   isPinned(table, stream.row, format) ||
   stream.positions.some((position) => isParked(position) && table.groups.get(position.group) !== undefined) ||
   table.groups

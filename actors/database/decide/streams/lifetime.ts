@@ -1,6 +1,7 @@
 /** Decides how long a stream's messages stay: changes of `keep` and the time to live, truncation and deletion (R77). */
 
 import type { Lamport } from '../../../protocol/epoch.ts';
+import type { Table } from '../../reading/jobState.ts';
 import { finishOf } from '../../schema/finish.ts';
 import type { DecisionTime } from '../../schema/groupRows.ts';
 import type { StreamLimits } from '../../schema/limits.ts';
@@ -83,7 +84,7 @@ export function truncationOf(row: StreamRow, wanted: StreamRow['cut'], time: num
  * waits for a later message, as the record of a job in a sequence does (R86).
  */
 export function isIdle(
-  table: Pick<StreamTable, 'firstTime' | 'timers' | 'groups'>,
+  table: Table & Pick<StreamTable, 'firstTime'>,
   stream: Stream,
   since: number,
   format: number,

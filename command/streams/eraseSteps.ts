@@ -1,0 +1,57 @@
+/** The part of `streams --erase` that finds a job's steps, and the copy of its outcome in the steps of its parent. */
+
+import { childLinkIn } from '../../actors/database/reading/children.ts';
+import { isStepEntry } from '../../actors/database/reading/jobSteps.ts';
+import { placeOf, siblingOf } from '../../actors/database/schema/jobNames.ts';
+import { nameError } from '../../actors/database/schema/limits.ts';
+import { objectIn, readStream } from '../../client/raw.ts';
+import { quoted } from '../../server/cluster/shell.ts';
+import { called } from '../shared/called.ts';
+import type { Stored } from '../shared/storedLines.ts';
+import { isMissing, type StreamCalls } from '../shared/streamCalls.ts';
+
+/** Resolves with the first message of a stream that passes the test. The stream may be missing. */
+async function findIn(
+  stream: string,
+  { source }: StreamCalls,
+  signal: AbortSignal,
+  test: (message: string) => boolean = () => true,
+): Promise<Buffer | undefined> {
+  if (nameError(stream) !== null) return undefined;
+  try {
+    for await (const { value } of readStream<Stored>(source, stream, { after: 'first', signal }, false))
+      if (typeof value === 'string' && test(value)) return Buffer.from(value);
+  } catch (error) {
+    if (!isMissing(error)) throw error;
+  }
+  return undefined;
+}
+
+/** A program may have given this name to a job, whose first message is then no step. */
+export async function holdsSteps(stream: string, calls: StreamCalls, signal: AbortSignal): Promise<boolean> {
+  const first = await findIn(stream, calls, signal);
+  return first !== undefined && isStepEntry(first);
+}
+
+/** Call this before the record is deleted, because only that names the parent. */
+export async function parentOf(record: string, calls: StreamCalls, signal: AbortSignal): Promise<string | undefined> {
+  return placeOf(record) && childLinkIn(record, await findIn(record, calls, signal))?.parent;
+}
+
+/** A parent cannot go on without the outcomes of its children, so it is for the operator to erase it too. */
+export async function obstaclesInParent(
+  record: string,
+  parent: string | undefined,
+  calls: StreamCalls,
+  signal: AbortSignal,
+): Promise<string[]> {
+  if (parent === undefined) return [];
+  const hasData = (message: string): boolean => {
+    const { child, outcome } = objectIn(message);
+    return child === record && ('result' in Object(outcome) || 'error' in Object(outcome));
+  };
+  if (!(await findIn(siblingOf(parent, 'steps'), calls, signal, hasData))) return [];
+  return [
+    `The steps of the job's parent still have a copy of its result or its error. To erase that job too: ${called} streams --erase ${quoted(parent)}`,
+  ];
+}
