@@ -29,6 +29,7 @@ import functools
 import hashlib
 import http.client
 import inspect
+import itertools
 import json
 import logging
 import math
@@ -832,6 +833,11 @@ def _due_of(after_ms: float | None, at: datetime | None) -> dict:
     }
 
 
+def _is_step_name(name: Any) -> bool:
+    is_text = isinstance(name, str) and not re.search(r"[\0-\x1f\x7f-\x9f\ud800-\udfff]", name)
+    return is_text and 0 < len(name.encode()) <= 255
+
+
 def _step_key(queue: str, id: str, added_at: str, name: str) -> str:
     """The library computes the same key, so this must never change."""
     added_ms = round(1000 * datetime.fromisoformat(added_at.replace("Z", "+00:00")).timestamp())
@@ -941,8 +947,8 @@ class _StepTry(_Try):
 
     def _find_or_begin(self, kind: str, name: str, begin: Callable[[], dict]) -> dict:
         self._check_running()
-        if not isinstance(name, str) or not 0 < len(name.encode(errors="replace")) <= 255:
-            self._refuse(f"the name of a step must be a string of 1 to 255 bytes, not {name!r}")
+        if not _is_step_name(name):
+            self._refuse(f"a step needs a name of 1 to 255 bytes and no control characters: {name!r}")
         if name in self.names:
             self._refuse(f"two steps have the name {name}. In a loop, put the item's id into it")
         self.names.add(name)
@@ -985,19 +991,18 @@ class _StepTry(_Try):
         try:
             self._store({"name": name, **wait})
         except QueueError:
-            return _failed_step("JobExists", f"the id {wait['job']['id']} is taken", kind="call")
+            reason = f"the job {wait['job']['id']} exists already. Give the child another id, or none"
+            return _failed_step("JobExists", reason, kind="call")
         self._read_steps()
         return self.steps[name]
 
     def _park(self, step: dict) -> NoReturn:
-        for other in self.steps.values():
-            if other["kind"] != "waitFor" or other["name"] in self.names:
-                continue
-            held = [other["result"]["event"]] if "result" in other else []
-            if set(step.get("events", ())) & set(other["events"] if other["state"] == "waiting" else held):
+        """The oldest wait for an event takes it, so a wait that a deploy has renamed would hang."""
+        for older in itertools.takewhile(lambda each: each is not step, self.steps.values()):
+            if older["name"] not in self.names and _events_of(older) & _events_of(step):
                 self._refuse(
                     f"{step['name']} would wait for an event that goes to the stored wait "
-                    f"{other['name']}. If you have renamed that wait, restore its name"
+                    f"{older['name']}. If you have renamed that wait, restore its name"
                 )
         self._end(_Release(park=self.count + 1))
 
@@ -1046,6 +1051,13 @@ class _StepTry(_Try):
         """The first ending counts."""
         self.ending = self.ending or ending
         raise _RunEnded()
+
+
+def _events_of(step: dict) -> set[str]:
+    """The events that a step awaits, or the one that it has taken."""
+    if step["state"] == "waiting":
+        return set(step.get("events", ()))
+    return {step["result"]["event"]} if step["kind"] == "waitFor" and "result" in step else set()
 
 
 def _failed_step(name: str, message: str, **unstored: Any) -> dict:

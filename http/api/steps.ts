@@ -23,7 +23,14 @@ const maxAwaitedEvents = 100;
 /** The name under which to look up the steps of a job. A long id is cut, as in `recordToFind`. */
 export const stepsToFind = (queue: string, id: string): string => streamOf(queue, id.slice(0, maxTextBytes), 'steps');
 
-const eventName = jobKey('The name of an event.');
+const label = (description: string): field.Field<string, string> =>
+  field.text(description, {
+    maxBytes: stepLimits.nameBytes,
+    pattern: /^[^\p{Cc}\p{Cs}]+$/u,
+    accepted: `Unicode text of 1 to ${stepLimits.nameBytes} bytes, without control characters`,
+  });
+
+const eventName = label('The name of an event.');
 
 const { unique: _unique, replace: _replace, ...childFields } = jobFields;
 const child = field.object(
@@ -41,7 +48,7 @@ const newStep = field.object(
   'The outcome of a function, or the beginning of a wait. With only a `name`, it is a function that has returned nothing.',
   {
     receipt: jobReceipt,
-    name: jobKey('The name of the step. Use each name once in a job.'),
+    name: label('The name of the step. Use each name once in a job.'),
     result: field.optional(field.json('What the function has returned.', { maxBytes: stepLimits.resultBytes })),
     error: field.nullish(
       field.object('A final failure of a function or a child. Store it only if the handler goes on to another step.', {
@@ -102,7 +109,7 @@ const jobEvent = field.object('An event for a job.', {
   id: soughtId,
   event: eventName,
   data: field.optional(field.json('Any JSON value, which the wait returns.', { maxBytes: stepLimits.resultBytes })),
-  event_id: field.nullish(jobKey('The job ignores a further event with the same `event_id`.')),
+  event_id: field.nullish(label('The job ignores a further event with the same `event_id`.')),
 });
 
 export const sendEvent = call({

@@ -2,7 +2,9 @@
 import type { RequestListener } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { stepKeyOf } from '../../actors/database/schema/stepEntries.ts';
 import { connect } from '../../client/node.ts';
+import { stepQueue } from '../../client/steps/index.ts';
 import { withLocalNode } from '../command/localNode.ts';
 import { behindProxy } from '../command/proxy.ts';
 import { asUser } from '../command/user.ts';
@@ -36,6 +38,45 @@ withPython('runs, cancels and separates handlers of every kind', () =>
 
 withPython('stores steps, waits, retries each step, and refuses mistakes', () =>
   withLocalNode(({ url }) => playAll('steps.py', ['waits', 'retries', 'mistakes', 'stopping'], url)),
+);
+
+withPython("continues the library's job, with the same messages and keys, and leaves it for the library again", () =>
+  withLocalNode(async ({ url }) => {
+    const log = connect(url, { notice: () => {} });
+    const queue = stepQueue<number>(log, 'mixed');
+    const id = 'é 1';
+    const name = 'by "Python" 🐍';
+    const work = () =>
+      queue.work(async ({ step, waitFor, sleep, call }) => {
+        await step('by the library', () => 1);
+        await waitFor('first', 'python');
+        const key = await step(name, () => 'it has run again');
+        await sleep('nap', { afterMs: 1 });
+        return [key, await call('child', queue, 0), await waitFor('second', 'library')];
+      });
+    try {
+      const job = await queue.add(0, { id });
+      const first = work();
+      await until('the first wait', async () => (await queue.steps(id)).length === 2);
+      await first.stop();
+      await play('steps.py', 'mixed', url);
+      await queue.send(id, 'library', 8);
+      work();
+      const { added_at } = Object(await (await fetch(`${url}/v1/queues/mixed/job?id=${id}`)).json());
+      const key = stepKeyOf('mixed', id, Date.parse(added_at), name);
+      assert.equal(await job.result(), [key, 7, { event: 'library', data: 8 }]);
+
+      const stored = Object(await (await fetch(`${url}/v1/stream/jobs/mixed/steps/${id}`)).json());
+      assert.equal(stored.slice(3, 7), [
+        { step: name, result: key, ms: stored[3].ms },
+        { wait: 'nap', after_ms: 1 },
+        { step: 'nap' },
+        { call: 'child', queue: 'mixed', jobs: ['child'] },
+      ]);
+    } finally {
+      await log.close();
+    }
+  }),
 );
 
 withPython('stops when its queue is deleted, and does not bring it back', () =>
