@@ -57,7 +57,7 @@ withPython("continues the library's job, with the same messages and keys, and le
     try {
       const job = await queue.add(0, { id });
       const first = work();
-      await until('the first wait', async () => (await queue.steps(id)).length === 2);
+      await until('the first wait', async () => (await queue.steps(id))[1]);
       await first.stop();
       await play('steps.py', 'mixed', url);
       await queue.send(id, 'library', 8);

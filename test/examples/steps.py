@@ -96,8 +96,10 @@ def retries():
 def mistakes():
     def changed(job, before, after):
         runs[job.id] += 1
-        (before if runs[job.id] == 1 else after)()
-        job.sleep("nap", after_ms=20)
+        if runs[job.id] > 1:
+            return after()
+        before()
+        raise ValueError("the next try runs the changed code")
 
     def swallow(job):
         for _ in range(2):
@@ -106,18 +108,15 @@ def mistakes():
             except BaseException:
                 pass
 
-    def rename(job):
-        runs[job.id] += 1
-        job.wait_for(f"wait {runs[job.id]}", "go")
-        job.sleep("nap", after_ms=20)
-
     cases = {
         "two steps have the name a": swallow,
         "inside a step": lambda job: job.step("outer", lambda _: job.sleep("inner", after_ms=1)),
         "was stored as a step": lambda job: changed(
             job, lambda: job.step("b", counted("b")), lambda: job.sleep("b", after_ms=1)
         ),
-        "restore its name": rename,
+        "restore its name": lambda job: changed(
+            job, lambda: job.wait_for("old", "go"), lambda: job.wait_for("new", "go")
+        ),
         "cannot be stored": lambda job: job.step("set", lambda _: {1}),
         "over 1 MiB": lambda job: job.step("large", lambda _: "x" * 2**20),
     }
