@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { deletionMark } from '../../../actors/database/schema/jobMetadata.ts';
 import { keptAppend } from '../../../actors/database/schema/requests.ts';
-import { jobSteps, noCleanup, step } from '../../simulation/jobs/queueWorld.ts';
+import { jobSteps, noCleanup, step, toSteps } from '../../simulation/jobs/queueWorld.ts';
 import { childSteps, FamilyWorld } from './familyWorld.ts';
 
 const Children = suite('a child job');
@@ -17,12 +17,7 @@ Children("is linked only under its parent's lease", async () => {
   await world.addParent(['own']);
   await world.ask(...childSteps('jobs/q/p', 'forged'));
   await world.ask(...jobSteps('other', 0));
-  const { group, stream, lease, offset, count } = await world.lease('q');
-  await world.ask(
-    step({ kind: 'renewAndAppend', group, receipt: { stream, lease: lease!.number, offset, count } }),
-    step(keptAppend('jobs/q/steps/other'), { step: 's' }),
-    ...childSteps('jobs/q/p', 'attached'),
-  );
+  await world.store(await world.lease('q'), toSteps('other', { step: 's' }), ...childSteps('jobs/q/p', 'attached'));
   assert.equal(
     recordsOf(['own', 'forged', 'attached']).map((name) => world.table.named(name)!.job!.parent),
     [world.table.named('jobs/q/p')!.id, undefined, undefined],
@@ -149,6 +144,16 @@ Children('reports its replay and its new outcome, also to a dead parent, which k
   );
   const { state, hasSteps, hasStoredStep } = world.table.named('jobs/q/p')!.job!;
   assert.equal([state, hasSteps, hasStoredStep], ['waiting', true, true]);
+});
+
+Children('reports to a parked parent whose rows and steps have outlived the log', async () => {
+  const world = await FamilyWorld.start();
+  await world.addParent(['a']);
+  world.fill(60);
+  world.trimAll(3);
+  world.restartAll();
+  await succeed(world);
+  assert.equal([await world.reports(), world.statesOf('jobs/q/p')], [[{ child: 'a', ...done }], ['waiting']]);
 });
 
 Children("does not report to a later job with its parent's id, nor is it cancelled with that", async () => {

@@ -10,7 +10,8 @@ import {
 } from '../../../actors/database/schema/requests.ts';
 import type { Step } from '../../../actors/database/schema/steps.ts';
 import type { StreamTable } from '../../../actors/database/table/table.ts';
-import { jobSteps, noCleanup, QueueWorld, step } from '../../simulation/jobs/queueWorld.ts';
+import { audit } from '../../simulation/jobs/audit.ts';
+import { jobSteps, noCleanup, ownReceiptOf, QueueWorld, step } from '../../simulation/jobs/queueWorld.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 
 export interface ChildOptions {
@@ -28,13 +29,6 @@ export function childSteps(parent: string, id: string, options: ChildOptions = {
   if (!sequence) return [step(record, job)];
   return [step({ ...record, finish: noCleanup }, job), step(keptAppend(`jobs/${queue}/sequences/${sequence}`), job)];
 }
-
-const receiptOf = ({ stream, lease, offset, count }: Position): Receipt => ({
-  stream,
-  lease: lease!.number,
-  offset,
-  count,
-});
 
 export class FamilyWorld extends QueueWorld {
   static async start(options: ClusterOptions = {}, keepSeconds = 3_600): Promise<FamilyWorld> {
@@ -61,14 +55,11 @@ export class FamilyWorld extends QueueWorld {
   /** Stores a call under a lease, with the appends of its children. */
   call(lease: Position, parent: string, ids: readonly string[], options: ChildOptions = {}): Promise<string> {
     const steps = parent.replace(/[^/]+$/, 'steps/$&');
-    return this.ask(
-      step({ kind: 'renewAndAppend', group: lease.group, receipt: receiptOf(lease) }),
+    return this.store(
+      lease,
       step(keptAppend(steps), { call: `${ids[0]}`, queue: options.queue ?? 'c', jobs: ids, of: ids.length }),
       ...ids.flatMap((id) => childSteps(parent, id, options)),
     );
-  }
-  park(lease: Position, wakeCount: number): Promise<string> {
-    return this.ask(step({ kind: 'park', group: lease.group, receipt: receiptOf(lease), wakeCount }));
   }
   /** Adds the job `p`, which calls these children and parks until each has reported once. */
   async addParent(ids: readonly string[], options: ChildOptions = {}): Promise<void> {
@@ -80,7 +71,7 @@ export class FamilyWorld extends QueueWorld {
 
   async receiptAfter(lease: Position): Promise<Receipt> {
     const read = lease.letter ? [] : await this.read(this.at, this.table.get(lease.stream)!.name, lease.offset);
-    return { ...receiptOf(lease), offset: lease.letter?.offset ?? Number(read[0]?.[0]), count: lease.count + 1 };
+    return { ...ownReceiptOf(lease), offset: lease.letter?.offset ?? Number(read[0]?.[0]), count: lease.count + 1 };
   }
   async succeed(lease: Position, result?: unknown): Promise<void> {
     const ack = step({ kind: 'ack', group: lease.group, receipt: await this.receiptAfter(lease) });
@@ -124,6 +115,7 @@ export class FamilyWorld extends QueueWorld {
 
   check(): void {
     (this.table as StreamTable).check();
+    for (const queue of ['q', 'c']) audit(this.table, queue);
     assert.equal(this.cluster.violations, []);
   }
 }
