@@ -77,6 +77,8 @@ Scenarios('each scenario for groups records its figures', () => {
     'application',
     'workflows',
     'workflows-wake',
+    'steps-parked',
+    'steps-parent',
     'group-wake',
     'replica-start',
     'group-failover',

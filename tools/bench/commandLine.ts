@@ -38,7 +38,7 @@ export interface BenchOptions {
   readonly messages?: number;
   /** Overrides the number of streams in the `stream-…`, `group-…`, `application…` and `workflows` scenarios. */
   readonly streams?: number;
-  /** Overrides the number of waiting instances in `workflows`. */
+  /** Overrides the number of waiting instances in `workflows`, and of parked jobs in `steps-parked`. */
   readonly instances?: number;
   /** Overrides the number of events of the long instance in `workflows-wake`. */
   readonly events?: number;
@@ -48,11 +48,11 @@ export interface BenchOptions {
   readonly gb?: number;
   /** Overrides the duration of `application-steady` and `memory-cap`. */
   readonly minutes?: number;
-  /** Overrides the smaller number of jobs in the `jobs-…` scenarios, and the number in `ordinary`, `cold-and-warm`, `workflows` and `queue`. */
+  /** Overrides the smaller number of jobs in the `jobs-…` scenarios, and the number in `ordinary`, `cold-and-warm`, `workflows`, `steps-parent` and `queue`. */
   readonly jobs?: number;
   /** The exact numbers of jobs in the `jobs-…` scenarios, in ascending order. It overrides `jobs` there. */
   readonly sizes?: readonly number[];
-  /** Selects the small sizes of the aged log, `bad-days`, `ordinary`, `cold-and-warm`, `queue` and the `jobs-…` scenarios. */
+  /** Selects the small sizes of the aged log, `bad-days`, `ordinary`, `cold-and-warm`, `queue`, `steps-parent` and the `jobs-…` scenarios. */
   readonly isQuick?: boolean;
   readonly dir: string;
   readonly out: string;
@@ -97,7 +97,7 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
                   and keep (50,000,000), and the job count of the rows files-… in compaction (10,000,000)
   --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), page (100,000), stream-table (5,000,000),
                   and the aged log of application…, queue, jobs-…, bad-days, workflows and versus-release (200,000, or 100 with --quick)
-  --instances N   number of waiting instances in workflows (default: the same as --streams if that is given, or else 100,000)
+  --instances N   number of waiting instances in workflows, and of jobs in steps-parked (default: the same as --streams if that is given, or else 100,000)
   --events N      number of events of the long instance in workflows-wake (default: 10,000)
   --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300), compaction (200) and the aged log (200, or 2 with --quick)
   --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
@@ -105,6 +105,7 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --jobs N        makes the jobs-… scenarios run with N jobs and with ten times N (default: 2,000 to 100,000, or 200 with --quick);
                   also the jobs that each side of ordinary and workflows runs after a start (default: 250, or 100 with --quick),
                   the jobs in each row of cold-and-warm (150, or 50 with --quick), the single jobs in compaction (100,000),
+                  the children in steps-parent (10,000, or 200 with --quick),
                   and the finished jobs with which queue begins (100,000, or 1,000 with --quick)
   --sizes a,b     makes the jobs-… scenarios run with exactly these numbers of jobs
   --dir FOLDER    where the nodes store their data, and so which disk is measured (default: the same as --out)

@@ -36,6 +36,8 @@ import { viewers } from './viewers.ts';
 import { voters } from './voters.ts';
 import { wan } from './wan.ts';
 import { workflows } from './workflows/contests.ts';
+import { stepsParent } from './workflows/parent.ts';
+import { stepsParked } from './workflows/parked.ts';
 import { workflowsWake } from './workflows/wake.ts';
 
 export const scenarios: readonly (Comparison | Scenario | Standalone)[] = [
@@ -63,6 +65,8 @@ export const scenarios: readonly (Comparison | Scenario | Standalone)[] = [
     groupFailover,
     workflows,
     workflowsWake,
+    stepsParked,
+    stepsParent,
     archive,
   ],
 ];

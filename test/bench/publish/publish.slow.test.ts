@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { VerdictBuilder } from '../../../tools/bench/own.ts';
 import { faultsIn, pagesOf } from '../../../tools/bench/publish/pages.ts';
 import { limitSeconds, optionsOf, runSteps, type Step, steps } from '../../../tools/bench/publish/plan.ts';
+import { outcomeOf, publishedRows } from '../../../tools/bench/publish/rows.ts';
 import {
   findingsOf,
   isTrial,
@@ -95,7 +96,7 @@ Pages('have a column for each system that promises the same, which can win a row
 Pages('compare workflows with Restate, and the wake of a long instance with that of a short one', () => {
   const alone = { ours: [20, 0, 0], restate: [16, 0, 0] } as const;
   const workflows = changed('workflows', { figures: { 'workflows alone': alone } });
-  assert.match(pagesOf(workflows, read)['docs/speed.md']!, '| one workflow alone | 20 ms | **16 ms** | loses |');
+  assert.match(pagesOf(workflows, read)['docs/speed.md']!, '| machines, one alone | 20 ms | **16 ms** | loses |');
   const figures = {
     'workflows-wake send': { long: [30, 0, 0], short: [20, 0, 0] },
     'workflows-wake send ratio': { short: [1.5, 0, 0] },
@@ -115,8 +116,8 @@ Pages('show workflows with slow tasks, and DBOS only if it took part', () => {
 
 Pages('show Restate with its faster client in each row', () => {
   const figures = {
-    'workflows rate': { ours: [300, 0, 0], restate: [200, 0, 0], 'restate-http': [400, 0, 0] },
-    'workflows alone': { ours: [20, 0, 0], restate: [16, 0, 0], 'restate-http': [30, 0, 0] },
+    'workflows steps rate': { ours: [300, 0, 0], restate: [200, 0, 0], 'restate-http': [400, 0, 0] },
+    'workflows steps alone': { ours: [20, 0, 0], restate: [16, 0, 0], 'restate-http': [30, 0, 0] },
   } as const;
   const readme = pagesOf(changed('workflows', { figures }), read)['README.md']!;
   assert.match(readme, /\| 300\/s \| \| \*\*400\/s\*\* (\| )+loses \|/);
@@ -132,10 +133,11 @@ Pages('keep docs/speed.md within 2,000 words', () => {
   assert.ok(count <= 2_000, `it has ${count} words: move details to ${details}, and methods to their source files`);
 });
 
-Pages('show the same eight rows in both READMEs', () => {
+Pages('show the same rows in both READMEs, with a result for each one that was measured', () => {
+  const measured = publishedRows.filter((row) => row.readme && outcomeOf(saved, row)).length;
   const block = (file: string, name: string): string => read(file).split(`speed:${name} -->`)[1]!;
   for (const file of ['README.md', 'README.es.md'])
-    assert.is(block(file, 'table').match(/(wins|loses|ties|gana|pierde|empata)[a-z ]* \|$/gm)?.length, 8, file);
+    assert.is(block(file, 'table').match(/(wins|loses|ties|gana|pierde|empata)[a-z ]* \|$/gm)?.length, measured, file);
 });
 
 Pages('have a column for pg-boss only if it was measured', () => {
@@ -156,9 +158,9 @@ Pages('let the paired ratio decide a row, which is a tie if the medians contradi
     const alone = { 'workflows alone': { ours: [aloneMs, 0, 0], restate: [20, 0, 0] } } as const;
     return pagesOf(changed('workflows', { figures: { ...figures, ...alone } }), read)['docs/speed.md']!;
   };
-  assert.match(pageWith(19), '| one workflow alone | **19 ms** | 20 ms | wins | 0.80 |');
-  assert.match(pageWith(21), '| one workflow alone | 21 ms | 20 ms | ties | 0.80 |');
-  assert.match(pageWith(21), '| 64 workflows at a time | 210/s | 200/s | ties | 0.92 |');
+  assert.match(pageWith(19), '| machines, one alone | **19 ms** | 20 ms | wins | 0.80 |');
+  assert.match(pageWith(21), '| machines, one alone | 21 ms | 20 ms | ties | 0.80 |');
+  assert.match(pageWith(21), '| machines, 64 at a time | 210/s | 200/s | ties | 0.92 |');
 });
 
 Pages('name the commit and the date under each table', () => {

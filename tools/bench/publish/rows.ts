@@ -134,19 +134,21 @@ export const applicationRows: readonly PublishedRow[] = [
   }),
 ];
 
-const workflow = rowsOf('workflows', 'Workflows of three tasks');
+const workflow = rowsOf('workflows', 'Workflows of three steps or tasks');
 const besideRestate = { systems: ['ours', 'restate'] } as const;
 
 export const workflowRows: readonly PublishedRow[] = [
-  workflow('workflows rate', '64 workflows at a time', {
+  workflow('workflows steps rate', 'steps, 64 at a time', {
     ...besideRestate,
-    readme: ['workflows of three tasks, 64 at a time', 'flujos de trabajo de tres tareas, 64 a la vez'],
+    readme: ['jobs of three steps, 64 at a time', 'trabajos de tres pasos, 64 a la vez'],
   }),
-  workflow('workflows alone', 'one workflow alone', {
+  workflow('workflows steps alone', 'steps, one alone', {
     ...besideRestate,
     unit: 'ms',
-    readme: ['one such workflow alone', 'uno solo de esos flujos'],
+    readme: ['one such job alone', 'uno solo de esos trabajos'],
   }),
+  workflow('workflows rate', 'machines, 64 at a time', besideRestate),
+  workflow('workflows alone', 'machines, one alone', { ...besideRestate, unit: 'ms' }),
 ];
 
 export const publishedRows: readonly PublishedRow[] = [

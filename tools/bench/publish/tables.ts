@@ -279,6 +279,34 @@ const wake = (sheet: Sheet): string =>
     ],
   );
 
+const parkedRows: readonly ValueRow[] = [
+  ['leases', 'leases', 'count'],
+  ['runs and writes while they wait', 'work', 'count'],
+  ['memory for each, on the node that needs most', 'bytes', 'bytes'],
+];
+
+function parked(sheet: Sheet): string {
+  const idle = (id: string): string => sheet.figure('steps-parked', `steps-parked ${id}`, 'ms');
+  return results([
+    ['parked jobs', sheet.figure('steps-parked', 'steps-parked jobs', 'count')],
+    ...valuesOf(sheet, 'steps-parked', parkedRows),
+    ['CPU time of the nodes and the worker in an idle second', idle('cpu after')],
+    ['the same, before the jobs were added', idle('cpu before')],
+  ]);
+}
+
+const parent = (sheet: Sheet): string =>
+  table(
+    ['children', 'with their parent', 'alone', 'with ÷ alone', 'runs of the parent'],
+    [
+      [
+        sheet.figure('steps-parent', 'steps-parent children', 'count'),
+        ...pairOf(sheet, 'steps-parent', 'time', 'ms', ['ours', 'alone']),
+        sheet.value('steps-parent', 'runs', 'count'),
+      ],
+    ],
+  );
+
 const timers = (sheet: Sheet): string =>
   results([
     ['a timer reaches a reader, late by', sheet.figure('timers', 'timers idle', 'ms')],
@@ -395,6 +423,8 @@ export function detailParts(sheet: Sheet): Readonly<Record<string, string>> {
     'many-jobs': withManyJobs(sheet),
     conditions: from(conditionScenarios, conditions(sheet)),
     steady: ifPublished(sheet, 'application-steady', steadyRows),
+    parked: sheet.saved.scenarios['steps-parked'] ? from('steps-parked', parked(sheet)) : unpublished,
+    parent: sheet.saved.scenarios['steps-parent'] ? from('steps-parent', parent(sheet)) : unpublished,
     'slow-tasks': from('workflows', slowTasks(sheet)),
     wake: from('workflows-wake', wake(sheet)),
     timers: from('timers', timers(sheet)),

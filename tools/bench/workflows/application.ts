@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { WorkflowContext } from '@restatedev/restate-sdk';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { connect } from '../../../client/node.ts';
+import { stepQueue } from '../../../client/steps/index.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { libraryOf } from '../../../test/support/releases.ts';
 import { comparedRelease } from '../badDays/libraries.ts';
@@ -64,6 +65,20 @@ function onOurLog(library = { connect, workflows }): RunWorkflow {
   // With the default concurrency, slow tasks would mostly wait for a slot.
   if (!isOnlyCaller) flows.work(taskMs > 0 ? { concurrency: maxAtOnce } : {});
   return checked((id, input) => flows.start(id, input).then(() => flows.result(id)));
+}
+
+/** A job occupies a slot of its worker from its first step to its last, so there is a slot for each caller. */
+function asJobsWithSteps(): RunWorkflow {
+  const queue = stepQueue<number, number>(connect(`http://${address}`), 'threeSteps');
+  queue.work(
+    async ({ value, step }) => {
+      const first = await step('first', () => task(value));
+      const second = await step('second', () => task(first));
+      return step('third', () => task(second));
+    },
+    { concurrency: maxAtOnce },
+  );
+  return checked((id, input) => queue.add(input, { id }).then((job) => job.result()));
 }
 
 /** DBOS is fastest without a queue: the workflow runs in the process that starts it, and its result needs no polling. */
@@ -148,6 +163,7 @@ function waiting(): RunWorkflow {
 
 const roles = {
   ours: onOurLog,
+  steps: asJobsWithSteps,
   release: async () => onOurLog(await libraryOf(comparedRelease)),
   restate: onRestate,
   restateOverHttp: onRestateOverHttp,

@@ -1,16 +1,18 @@
 /**
- * Compares a workflow of three tasks with an earlier release, with Restate and with DBOS on Postgres. It also measures what
+ * Compares a workflow of three tasks with an earlier release, with Restate and with DBOS on Postgres. This log runs it in two ways,
+ * which take turns on the same cluster: as a job with three steps, and as a machine. The scenario also measures what a machine's
  * instances cost a worker while they wait for a timer.
  *
  * One process starts workflows on an aged log, runs their tasks, and checks every result. Each task adds one to a number, and its outcome
  * is stored durably. The warm-up has 4,000 workflows. The time of one workflow alone is a mean, from its start to its result.
+ * The worker for steps has a concurrency of 64, and the one for machines has its default.
  *
  * Restate has three nodes, three partitions and `default-replication = 2`, and each task is a `ctx.run`. It is called both through its
  * official client and through `node:http`, and the faster one counts. DBOS runs a workflow in the process that starts it, without a queue.
  */
 import { until } from '../../../test/support/realCluster.ts';
 import { comparedRelease } from '../badDays/libraries.ts';
-import { rowMaker } from '../book.ts';
+import { type Row, rowMaker } from '../book.ts';
 import { type Application, forkApplication } from '../children.ts';
 import {
   type Cluster,
@@ -42,6 +44,7 @@ const slowTaskMs = 50;
 /** V8 optimises a function after a number of calls, so a warm-up of a fixed time would be too short on a slow machine. */
 const warmUpWorkflows = 4_000;
 const row = rowMaker(scenario, `${scenario} `);
+const oneNodeName = 'ours-1-node';
 const script = new URL('./application.js', import.meta.url);
 
 const startApplication = (role: Role, server: Endpoint, more: Partial<Settings> = {}): Application<Request, number> =>
@@ -49,8 +52,10 @@ const startApplication = (role: Role, server: Endpoint, more: Partial<Settings> 
     execArgv: ['--expose-gc'],
   });
 
-/** The application of each column that does not use the current library. */
+/** The application of each column that does not run machines with the current library. */
 const roles: Readonly<Record<string, Role>> = {
+  steps: 'steps',
+  'steps-1-node': 'steps',
   [comparedRelease]: 'release',
   restate: 'restate',
   'restate-http': 'restateOverHttp',
@@ -108,9 +113,63 @@ async function turnsOf(
 const samplesOf = (turns: readonly Turn[][], figure: (turn: Turn) => number): number[][] =>
   turns.map((own) => own.map(figure));
 
-/** Restate has a column for each of its two clients, which take their turns on the same cluster. */
-const columnsOf = (cluster: Cluster): Cluster[] =>
-  cluster.system === restate ? [cluster, { ...cluster, name: 'restate-http' }] : [cluster];
+/** These clusters have a second column, which takes turns with the first: jobs with steps, or Restate's other client. */
+const secondColumns: Readonly<Record<string, string>> = {
+  [ours.name]: 'steps',
+  [oneNodeName]: 'steps-1-node',
+  [restate.name]: 'restate-http',
+};
+
+function columnsOf(cluster: Cluster): Cluster[] {
+  const name = secondColumns[cluster.name];
+  return name === undefined ? [cluster] : [cluster, { ...cluster, name }];
+}
+
+/** The columns of a row on steps, with their names there. Steps come first, because each ratio is that of the first column. */
+const stepColumns: Readonly<Record<string, string>> = {
+  steps: ours.name,
+  [ours.name]: 'machines',
+  restate: 'restate',
+  'restate-http': 'restate-http',
+  'steps-1-node': oneNodeName,
+  dbos: 'dbos',
+};
+
+/** Records the same turns in two rows, in which this log is represented by its machines and by its jobs with steps. */
+function recordBothWays(
+  bench: Bench,
+  [machineRow, stepRow]: readonly [Row, Row],
+  clusters: readonly Cluster[],
+  samples: readonly number[][],
+): void {
+  const columns = clusters.map(({ name }, i) => ({ name, samples: samples[i]! }));
+  const recordRow = (own: Row, sides: typeof columns): void =>
+    recordWithRatios(
+      bench,
+      own,
+      sides,
+      sides.map((side) => side.samples),
+    );
+  recordRow(
+    machineRow,
+    columns.filter(({ name }) => roles[name] !== 'steps'),
+  );
+  recordRow(
+    stepRow,
+    Object.entries(stepColumns).flatMap(([column, name]) =>
+      columns.filter((side) => side.name === column).map((side) => ({ ...side, name })),
+    ),
+  );
+}
+
+const rateRows = [
+  row('rate', `three tasks, ${maxAtOnce} at a time`, 'workflows/s', 'high'),
+  row('steps rate', `three steps, ${maxAtOnce} at a time`, 'workflows/s', 'high'),
+] as const;
+const aloneRows = [
+  row('alone', 'three tasks, one at a time, mean', 'ms'),
+  row('steps alone', 'three steps, one at a time, mean', 'ms'),
+] as const;
 
 async function threeTasks(bench: Bench, started: readonly Cluster[]): Promise<void> {
   const clusters = started.flatMap(columnsOf);
@@ -122,8 +181,7 @@ async function threeTasks(bench: Bench, started: readonly Cluster[]): Promise<vo
     }
     const busy = await turnsOf(bench, runners, maxAtOnce, warmUpWorkflows);
     const rates = samplesOf(busy, ({ rate }) => rate);
-    const rateRow = row('rate', `three tasks, ${maxAtOnce} at a time`, 'workflows/s', 'high');
-    recordWithRatios(bench, rateRow, clusters, rates);
+    recordBothWays(bench, rateRows, clusters, rates);
     for (const [id, who] of [
       ['own', 'the application'],
       ['servers', 'all servers'],
@@ -135,7 +193,7 @@ async function threeTasks(bench: Bench, started: readonly Cluster[]): Promise<vo
         samplesOf(busy, (turn) => turn[id]),
       );
     const durations = samplesOf(await turnsOf(bench, runners, 1, 50), ({ rate }) => 1000 / rate);
-    recordWithRatios(bench, row('alone', 'three tasks, one at a time, mean', 'ms'), clusters, durations);
+    recordBothWays(bench, aloneRows, clusters, durations);
   } finally {
     for (const { application } of runners) await application.end();
   }
@@ -217,7 +275,7 @@ async function waitingInstances({ wanted, book }: Bench, clusters: readonly Clus
 
 /** By their names in `--rows`. */
 const rows: Readonly<Record<string, Contest>> = {
-  tasks: { words: 'three tasks', run: threeTasks },
+  tasks: { words: 'three tasks or steps', run: threeTasks },
   slow: { words: 'slow tasks', run: slowTasks },
   job: { words: 'a job at an ordinary rate', run: oneJob },
   waiting: { words: 'waiting instances', run: waitingInstances },
@@ -241,11 +299,14 @@ const aims: readonly Contest[] = [
   judging(['workflows slow cpu'], [ours.name, comparedRelease], keepsPace('low')),
   judgingBesideRestate('workflows alone', { most: 1 }),
   judging(['workflows job'], [ours.name, comparedRelease], keepsPace('low')),
+  judging(['workflows steps rate'], [ours.name, 'machines'], { least: 1.8 }),
+  judgingBesideRestate('workflows steps rate', { least: 2 }),
+  judgingBesideRestate('workflows steps alone', { most: 1 }),
 ];
 
 export const workflows: Comparison = {
   name: scenario,
-  words: `a workflow of three tasks on an aged log, beside ${comparedRelease}, Restate and DBOS; also a job's time to its result, and what 100,000 waiting instances cost a worker`,
+  words: `a job of three steps and a machine of three tasks on an aged log, beside ${comparedRelease}, Restate and DBOS; also a job's time to its result, and what 100,000 waiting instances cost a worker`,
   isLong: true,
   rows: Object.keys(rows),
   // DBOS has no replica, so a single node of this log runs beside it.
@@ -258,7 +319,7 @@ export const workflows: Comparison = {
       ...(systems.includes(restate.name) ? [{ name: restate.name, system: restate }] : []),
       ...(systems.includes(postgres.name)
         ? [
-            { name: 'ours-1-node', system: oneNode, prepare: age },
+            { name: oneNodeName, system: oneNode, prepare: age },
             { name: 'dbos', system: postgres },
           ]
         : []),
