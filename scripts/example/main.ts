@@ -22,6 +22,7 @@ const examples = [
   { name: 'jobs', kind: 'service', about: 'a web server with job queues, for you to call with curl' },
   { name: 'ledger', kind: 'program', about: 'concurrent transfers that never overdraw' },
   { name: 'orders', kind: 'program', about: 'a durable workflow for each order, whose worker is killed' },
+  { name: 'trips', kind: 'program', about: 'a job with steps for each trip, whose worker is killed' },
   { name: 'webhooks', kind: 'program', about: 'timers, retries, pauses and dead letters, against a flaky receiver' },
 ] as const;
 type Example = (typeof examples)[number];

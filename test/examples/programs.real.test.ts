@@ -24,6 +24,17 @@ Programs('orders charges and ships each paid order once, while its worker and th
   }),
 );
 
+Programs('trips repeats only the steps that were not stored, while its worker and the leader are killed', () =>
+  withExample('trips', async ({ ends, text }) => {
+    assert.is(await ends(withinMs), 0, text());
+    assert.match(text(), /Killed the leader.*Checked 6 trips: the agency got each order once/s);
+    const [, id] = /Ordered for trip (\d): book a hotel/.exec(text()) ?? [];
+    const [, afterKill = ''] = text().split('Killed the worker');
+    assert.match(afterKill, `trip ${id}: book a hotel`);
+    assert.not.match(afterKill, `trip ${id}: book a flight`);
+  }),
+);
+
 Programs('webhooks delivers every event to a flaky receiver, while the leader is killed', () =>
   withExample('webhooks', async ({ ends, text }) => {
     assert.is(await ends(withinMs), 0, text());
@@ -63,7 +74,7 @@ Programs('lists the examples when the name is missing or unknown', async () => {
   for (const args of [[], ['shop']]) {
     const { ends, text } = run(runner, args, {});
     assert.is(await ends(), 2);
-    for (const name of ['chat', 'jobs', 'ledger', 'orders', 'webhooks'])
+    for (const name of ['chat', 'jobs', 'ledger', 'orders', 'trips', 'webhooks'])
       assert.match(text(), `npm run example -- ${name} `);
   }
 });

@@ -15,7 +15,7 @@ const sourceOf = (name: string): string =>
 const Examples = suite('examples');
 
 Examples('have fewer than 150 lines each, counting all their files', () => {
-  assert.equal(names, ['chat', 'jobs', 'ledger', 'orders', 'webhooks']);
+  assert.equal(names, ['chat', 'jobs', 'ledger', 'orders', 'trips', 'webhooks']);
   for (const name of names) {
     const lines = sourceOf(name).split('\n').length - 1;
     assert.ok(lines < 150, `${name} has ${lines} lines`);
@@ -25,7 +25,7 @@ Examples('have fewer than 150 lines each, counting all their files', () => {
 Examples('import this project only by its public names', () => {
   for (const name of names) {
     for (const [, path = ''] of sourceOf(name).matchAll(/\b(?:from|import) ?\(?'([^']+)'/g))
-      assert.match(path, /^(?:distributed-log\/(?:client|testing|xstate)|xstate|node:.+|\.\/\w+\.ts)$/, name);
+      assert.match(path, /^(?:distributed-log\/(?:client|steps|testing|xstate)|xstate|node:.+|\.\/\w+\.ts)$/, name);
   }
 });
 

@@ -6,7 +6,7 @@ import { run } from '../support/clusterScript.ts';
 
 const UnitTests = suite('the unit tests of the examples');
 
-for (const file of ['jobs/app.test.js', 'orders/order.test.js'])
+for (const file of ['jobs/app.test.js', 'orders/order.test.js', 'trips/trip.test.js'])
   UnitTests(`${file} passes, and ends by itself`, async () => {
     const { ends, text } = run(fileURLToPath(new URL(`../../examples/${file}`, import.meta.url)), [], {});
     assert.is(await ends(), 0, text());
