@@ -50,6 +50,21 @@ export const jobs: readonly Program[] = [
     },
   },
   {
+    lines: ['A job can have steps'],
+    name: 'a worker without steps runs jobs whose ids, values or hand-written streams look like steps',
+    async run({ log, declare }) {
+      await declare('stepless');
+      const queue = log.queue('stepless');
+      await queue.add({ step: 'first' }, { id: 'a' });
+      await queue.add({ event: 'second' }, { id: 'steps/a' });
+      await log.appendAll([{ stream: 'jobs/stepless/steps/b', values: [{ value: { wait: 'third' } }] }]);
+      const seen: unknown[] = [];
+      queue.work(({ value }) => void seen.push(...Object.values(Object(value))));
+      await untilTrue('three jobs', () => seen.length === 3);
+      assert.equal(seen.sort(), ['first', 'second', 'third']);
+    },
+  },
+  {
     lines: ['released unstarted had lost its key'],
     name: 'a unique key is free once its handler has begun, also if the job then waits again',
     async run({ log, library, declare }) {
