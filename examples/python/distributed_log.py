@@ -876,7 +876,7 @@ class _Release(Exception):
 
 
 class _StepTry(_Try):
-    """One run of a handler with steps. The nodes derive the steps, so it only looks them up by name."""
+    """One run of a handler with steps. The nodes derive the steps, and it looks them up by name."""
 
     # Another try could not store the step either.
     PERMANENT_CODES = (
@@ -1311,7 +1311,8 @@ class _Nodes:
             if sickness := response.getheader("Node-Sick"):
                 # A sick node still works, so it goes before those that have failed in the last minute.
                 self._leave(url, sickness, time.monotonic() - 60)
-            if (warning := response.getheader("Log-Warning")) and time.monotonic() > self.warned_at + 60:
+            warning = response.getheader("Log-Warning")
+            if warning and time.monotonic() > self.warned_at + 60:
                 self.warned_at = time.monotonic()
                 logger.warning("%s: %s", self.path, warning)
             if response.status < 300:

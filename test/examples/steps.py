@@ -1,11 +1,12 @@
 """Scenarios for python.slow.test.ts, with handlers that have steps."""
 import asyncio
 import collections
+import logging
 import sys
 import threading
 import time
 
-from distributed_log import PermanentFailure, QueueError, StepFailed, StepQueue
+from distributed_log import PermanentFailure, Queue, QueueError, StepFailed, StepQueue
 
 queue = StepQueue(sys.argv[1])
 runs = collections.Counter()
@@ -139,6 +140,13 @@ def stopping():
     queue.work(handle, stop=stop)
     assert [step["name"] for step in queue.steps("a")] == ["first"] and not runs
     assert queue.status("a")["state"] == "waiting" and not queue.status("a")["attempts"]
+
+    # A worker without steps would repeat the first one, so it gets no job, and says why.
+    stop = threading.Event()
+    logger = logging.getLogger("distributed_log")
+    logger.addFilter(lambda record: "have stored steps" in record.getMessage() and stop.set())
+    Queue("stopping").work(counted("plain"), stop=stop)
+    assert not runs
 
 
 def mixed():
