@@ -196,7 +196,7 @@ const withAppends = {
 } as const;
 
 export const renewLease = call({
-  ...withAppends,
+  ...withReceipt,
   id: 'renewLease',
   path: '/v1/groups/:name/renew',
   summary: { en: 'Renew a lease', es: 'Renovar una concesión' },
