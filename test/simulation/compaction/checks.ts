@@ -9,6 +9,8 @@ import { batchesIn } from '../../support/twin/compactionAudit.ts';
 const maxRestlessRounds = 12;
 /** What a compacted batch needs for a message or a key, besides its text. */
 const overheadBytes = 100;
+/** What a compacted batch needs for its header and its frame. */
+const emptyBatchBytes = 200;
 
 const sumOf = <T>(list: readonly T[], numberOf: (each: T) => number): number =>
   list.reduce((sum, each) => sum + numberOf(each), 0);
@@ -45,15 +47,18 @@ export function storedBytesAt(cluster: SimulatedCluster, node: NodeId): number {
 }
 
 /** A generous estimate of what the log must keep from this index on: other batches, live messages, copies, replies and keys. */
-function liveBytesFrom({ twin }: SimulatedCluster, baseIndex: number): number {
+function liveBytesFrom({ twin }: SimulatedCluster, baseIndex: number, compactedBatchBytes: number): number {
   const { commit, streams } = twin;
+  // With the smallest size that the simulator draws, every original becomes a compacted batch of its own.
+  const ownBatchBytes = compactedBatchBytes < emptyBatchBytes ? emptyBatchBytes : 0;
   return sumOf(twin.originalsIn({ baseIndex, endIndex: commit }), ({ batch, messages, attachments }) => {
-    if (batch.type !== 'streams') return frameBytes(batch.bytes.length) + 2 * overheadBytes;
+    if (batch.type !== 'streams') return frameBytes(batch.bytes.length) + emptyBatchBytes;
     // A deleted stream with forks keeps all its messages.
     const live = messages.filter(({ stream, offset }) => offset > stream.cutAt(commit) && stream.isHeldAt(commit));
     const needed = attachments.filter(({ head, at }) => head.kind === 'reply' || streams.needsPart(at, commit));
     const contents = [...live.map(({ value }) => value), ...needed.flatMap((each) => each.messages)];
-    return sumOf(contents, ({ length }) => length + overheadBytes) + batch.keys().length * overheadBytes;
+    const keyBytes = batch.keys().length * overheadBytes;
+    return sumOf(contents, ({ length }) => length + overheadBytes) + keyBytes + ownBatchBytes;
   });
 }
 
@@ -61,7 +66,7 @@ function liveBytesFrom({ twin }: SimulatedCluster, baseIndex: number): number {
 export function checkGarbage(cluster: SimulatedCluster, node: NodeId): void {
   const { log, applier, configuration } = coreOf(cluster, node);
   if (configuration.format < formatOfCompaction || configuration.archive || configuration.horizonHold) return;
-  const { quietGarbageBytes, fileOverheadBytes } = applier.streamSizes;
+  const { quietGarbageBytes, fileOverheadBytes, compactedBatchBytes } = applier.streamSizes;
   const checkpoints = cluster.twin.originalsIn({
     baseIndex: configuration.horizon || configuration.tableFrom,
     endIndex: log.commit,
@@ -69,7 +74,7 @@ export function checkGarbage(cluster: SimulatedCluster, node: NodeId): void {
   const checkpointBytes = sumOf(checkpoints, ({ batch, messages }) =>
     messages.length > 0 ? 0 : frameBytes(batch.bytes.length),
   );
-  const live = liveBytesFrom(cluster, log.beginning.index + 1);
+  const live = liveBytesFrom(cluster, log.beginning.index + 1, compactedBatchBytes);
   const files = cluster.disk(node).names.length;
   const allowed = 2 * (live + checkpointBytes + quietGarbageBytes) + files * fileOverheadBytes + cluster.segmentBytes;
   const stored = storedBytesAt(cluster, node);
