@@ -25,6 +25,11 @@ export async function readSteps(
     if (messages instanceof HttpError) throw messages;
     for (const { value, time } of messages) fold.apply(entryIn(value), time);
   }
+  // A restore gives the messages new times, so only its timer knows when a wait ends.
+  for (const { name, dueAt } of timersOf(view.table.timers.all, row.id)) {
+    const step = fold.steps.get(name);
+    if (step) step.until = dueAt;
+  }
   return fold.count < row.count - row.cut.count ? 'outdated' : fold;
 }
 

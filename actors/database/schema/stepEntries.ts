@@ -93,7 +93,7 @@ export interface Step extends StepOutcome {
   isFinal?: boolean;
   readonly beganAt: number;
   endedAt?: number | undefined;
-  readonly until?: number | undefined;
+  until?: number | undefined;
   readonly events?: readonly string[] | undefined;
   readonly call?: Call;
 }
