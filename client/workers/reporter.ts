@@ -25,8 +25,9 @@ interface Kind {
   newest: string;
 }
 
-/** The clients that have passed on a node's warning. */
-const warned = /* @__PURE__ */ new WeakSet<object>();
+/** For each client, the warnings of nodes that it has passed on, without their figures. */
+const relayed = /* @__PURE__ */ new WeakMap<object, Set<string>>();
+const maxRelayed = 100;
 
 const hintOf = (error: unknown): string => (error instanceof LogError && error.hint ? `\n${error.hint}` : '');
 
@@ -83,11 +84,13 @@ export class Reporter {
     );
   }
 
-  /** Passes on a node's warning about the whole log. A client does that once, however many workers it has. */
+  /** Passes on a node's warning about the log or a queue. A client does that once for each, however many workers it has. */
   relayWarning(text: string): void {
     const { nodes } = this.#source;
-    if (warned.has(nodes)) return;
-    warned.add(nodes);
+    const known = relayed.get(nodes) ?? new Set();
+    const kind = text.replace(/(^| )\d[\d.,]*( \w?B)?/g, '');
+    if (known.has(kind) || known.size === maxRelayed) return;
+    relayed.set(nodes, known.add(kind));
     warnUser(this.#source, text);
   }
 

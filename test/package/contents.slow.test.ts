@@ -157,6 +157,9 @@ Package('exports the same through import and require', async () => {
   const machines = await import('distributed-log/xstate');
   assert.equal(Object.keys(machines), ['fromMachine', 'taskOf', 'workflows']);
   assert.is(require('distributed-log/xstate').fromMachine, machines.fromMachine);
+  const steps = await import('distributed-log/steps');
+  assert.equal(Object.keys(steps), ['StepFailed', 'stepQueue']);
+  assert.is(require('distributed-log/steps').stepQueue, steps.stepQueue);
   const kit = await import('distributed-log/testing');
   assert.equal(Object.keys(kit), ['testLog']);
   assert.is(require('distributed-log/testing').testLog, kit.testLog);

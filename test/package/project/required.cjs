@@ -3,5 +3,6 @@ module.exports = {
   client: require('distributed-log/client'),
   full: require('distributed-log/client/full'),
   xstate: require('distributed-log/xstate'),
+  steps: require('distributed-log/steps'),
   testing: require('distributed-log/testing'),
 };

@@ -49,6 +49,20 @@ async function jobs(log, _one, other) {
   await second.close();
 }
 
+async function steps(log, one, other) {
+  const trips = other.steps.stepQueue(log, 'trips');
+  trips.work(async ({ step, sleep }) => {
+    await sleep('wait', { afterMs: 60_000 });
+    const error = await step('book', () => Promise.reject(new one.client.PermanentFailure('full'))).catch(
+      (thrown) => thrown,
+    );
+    return error instanceof one.steps.StepFailed && error.reason.message;
+  });
+  const job = await trips.add(null);
+  await log.advance(60_000);
+  assert.equal(await job.result(), 'full');
+}
+
 async function workflows(log, one, other) {
   const keys = [];
   const charge = fromPromise(async (args) => {
@@ -150,6 +164,9 @@ async function openLog(_log, one, other) {
   try {
     first.queue('squares').work(({ value }) => value ** 2);
     assert.equal(await (await second.queue('squares').add(7)).result(), 49);
+    const doubles = other.steps.stepQueue(first, 'doubles');
+    doubles.work(async ({ call }) => 2 * (await call('square', first.queue('squares'), 3)));
+    assert.equal(await (await doubles.add(null)).result(), 18);
     await errors(first, one, other);
   } finally {
     await first.close();
@@ -158,7 +175,7 @@ async function openLog(_log, one, other) {
   }
 }
 
-const scenarios = { errors, jobs, workflows, replicas, values, warnings, serve, openLog };
+const scenarios = { errors, jobs, steps, workflows, replicas, values, warnings, serve, openLog };
 
 /** Runs the scenarios with these names against one test log. */
 async function run(one, other, names = Object.keys(scenarios)) {

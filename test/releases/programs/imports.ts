@@ -11,6 +11,7 @@ const entryPoints: Readonly<Record<string, string>> = {
   'client/types.ts': 'distributed-log/client',
   'client/index.ts': 'distributed-log/client/full',
   'client/xstate.ts': 'distributed-log/xstate',
+  'client/steps/index.ts': 'distributed-log/steps',
   'testing/index.ts': 'distributed-log/testing',
 };
 
