@@ -381,8 +381,9 @@ export class StepRun {
   #noteRefusal({ write: { name, entry, tries }, error: refusal, isConflict }: RefusedWrite): void {
     const error = asJobError(this.#parts.context.layout.name, refusal);
     if ('call' in entry) {
-      const isTaken = error.code === 'OFFSET_CONFLICT';
-      const thrown = isTaken ? idTaken(error.stream) : error;
+      const thrown = error.code === 'OFFSET_CONFLICT' ? idTaken(error.stream) : error;
+      // A handler that has returned without awaiting the call can no longer get its failure.
+      if (this.#ending && 'result' in this.#ending) this.#abandon(asPermanent(thrown));
       this.#noteFinalFailure({ step: name, kind: entry.of === undefined ? 'call' : 'callAll' }, thrown);
     } else if ('result' in entry) this.#noteThrow({ step: name }, isConflict ? error : asPermanent(error), tries);
     else this.#abandon(new PermanentFailure(`the step ${JSON.stringify(name)} cannot be stored`, { cause: error }));
