@@ -96,6 +96,10 @@ export interface GroupSummary {
   readonly rate_used?: number;
   /** Present if the group has had lag for 30 seconds without passing a message. */
   readonly stalled?: GroupStall;
+  /** Present while unfinished jobs of a queue have stored steps. Workers without steps then get none of its jobs. */
+  readonly jobs_with_steps?: number;
+  /** Present if some of those jobs are parked. */
+  readonly parked_jobs?: number;
 }
 export interface LimitStatus {
   readonly concurrency?: number;

@@ -109,14 +109,25 @@ export function wordsOfSettings(settings: GroupSettingsJson): string {
 /** The nodes add `queue` to the summary of a queue's group. */
 type Summary = GroupSummary & { readonly queue?: { readonly ready: boolean; readonly deleting?: boolean } };
 
-function wordsOfQueueStall({ group: queue, lag, paused }: Summary, stall: NonNullable<Summary['stalled']>): string {
+/** Says why workers without steps get no job of this queue (R162), if that is so. */
+export function wordsOfStepsGate({ group: queue, jobs_with_steps: count }: GroupSummary): string | undefined {
+  if (!count) return undefined;
+  return (
+    `Workers without steps get none of its jobs, because they would repeat the stored steps of ${counted(count, 'unfinished job')}. ` +
+    'Start a worker that uses steps. After a rollback, keep one running until those jobs have finished, or cancel them. ' +
+    `To find them: distributed-log jobs ${queue} --list`
+  );
+}
+
+function wordsOfQueueStall(summary: Summary, stall: NonNullable<Summary['stalled']>): string {
+  const { group: queue, lag, paused } = summary;
   const jobs = `distributed-log jobs ${queue}`;
   const advice = {
     paused: paused
       ? `It is paused. To resume it: ${jobs} --resume`
       : `Its jobs have been paused one by one. To see them: distributed-log groups ${queue}`,
     leased: `Its workers have jobs, but finish none. Check whether they hang, or the disks are full. To see the jobs: ${jobs} --list --state running`,
-    unclaimed: 'No worker is taking its jobs. Start one.',
+    unclaimed: `No worker is taking its jobs. ${wordsOfStepsGate(summary) ?? 'Start one.'}`,
     backing_off: `Its jobs have failed, and wait for their next try. To see why: ${jobs} --list --state retrying`,
   }[stall.cause];
   return `The queue ${queue} makes no progress: it has ${counted(lag, 'job')} to run, and the oldest has waited ${spanOf(stall.oldest_seconds)}. ${advice}`;

@@ -1,5 +1,6 @@
 /** Formats a job's status, for people and as JSON. Pure. */
 
+import { endOfTime } from '../../actors/database/schema/jobNames.ts';
 import type { DetailedJobStatus, JobAttempt, JobStatus } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import { visible } from '../../server/program/visible.ts';
@@ -12,16 +13,20 @@ const causes = {
   worker: 'a free worker',
 };
 
-export const wordsOf = (id: string, status: JobStatus): string =>
-  linesOf(`The job ${id}`, status)
+/** A parked job without a timer is delayed until a time that means "never". */
+export const isEndOfTime = (time: Date | string): boolean => new Date(time).getTime() >= endOfTime;
+
+export const wordsOf = (id: string, status: JobStatus, isParked = false): string =>
+  linesOf(`The job ${id}`, status, isParked)
     .map((line) => visible(line, true))
     .join('\n');
 
-export function wordsWithAttempts(id: string, status: DetailedJobStatus): string {
+export function wordsWithAttempts(id: string, status: DetailedJobStatus, isParked = false): string {
   const { attempts } = status;
+  const words = wordsOf(id, status, isParked);
   // A job that has never failed has nothing to explain.
-  if (!attempts.some(({ error }) => error)) return wordsOf(id, status);
-  return [wordsOf(id, status), 'Attempts:', ...attempts.map((each) => visible(lineOfAttempt(each), true))].join('\n');
+  if (!attempts.some(({ error }) => error)) return words;
+  return [words, 'Attempts:', ...attempts.map((each) => visible(lineOfAttempt(each), true))].join('\n');
 }
 
 function lineOfAttempt({ worker, startedAt, endedAt, error }: JobAttempt): string {
@@ -29,12 +34,13 @@ function lineOfAttempt({ worker, startedAt, endedAt, error }: JobAttempt): strin
   return `  ${startedAt.toISOString()}  ${worker || '(unnamed)'}  ${endedAt.getTime() - startedAt.getTime()} ms  ${outcome}`;
 }
 
-function linesOf(job: string, status: JobStatus): string[] {
+function linesOf(job: string, status: JobStatus, isParked: boolean): string[] {
   switch (status.state) {
     case 'unknown':
     case 'cancelled':
       return [`${job} is ${status.state}.`];
     case 'delayed':
+      if (isParked || isEndOfTime(status.until)) return [`${job} is parked.`];
       return [`${job} is delayed until ${status.until.toISOString()}.`];
     case 'waiting':
       return [`${job} is waiting for ${causes[status.waitsFor]}.`];
@@ -66,5 +72,9 @@ export function jsonOf(status: DetailedJobStatus): object {
     ended_at: endedAt,
     error,
   }));
-  return { ...fields, attempts: attempts.length > 0 ? attempts : undefined };
+  const isEndless = status.state === 'delayed' && isEndOfTime(status.until);
+  return { ...fields, ...(isEndless && { until: undefined }), attempts: attempts.length > 0 ? attempts : undefined };
 }
+
+export const shortened = (text: string, maxLength: number): string =>
+  text.length > maxLength ? `${text.slice(0, maxLength).replace(/\p{Cs}$/u, '')}…` : text;

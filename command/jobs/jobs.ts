@@ -10,13 +10,15 @@ import { hasCode } from '../shared/streamCalls.ts';
 import { clean } from './clean.ts';
 import { askAndDelete } from './deleteQueue.ts';
 import { checkLength, jobOptionNames } from './jobInput.ts';
+import { planSend, showSteps } from './jobSteps.ts';
 import { planAdd, planForJob } from './oneJob.ts';
 import { pauseOrResume, planForMany } from './queueActions.ts';
 import { planList, showCounts } from './queueViews.ts';
 
 const adding = ['add', 'add-file'] as const;
 const filtering = ['list', 'retry', 'cancel'] as const;
-const actions = [...adding, ...filtering, 'pause', 'resume', 'clean', 'delete'] as const;
+const forOneJob = ['steps', 'send'] as const;
+const actions = [...adding, ...filtering, ...forOneJob, 'pause', 'resume', 'clean', 'delete'] as const;
 type Action = (typeof actions)[number];
 
 const actionsOfOptions: Readonly<Record<string, readonly Action[]>> = {
@@ -25,6 +27,8 @@ const actionsOfOptions: Readonly<Record<string, readonly Action[]>> = {
   state: filtering,
   limit: ['list'],
   yes: ['delete'],
+  data: ['send'],
+  'event-id': ['send'],
 };
 
 export const jobs = clientCommand({
@@ -54,19 +58,26 @@ To add a job:
   --priority N          from 1, which goes first, to ${worstPriority} (default: 3)
   --headers JSON        strings that travel with the value, such as '{"trace":"4bf9"}'
 
+For a job with steps, named by its ID:
+
+  --steps               list its steps with their times, results, errors and children, and what they wait for
+  --send EVENT          send it an event; if no step waits for that, it is kept for the next one that does
+  --data JSON           with --send: the event's data, such as '{"by":"ann"}'
+  --event-id ID         with --send: the job ignores a further event with this id
+
 To list, retry or cancel jobs:
 
   --list                print a line for each job
   --limit N             list at most N jobs (default: all)
-  --retry               run delayed, retrying or dead jobs now
+  --retry               run delayed, retrying or dead jobs now; parked jobs keep waiting
   --cancel              cancel jobs, even running ones; only with --state dead does it discard dead jobs
   --state STATE         only jobs in this state: ${jobStates.join(', ')}
   --tenant NAME         only the jobs of this tenant
 
 --retry and --cancel need IDs, --state or --tenant. For example: ${called} jobs mails --retry --state dead
 `,
-  flags: ['wait', 'replace', ...filtering, 'pause', 'resume', 'clean', 'delete', 'yes'],
-  values: [...adding, ...jobOptionNames, 'state', 'limit'],
+  flags: ['wait', 'replace', ...filtering, 'pause', 'resume', 'clean', 'delete', 'yes', 'steps'],
+  values: [...adding, ...jobOptionNames, 'state', 'limit', 'send', 'data', 'event-id'],
   files: [0, Number.POSITIVE_INFINITY],
   keepsDigits: true,
   plan: (given) => {
@@ -100,22 +111,27 @@ function actionIn(given: Arguments): Action | undefined {
 const isAdding = (action: Action | undefined): boolean => action === 'add' || action === 'add-file';
 
 function checkIds(name: string, ids: readonly string[], action: Action | undefined, given: Arguments): void {
-  const maxIds = action === 'retry' || action === 'cancel' ? ids.length : Number(action === undefined);
+  const needsId = action ? forOneJob.some((each) => each === action) : given.has('wait');
+  const maxIds = action === 'retry' || action === 'cancel' ? ids.length : Number(needsId || action === undefined);
   const advice = isAdding(action) ? '; a new job gets its id from --id' : '';
   for (const word of ids.slice(maxIds)) given.faults.push(`${visible(word)}: unexpected argument${advice}`);
-  if (ids.includes('') || (!action && given.has('wait') && ids.length === 0)) given.faults.push('ID: (nothing given)');
+  if (ids.includes('') || (needsId && ids.length === 0)) given.faults.push('ID: (nothing given)');
   else for (const id of ids.slice(0, maxIds)) checkLength('ID', name, id, given);
 }
 
 function planFor(name: string, ids: readonly string[], action: Action | undefined, given: Arguments): Work {
-  const [id] = ids;
-  const isOneJob = id !== undefined && ids.length === 1 && !given.has('state') && !given.has('tenant');
+  const [id = ''] = ids;
+  const isOneJob = ids.length === 1 && !given.has('state') && !given.has('tenant');
   switch (action) {
     case 'add':
     case 'add-file':
       return planAdd(name, given);
     case 'list':
       return planList(name, given);
+    case 'steps':
+      return (context) => showSteps({ queue: name, id }, context);
+    case 'send':
+      return planSend({ queue: name, id }, given);
     case 'pause':
     case 'resume':
       return (context) => pauseOrResume(name, action, context);

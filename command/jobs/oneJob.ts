@@ -3,22 +3,18 @@
 import { streamsOf } from '../../actors/database/schema/jobNames.ts';
 import type { Job } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
-import { quoted } from '../../server/cluster/shell.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
+import { wordsOfStepsGate } from '../groups/groups.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { hasCode, orUnsure } from '../shared/streamCalls.ts';
 import { jobOptionsIn, valueReaderIn } from './jobInput.ts';
+import { readStepFacts } from './jobSteps.ts';
 import { jsonOf, wordsOf, wordsWithAttempts } from './jobWords.ts';
-
-/** What the command is about, as its JSON names it. */
-interface Subject {
-  readonly queue: string;
-  readonly id: string;
-  readonly is_new?: boolean;
-}
+import { linesOfStepFacts } from './stepWords.ts';
+import { checkOf, notFound, type Subject } from './subject.ts';
 
 export function planAdd(name: string, given: Arguments): Work {
   const readValue = valueReaderIn(given);
@@ -53,16 +49,6 @@ export function planForJob(name: string, id: string, given: Arguments): Work {
   };
 }
 
-const checkOf = ({ queue, id }: Subject): string =>
-  `${called} jobs ${queue} ${id.startsWith('-') ? '-- ' : ''}${visible(quoted(id), true)}`;
-
-const notFound = ({ queue, id }: Subject): ExitError =>
-  new ExitError(
-    'failed',
-    `The queue ${queue} has no job ${visible(id, true)}. It was never added, or has finished and been cleaned up.\n` +
-      `A dead job outlasts its cleanup, and can still be retried. To find it: ${called} jobs ${queue} --list --state dead`,
-  );
-
 async function statusOf(job: Job<unknown>, subject: Subject, { signal }: CommandContext) {
   const status = await job.status({ signal });
   if (status.state === 'unknown') throw notFound(subject);
@@ -71,7 +57,19 @@ async function statusOf(job: Job<unknown>, subject: Subject, { signal }: Command
 
 async function show(job: Job<unknown>, subject: Subject, context: CommandContext): Promise<void> {
   const status = await statusOf(job, subject, context);
-  await context.report({ ...subject, ...jsonOf(status) }, wordsWithAttempts(job.id, status));
+  const facts = await readStepFacts(subject, context);
+  const lines = [wordsWithAttempts(job.id, status, facts.parked), ...linesOfStepFacts(subject, facts)];
+  await context.report({ ...subject, ...jsonOf(status), ...facts }, lines.join('\n'));
+  if (status.state === 'waiting' && status.waitsFor === 'worker') await warnOfStepsGate(subject.queue, context);
+}
+
+/** While the queue makes progress, its workers do use steps. A token for one job cannot see the group, and gets no warning. */
+async function warnOfStepsGate(queue: string, { log, signal, out, warn }: CommandContext): Promise<void> {
+  const group = await log.describeGroup(queue, { signal }).catch(() => undefined);
+  const words = group?.stalled?.cause === 'unclaimed' && wordsOfStepsGate(group);
+  if (!words) return;
+  await out.flush();
+  warn(`The queue ${queue} makes no progress. ${words}\n`);
 }
 
 async function wait(job: Job<unknown>, subject: Subject, context: CommandContext): Promise<void> {

@@ -56,10 +56,24 @@ export function planForMany(queue: string, action: Action, named: readonly strin
       throw new ExitError('partly', `${isUnsure ? error.message : wordsOf(error)}\n${advice}`);
     }
     await report(true);
-    if (hasFilter || count >= ids.length) return;
+    const isComplete = ids.length > 0 && count >= ids.length;
+    if (action === 'retry' && !isComplete && (filter.state ?? 'delayed') === 'delayed')
+      await warnOfParked(queue, context);
+    if (hasFilter || isComplete) return;
     const missed = `${counted(ids.length - count, 'id')} did not name a job that can be ${past.toLowerCase()}.`;
     throw new ExitError(count > 0 ? 'partly' : 'failed', `${missed} To see a job: ${called} jobs ${queue} ID`);
   };
+}
+
+/** Parked jobs count as delayed, so the user may expect them to run now. */
+async function warnOfParked(queue: string, { log, signal, out, warn }: CommandContext): Promise<void> {
+  const group = await log.describeGroup(queue, { signal }).catch(() => undefined);
+  if (!group?.parked_jobs) return;
+  await out.flush();
+  warn(
+    `The queue has ${counted(group.parked_jobs, 'parked job')}, which --retry leaves alone. ` +
+      `To see what each waits for: ${called} jobs ${queue} --list --state delayed\n`,
+  );
 }
 
 function* filtersFor(filter: JobFilter, ids: readonly string[]): Generator<JobFilter> {

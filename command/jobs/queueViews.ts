@@ -12,6 +12,8 @@ import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
 import { noteOnRights } from '../shared/target.ts';
 import { filterIn } from './jobInput.ts';
+import { isEndOfTime, shortened } from './jobWords.ts';
+import { wordsOfWait } from './stepWords.ts';
 
 const jobsInPage = 100;
 const maxCellLength = 60;
@@ -46,7 +48,7 @@ export function planList(name: string, given: Arguments): Work {
       const query: Record<string, string> = { ...filter, limit: `${Math.min(jobsInPage, limit - count)}` };
       if (cursor) query.cursor = cursor;
       const page = await withUpgradeHint(pageOfJobs(calls, name, query), 'listing jobs');
-      for (const line of page.lines) await out.say(`${visible(isJson ? line : wordsOfJob(line), true)}\n`);
+      for (const line of page.lines) await out.say(`${visible(isJson ? jsonOfJob(line) : wordsOfJob(line), true)}\n`);
       count += page.lines.length;
       cursor = page.cursor;
     }
@@ -54,13 +56,18 @@ export function planList(name: string, given: Arguments): Work {
   };
 }
 
-/** A listing is printed while it is read, so only the state can be aligned. */
-function wordsOfJob(line: string): string {
-  const { id, state, error }: JobJson = JSON.parse(line);
-  const cells = [state.padEnd('cancelled'.length), id, shortened(membersOf(line)?.get('value') ?? '')];
-  if (error !== undefined) cells.push(`Error: ${shortened(error)}`);
-  return cells.join('  ');
+/** A parked job without a timer has no `until` here. That member comes before any value of a user. */
+function jsonOfJob(line: string): string {
+  const { until }: JobJson = JSON.parse(line);
+  return until && isEndOfTime(until) ? line.replace(`,"until":"${until}"`, '') : line;
 }
 
-const shortened = (text: string): string =>
-  text.length > maxCellLength ? `${text.slice(0, maxCellLength).replace(/\p{Cs}$/u, '')}…` : text;
+/** A listing is printed while it is read, so only the state can be aligned. */
+function wordsOfJob(line: string): string {
+  const { id, state, error, has_steps, parked, awaits }: JobJson = JSON.parse(line);
+  const cells = [state.padEnd('cancelled'.length), id, shortened(membersOf(line)?.get('value') ?? '', maxCellLength)];
+  if (parked) cells.push(awaits?.length ? `Parked, waits for ${awaits.map(wordsOfWait).join('; ')}` : 'Parked');
+  else if (has_steps) cells.push('Has steps');
+  if (error !== undefined) cells.push(`Error: ${shortened(error, maxCellLength)}`);
+  return cells.join('  ');
+}

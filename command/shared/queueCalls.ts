@@ -3,6 +3,8 @@
 import { elementsOf, membersOf, oneLine } from '../../actors/protocol/formats/json.ts';
 import { askLines, objectIn } from '../../client/raw.ts';
 import type { JobCount, JobFilterBody, JobPage, QueueJson } from '../../client/wire.ts';
+import type { AnswerOf } from '../../http/api/call.ts';
+import type { getJob } from '../../http/api/jobs.ts';
 import type { StreamCalls } from './streamCalls.ts';
 
 export type JobFilter = Omit<JobFilterBody, 'cursor'>;
@@ -30,6 +32,34 @@ export function pageOfJobs(
     const jobs = isCursor(cursor) ? elementsOf(membersOf(text.trim())?.get('jobs')) : undefined;
     return jobs && { cursor, lines: jobs.map(oneLine) };
   });
+}
+
+/** What a node says about a job's steps and its parent. The library's `status` leaves these out. */
+export type StepFacts = Pick<AnswerOf<typeof getJob>, 'has_steps' | 'parked' | 'awaits' | 'parent'>;
+
+export function stepFactsOf(calls: StreamCalls, queue: string, id: string): Promise<StepFacts> {
+  return calls.get(`/v1/queues/${queue}/job`, { id }, (text) => {
+    const { state, has_steps, parked, awaits, parent } = objectIn(text);
+    return state && { has_steps, parked, awaits, parent };
+  });
+}
+
+/** Each step is a line of JSON, as in `pageOfJobs`. */
+export function listSteps(calls: StreamCalls, queue: string, id: string): Promise<string[]> {
+  return calls.get(`/v1/queues/${queue}/steps`, { id }, (text) =>
+    elementsOf(membersOf(text.trim())?.get('steps'))?.map(oneLine),
+  );
+}
+
+/** `body` is JSON, so that the event's data keeps its digits. */
+export async function sendEvent(calls: StreamCalls, queue: string, body: string): Promise<void> {
+  const call = {
+    path: `/v1/queues/${queue}/send`,
+    isKeyed: true,
+    headers: { 'Content-Type': 'application/json' },
+    body,
+  };
+  await calls.write(call, ({ headers }) => headers.get('Lamport-Time') ?? undefined);
 }
 
 export function stepOfAction(

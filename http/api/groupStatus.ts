@@ -32,6 +32,7 @@ const groupPosition = shape.named(
       shape.flag('The message has failed for the last time, and the leader is about to write its dead letter.'),
     ),
     paused,
+    parked: shape.optional(shape.flag('Its next job is parked, so the stream has no lag until that job wakes.')),
     waits_for: shape.optional(
       shape.oneOf(
         'With `GET /v1/groups?stream=`, the limit or hold that keeps this stream from getting a lease now.',
@@ -90,6 +91,12 @@ const progress = {
   ),
   rate_used: shape.optional(shape.integer('The number of messages that count against the rate of `limit` now.')),
   stalled: shape.optional(stall),
+  jobs_with_steps: shape.optional(
+    shape.integer(
+      "For a queue, the number of unfinished jobs that have stored a step, if there are any. Workers without steps then get none of the queue's jobs.",
+    ),
+  ),
+  parked_jobs: shape.optional(shape.integer('How many of those jobs are parked, if any are.')),
 };
 
 export const groupSummary = shape.named(

@@ -1,7 +1,7 @@
 /** `GET /v1/groups` and `GET /v1/groups/NAME`: the settings of consumer groups, and how far behind they are. */
 
 import { offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
-import { covers, type Position } from '../../actors/database/schema/groupRows.ts';
+import { covers, isParked, type Position } from '../../actors/database/schema/groupRows.ts';
 import { workerOf } from '../../actors/database/schema/holders.ts';
 import { hasRouting } from '../../actors/database/schema/rows.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
@@ -40,6 +40,8 @@ const summaryOf = ({ groupMonitor }: Edge, view: StreamsView, group: Group): Gro
   waits_for: limitCauseOf(group, view.streamClock()),
   rate_used: rateUseOf(group, null, group.reserved, view.streamClock()),
   stalled: groupMonitor.stallOf(view, group),
+  jobs_with_steps: view.table.jobs.countWithSteps(group.row.name) || undefined,
+  parked_jobs: view.table.jobs.countParked(group.row.name) || undefined,
 });
 
 function positionOf(table: StreamsView['table'], group: Group, position: Position): GroupPosition {
@@ -60,6 +62,7 @@ function positionOf(table: StreamsView['table'], group: Group, position: Positio
     ...(isDying(position) && { dying: true }),
     ...(waitsForRetry(position) && backoff && { retry_at: timeText(backoff.until) }),
     ...(isPaused && { paused: true }),
+    ...(isParked(position) && { parked: true }),
   };
 }
 

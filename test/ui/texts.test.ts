@@ -11,6 +11,7 @@ import { messageWords } from '../../ui/messages/words.ts';
 import { networkWords } from '../../ui/network/words.ts';
 import { curlOf, typed, unsent } from '../../ui/overview/send.ts';
 import { sendWords } from '../../ui/overview/sendWords.ts';
+import { stepWords } from '../../ui/queues/steps/words.ts';
 import { queueWords } from '../../ui/queues/words.ts';
 import { languageFrom, words } from '../../ui/words.ts';
 import { workflowWords } from '../../ui/workflows/words.ts';
@@ -19,7 +20,17 @@ import { aMessage } from '../support/fakeFeed.ts';
 const Words = suite('translations');
 
 Words('have the same keys in both languages, and none is empty', () => {
-  const all = [words, networkWords, messageWords, clusterWords, consumerWords, workflowWords, queueWords, sendWords];
+  const all = [
+    words,
+    networkWords,
+    messageWords,
+    clusterWords,
+    consumerWords,
+    workflowWords,
+    queueWords,
+    stepWords,
+    sendWords,
+  ];
   for (const { en, es } of all) assert.equal(Object.keys(en).sort(), Object.keys(es).sort());
   for (const dictionary of all.flatMap(({ en, es }) => [en, es])) {
     for (const [key, text] of Object.entries(dictionary)) assert.ok(typeof text === 'function' || text !== '', key);

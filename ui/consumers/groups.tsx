@@ -4,6 +4,7 @@ import { useList } from '../api.ts';
 import { state } from '../live.ts';
 import { sparkline } from '../overview/sparkline.ts';
 import { format } from '../preferences.ts';
+import { stepsGateText } from '../queues/parts.tsx';
 import { Table } from '../table.tsx';
 import type { Polled } from '../usePolled.ts';
 import { HelperSwitch, showsHelpers } from './helpers.tsx';
@@ -15,14 +16,15 @@ export type { WatchedGroup };
 export const useGroups = (): Polled<readonly WatchedGroup[]> => useList('/v1/groups', { history: true });
 
 /** Says why a group makes no progress, if that is so. */
-export function Stall({ stalled, paused }: GroupSummary) {
+export function Stall(group: GroupSummary) {
   const w = words.value;
+  const { stalled, paused } = group;
   if (!stalled) return paused && <small class="warn">{w.groupPaused}</small>;
   const isInHealthLine = state.application.value.stalls.length === 1;
   return (
     <small class="bad">
       ⚠ {paused ? w.groupPaused : w[`because_${stalled.cause}`]}{' '}
-      {!isInHealthLine && w.oldest(format.value.span(stalled.oldest_seconds * 1000))}
+      {!isInHealthLine && w.oldest(format.value.span(stalled.oldest_seconds * 1000))} {stepsGateText(group)}
     </small>
   );
 }

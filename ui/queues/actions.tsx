@@ -32,6 +32,10 @@ interface Order {
   readonly queue: string;
   readonly verb: Verb;
   readonly filter: Filter;
+  /** How many of the queue's delayed jobs are parked. Running them now leaves those alone. */
+  readonly parked?: number;
+  /** Whether any of the jobs may have children. */
+  readonly hasSteps?: boolean;
 }
 
 interface Operation extends Order {
@@ -52,11 +56,13 @@ const isBusy = (): boolean => ['counting', 'acting', 'waitingForRoom'].includes(
 
 async function begin(order: Order): Promise<void> {
   const stop = new AbortController();
-  const { queue, verb, filter } = order;
+  const { queue, verb, filter, parked = 0 } = order;
   current.value = { ...order, phase: 'counting', total: 1, count: 0, stop };
   if (filter.id !== undefined) return routes[verb] === 'retry' ? act() : update({ phase: 'asking' });
   try {
-    const total = await countOf(queue, filter, stop.signal);
+    const matching = await countOf(queue, filter, stop.signal);
+    // The nodes do not count a tenant's parked jobs.
+    const total = verb === 'run' && !filter.tenant ? matching - parked : matching;
     update({ phase: total > 0 ? 'asking' : 'finished', total });
   } catch (error) {
     update({ phase: stop.signal.aborted ? 'stopped' : 'failed', error: (error as Error).message });
@@ -95,8 +101,9 @@ async function waitForCapacity(error: { readonly code?: string }): Promise<undef
 }
 
 /** The buttons for one job if the filter has an id, and otherwise for all that match. */
-export function JobButtons({ queue, filter, only }: Omit<Order, 'verb'> & { readonly only?: readonly Verb[] }) {
+export function JobButtons({ only, ...order }: Omit<Order, 'verb'> & { readonly only?: readonly Verb[] | undefined }) {
   const w = words.value;
+  const { queue, filter } = order;
   const missing = ([`write:jobs/${queue}/`, `write=dead/${queue}`] as const).find((grant) => !may(grant));
   return (
     <span class="job-buttons">
@@ -109,7 +116,7 @@ export function JobButtons({ queue, filter, only }: Omit<Order, 'verb'> & { read
             class={routes[verb] === 'cancel' ? 'small danger' : 'small'}
             disabled={!!missing || isBusy()}
             title={missing && w.needsRight(missing)}
-            onClick={onFirstClick(() => begin({ queue, verb, filter }))}
+            onClick={onFirstClick(() => begin({ ...order, verb }))}
           >
             {w[`${verb}${filter.id === undefined ? 'All' : 'One'}`]}
           </button>
@@ -137,7 +144,7 @@ export function JobOperation() {
   );
 }
 
-function Question({ queue, verb, filter: { state, tenant, id }, total }: Operation) {
+function Question({ queue, verb, filter: { state, tenant, id }, total, parked, hasSteps }: Operation) {
   const w = words.value;
   const scope = [
     `${w.queue}: ${queue}.`,
@@ -145,24 +152,40 @@ function Question({ queue, verb, filter: { state, tenant, id }, total }: Operati
     tenant ? `${w.tenant}: ${oneLine(tenant)}.` : id === undefined ? `${w.allTenants}.` : '',
   ];
   const jobs = id === undefined ? w.someJobs(total, format.value.count(total)) : w.theJob(oneLine(cut(id, 255)));
+  const sparesParked = verb === 'run' && !!parked;
+  const will = [
+    scope.join(' '),
+    w[`${verb}Effect`],
+    ...(sparesParked ? [w.parkedStay] : []),
+    ...(verb === 'cancel' && hasSteps ? [w.cancelsChildren] : []),
+    ...(id === undefined ? [w.laterJobsToo] : []),
+  ];
   return (
     <Confirm
-      ask={w[`${verb}Question`](jobs)}
-      will={[scope.join(' '), w[`${verb}Effect`], ...(id === undefined ? [w.laterJobsToo] : [])]}
+      ask={w[`${verb}Question`](sparesParked && tenant ? w.atMost(jobs) : jobs)}
+      will={will}
       onConfirm={act}
       onClose={() => current.value?.phase === 'asking' && dismiss()}
     />
   );
 }
 
-function Status({ queue, verb, phase, total, count, error, stop }: Operation) {
+function Status({ queue, verb, phase, total, count, error, stop, parked }: Operation) {
   const w = words.value;
   const f = format.value;
   const changed = `${w[`${verb}Count`](queue)}: ${f.count(count)}`;
   if (phase === 'failed') return <span class="bad">{`${w.notConfirmed} (${error}) ${changed} ${w.atLeast}.`}</span>;
   if (phase === 'stopped') return <span class="warn">{`${w.wasStopped} ${changed}.`}</span>;
-  if (phase === 'finished')
-    return count > 0 ? <span class="good">✓ {changed}.</span> : <span class="warn">{w.nothingMatched}</span>;
+  if (phase === 'finished') {
+    const spared = verb === 'run' && parked ? w.parkedStay : undefined;
+    if (count > 0)
+      return (
+        <span class="good">
+          ✓ {changed}. {spared}
+        </span>
+      );
+    return <span class="warn">{spared ? `${changed}. ${spared}` : w.nothingMatched}</span>;
+  }
   const most = Math.max(total, count);
   return (
     <>

@@ -1,8 +1,9 @@
-/** One job: why it has not run, its progress, how it has ended, and its tries. */
+/** One job: why it has not run, its progress, how it has ended, its steps, and its tries. */
 
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { outcomeStates, streamOf } from '../../actors/database/schema/jobNames.ts';
+import type { Step } from '../../actors/database/schema/stepEntries.ts';
 import { may } from '../access.ts';
 import { Confirm } from '../confirm.tsx';
 import { Action, actionCount, Outcome } from '../consumers/actions.tsx';
@@ -16,12 +17,17 @@ import { usePaced } from '../usePaced.ts';
 import { JobButtons, JobOperation } from './actions.tsx';
 import { cut } from './jobs.ts';
 import { viewOf } from './jobView.ts';
-import { Block, failuresText, ReasonText, spanOf, Text, Value, words } from './parts.tsx';
+import { Block, failuresText, JobLink, ReasonText, spanOf, Text, Value, words } from './parts.tsx';
 import type { JobView } from './reads.ts';
+import { StepReader } from './steps/reader.ts';
+import { SendEvent } from './steps/sendEvent.tsx';
+import { StepTimeLine } from './steps/timeLine.tsx';
+import { describeWait, isParked, waitOf, waitsIn } from './steps/waits.ts';
 import { timeoutMs } from './streams.ts';
 import { TimeLine } from './timeLine.tsx';
 
 const maxStreamBytes = 255;
+const maxShownWaits = 5;
 const tones = { done: 'good', dead: 'bad', retrying: 'warn', running: '', waiting: '', delayed: '', cancelled: '' };
 
 type Props = { readonly queue: string; readonly id: string };
@@ -58,21 +64,68 @@ function LiveJob(props: Props) {
       <Outcome />
       <JobOperation />
       {view?.job.state === 'unknown' && <p class="banner warn">{w.noSuchJob}</p>}
-      {view && view.job.state !== 'unknown' && (
-        <>
-          <State {...props} view={view} />
-          <TimeLine job={view.job} />
-          <Facts {...props} view={view} />
-        </>
-      )}
+      {view && view.job.state !== 'unknown' && <KnownJob key={view.job.added_at} {...props} view={view} />}
     </>
   );
 }
 
-function State({ queue, id, view }: ViewProps) {
+/** An id can be used again, so this starts anew when the time at which the job was added changes. */
+function KnownJob(props: ViewProps) {
+  const { queue, id, view } = props;
+  const { job } = view;
+  const stream = streamOf(queue, id, 'steps');
+  const reader = useMemo(() => new StepReader(stream), [stream]);
+  const isReadable = may(`read=${stream}`);
+  const showsSteps = !!job.has_steps && isReadable;
+  const read = usePaced(async (signal) => (showsSteps ? reader.read(signal) : undefined), 1_000, [
+    showsSteps,
+    job.state,
+  ]);
+  const { steps = [], keptEvents = [] } = read.value ?? {};
+  const hasEnded = job.state === 'done' || job.state === 'cancelled';
+  return (
+    <>
+      <State {...props} steps={read.value?.steps} />
+      {job.has_steps && !isReadable && (
+        <p class="banner warn">{words.value.stepsNeedRight(oneLine(`read=${stream}`))}</p>
+      )}
+      {showsSteps && <Progress {...read} />}
+      {read.value && <StepTimeLine job={job} steps={steps} />}
+      {job.has_steps && <SendEvent queue={queue} id={id} steps={steps} keptEvents={keptEvents} hasEnded={hasEnded} />}
+      <TimeLine job={job} />
+      <Facts {...props} />
+    </>
+  );
+}
+
+type StateProps = ViewProps & { readonly steps: readonly Step[] | undefined };
+
+function Waits({ view, steps }: Pick<StateProps, 'view' | 'steps'>) {
+  const w = words.value;
+  const waits = steps?.filter(({ state }) => state === 'waiting').map(waitOf) ?? waitsIn(view.job);
+  return (
+    <>
+      <p>{w.parked}</p>
+      <ul>
+        {waits.slice(0, maxShownWaits).map((wait) => (
+          <li key={wait.name}>
+            <b>
+              <Text of={wait.name} />
+            </b>
+            : <Text of={describeWait(wait)} />
+          </li>
+        ))}
+      </ul>
+      {steps && waits.length > maxShownWaits && <p>{w.moreWaits(format.value.count(waits.length - maxShownWaits))}</p>}
+    </>
+  );
+}
+
+function State({ queue, id, view, steps }: StateProps) {
   const [w, f] = [words.value, format.value];
   const { job, reason, group, stream = '', isJoined } = view;
-  const { letter, progress, failures = 0, error } = job;
+  const { letter, progress, failures = 0, error, parent } = job;
+  const parked = isParked(job);
   const state = job.state as keyof typeof tones;
   const ofStream = { group: queue, isQueue: !isJoined, targets: [{ stream }] };
   // Pausing a sequence or a schedule would also hold back its other jobs.
@@ -82,8 +135,8 @@ function State({ queue, id, view }: ViewProps) {
   return (
     <section class="panel job-state" aria-label={w.state}>
       <div class="panel-head">
-        <h3 class={tones[state]}>{w[`is_${state}`]}</h3>
-        {!isJoined && !isDiscarded && (
+        <h3 class={tones[state]}>{parked ? w.is_parked : w[`is_${state}`]}</h3>
+        {!isJoined && !isDiscarded && !parked && (
           <JobButtons queue={queue} filter={{ state, id }} only={['run', 'retry', 'discard']} />
         )}
         {isJoined && reason?.kind === 'backingOff' && <Action action="retry" {...ofStream} />}
@@ -93,7 +146,13 @@ function State({ queue, id, view }: ViewProps) {
         {ofLetter && <Action action="discard" {...ofLetter} />}
         <Cancel queue={queue} id={id} view={view} />
       </div>
-      {state === 'delayed' && <p>{w.delayedUntil(f.moment(Date.parse(job.until ?? '')))}</p>}
+      {parent && (
+        <p>
+          {w.childOf} <a href={queueLink(parent.queue)}>{parent.queue}</a> / <JobLink {...parent} />
+        </p>
+      )}
+      {parked && <Waits view={view} steps={steps} />}
+      {state === 'delayed' && !parked && <p>{w.delayedUntil(f.moment(Date.parse(job.until ?? '')))}</p>}
       {state === 'cancelled' && <p>{w.wasCancelled}</p>}
       {isDiscarded && <p>{w.wasDiscarded}</p>}
       {reason && (
@@ -159,7 +218,7 @@ function Cancel({ queue, id, view }: ViewProps) {
       {isAsking && (
         <Confirm
           ask={`${w.cancelJob}: ${oneLine(cut(id, 255))}`}
-          will={[w.cancelWill]}
+          will={[w.cancelWill, ...(view.job.has_steps ? [w.cancelsChildren] : [])]}
           onConfirm={cancel}
           onClose={() => setAsking(false)}
         />

@@ -4,9 +4,10 @@
  * For the filter, a node has to go through the queue's jobs, which takes seconds for a million.
  */
 
+import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { jobStates } from '../../actors/database/schema/jobNames.ts';
-import type { JobCounts, JobState } from '../../client/index.ts';
+import type { GroupSummary, JobCounts, JobState } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { format } from '../preferences.ts';
@@ -16,6 +17,7 @@ import { JobButtons } from './actions.tsx';
 import { listLink } from './address.ts';
 import { countOf, type ListedJob, pageOf } from './calls.ts';
 import { failuresText, JobLink, lengthOf, ShortValue, Text, toneOf, words } from './parts.tsx';
+import { describeWait, isParked, waitsIn } from './steps/waits.ts';
 import { triesOf } from './tries.ts';
 
 const pageSize = 20;
@@ -33,19 +35,34 @@ interface ListProps {
 interface JobsProps extends Omit<ListProps, 'state'> {
   readonly state: JobState | undefined;
   readonly counts: JobCounts;
+  readonly group: GroupSummary;
   /** The tenants to suggest. */
   readonly tenants: readonly string[];
 }
 
-export function Jobs({ queue, state: chosen, tenant, counts, tenants }: JobsProps) {
+export function Jobs({ queue, state: chosen, tenant, counts, group, tenants }: JobsProps) {
   const w = words.value;
   const [opening] = useState(() => byUrgency.find((each) => counts[each] > 0) ?? 'waiting');
   const state = chosen ?? opening;
   const list = { queue, state, tenant };
+  const parked = state === 'delayed' ? (group.parked_jobs ?? 0) : 0;
   return (
     <section class="panel job-list" aria-label={w.jobs}>
       {tenant ? <TenantCounts key={tenant} {...list} /> : <Counts {...list} counts={counts} />}
-      <Toolbar {...list} tenants={tenants} hasJobs={counts[state] > 0} />
+      <Toolbar {...list} tenants={tenants}>
+        {(typed) =>
+          counts[state] > 0 && (
+            <JobButtons
+              queue={queue}
+              filter={{ state, tenant: typed }}
+              only={parked < counts[state] ? undefined : ['cancel']}
+              parked={parked}
+              hasSteps={!!group.jobs_with_steps}
+            />
+          )
+        }
+      </Toolbar>
+      {parked > 0 && <p class="note">{w.parkedAmongDelayed(format.value.count(parked))}</p>}
       {mayList(queue, state) ? (
         <List key={`${state} ${tenant}`} {...list} />
       ) : (
@@ -100,8 +117,8 @@ function Toolbar({
   state,
   tenant,
   tenants,
-  hasJobs,
-}: ListProps & Pick<JobsProps, 'tenants'> & { readonly hasJobs: boolean }) {
+  children: buttonsFor,
+}: ListProps & Pick<JobsProps, 'tenants'> & { readonly children: (tenant: string) => ComponentChildren }) {
   const w = words.value;
   const [draft, setDraft] = useState<string>();
   const typed = draft ?? tenant;
@@ -137,7 +154,7 @@ function Toolbar({
           </a>
         )}
       </div>
-      {hasJobs && <JobButtons queue={queue} filter={{ state, tenant: typed }} />}
+      {buttonsFor(typed)}
     </div>
   );
 }
@@ -204,11 +221,17 @@ function Row({ queue, job }: { readonly queue: string; readonly job: ListedJob }
         )}
         <ShortValue of={value} />
         <small class="faint">
-          <Text of={summaryOf(job)} /> {state === 'running' && progress !== undefined && <ShortValue of={progress} />}
+          <Text of={summaryOf(job)} /> {job.has_steps && !isParked(job) && w.hasSteps}{' '}
+          {state === 'running' && progress !== undefined && <ShortValue of={progress} />}
         </small>
       </td>
       <td class="number buttons">
-        <JobButtons queue={queue} filter={{ state, id }} />
+        <JobButtons
+          queue={queue}
+          filter={{ state, id }}
+          only={isParked(job) ? ['cancel'] : undefined}
+          hasSteps={!!job.has_steps}
+        />
       </td>
     </tr>
   );
@@ -219,6 +242,7 @@ function summaryOf(job: ListedJob): string {
   const w = words.value;
   const { moment } = format.value;
   const last = triesOf(job).at(-1);
+  if (isParked(job)) return [`${w.is_parked}.`, ...waitsIn(job).map(describeWait)].join(' ');
   if (job.until && job.waits_for !== 'pause')
     return (job.state === 'delayed' ? w.delayedUntil : w.nextTry)(moment(Date.parse(job.until)));
   if (last && last.endedAt === undefined) return w.runningSince(moment(last.startedAt), last.worker || w.unnamed);

@@ -53,7 +53,7 @@ export const waitingCountOf = ({ lag, leased, backing_off }: GroupSummary): numb
   Math.max(0, lag - leased - backing_off);
 
 export type Reason =
-  | { readonly kind: 'hidden' | 'noGroup' | 'passed' | 'queuePaused' | 'streamPaused' | 'archive' }
+  | { readonly kind: 'hidden' | 'noGroup' | 'passed' | 'parked' | 'queuePaused' | 'streamPaused' | 'archive' }
   | { readonly kind: 'running'; readonly worker: string; readonly leaseMs: number }
   | { readonly kind: 'sequence'; readonly earlier: string | undefined }
   | { readonly kind: 'backingOff'; readonly untilMs: number }
@@ -85,6 +85,8 @@ export function reasonOfJob(job: ShownJob, { group, seesGroup, earlier }: Eviden
 export function reasonOf({ group, seesGroup, earlier }: Evidence): Reason {
   if (!group) return { kind: seesGroup ? 'noGroup' : 'hidden' };
   const { position } = group;
+  if (position?.parked && earlier === undefined) return { kind: 'parked' };
+  if (position?.parked) return { kind: 'sequence', earlier };
   if (!position || position.lag === 0) return { kind: 'passed' };
   if (position.worker !== null && earlier === undefined)
     return { kind: 'running', worker: position.worker, leaseMs: group.lease_ms };

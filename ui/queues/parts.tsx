@@ -8,10 +8,11 @@ import { manyLines, oneLine } from '../messages/rowWindow.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { cut, type LimitCause, type Reason, type ShownJob, type Standing } from './jobs.ts';
 import { jobWords } from './jobWords.ts';
+import { stepWords } from './steps/words.ts';
 import { hasEarlierFailures } from './tries.ts';
 import { queueWords } from './words.ts';
 
-export const words = computed(() => ({ ...wordsOf(queueWords), ...wordsOf(jobWords) }));
+export const words = computed(() => ({ ...wordsOf(queueWords), ...wordsOf(jobWords), ...wordsOf(stepWords) }));
 
 const maxLineLength = 255;
 const maxBlockLength = 4_000;
@@ -66,6 +67,10 @@ function limitText(group: GroupSummary, cause: LimitCause): string {
   return w.waitsForLimit(isTenants, size);
 }
 
+/** Says why workers without steps get no job (R162), if that may be the cause of a stall. */
+export const stepsGateText = ({ stalled, jobs_with_steps: count }: GroupSummary): string =>
+  stalled?.cause === 'unclaimed' && count ? words.value.stepsGate(format.value.count(count)) : '';
+
 interface ReasonProps {
   readonly queue: string;
   readonly group: Standing | undefined;
@@ -97,7 +102,11 @@ export function ReasonText({ queue, group, reason }: ReasonProps) {
         </>
       );
     case 'noWorker':
-      return <>{w.noWorker(f.span(reason.seconds * 1000))}</>;
+      return (
+        <>
+          {w.noWorker(f.span(reason.seconds * 1000))} {group && stepsGateText(group)}
+        </>
+      );
     case 'turn':
       return <>{reason.running > 0 ? w.turn(f.count(reason.running)) : w.ready}</>;
     case 'hidden':
@@ -114,5 +123,9 @@ export function QueueState({ group }: { readonly group: GroupSummary }) {
   if (paused) return <small class="warn">{w.queuePaused}</small>;
   if (!stalled) return waits_for ? <small class="warn">{w[`all_${waits_for}`]}</small> : null;
   const span = format.value.span(stalled.seconds * 1000);
-  return <small class="bad">⚠ {stalled.cause === 'unclaimed' ? w.noWorker(span) : w.noProgress(span)}</small>;
+  return (
+    <small class="bad">
+      ⚠ {stalled.cause === 'unclaimed' ? w.noWorker(span) : w.noProgress(span)} {stepsGateText(group)}
+    </small>
+  );
 }

@@ -85,7 +85,7 @@ function Contents({ group }: { readonly group: GroupSummary }) {
     <>
       {usesGroup && <GroupJobs group={group} status={status} />}
       {!usesGroup && !counts && <Progress {...read} />}
-      {counts && <Jobs queue={queue} counts={counts} tenants={tenants} {...filterIn(place.value)} />}
+      {counts && <Jobs queue={queue} counts={counts} group={group} tenants={tenants} {...filterIn(place.value)} />}
       {counts && <Activity queue={queue} />}
       {status && <Tenants status={status} />}
     </>

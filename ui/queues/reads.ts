@@ -21,6 +21,9 @@ export async function statusOf(queue: string, signal: AbortSignal): Promise<Queu
   return status;
 }
 
+export const meansMissing = (error: unknown): boolean =>
+  /^(STREAM_NOT_FOUND|STREAM_GONE|STREAM_REPLACED|OFFSET_GONE)$/.test(Object(error).code);
+
 /** Reads at most `count` messages. A stream that is missing has none. */
 export async function messagesOf(stream: string, count: number, options: StreamReadOptions) {
   const messages: Envelope<unknown>[] = [];
@@ -28,7 +31,7 @@ export async function messagesOf(stream: string, count: number, options: StreamR
     for await (const message of log.stream<unknown>(stream).read({ ...options, timeoutMs }))
       if (messages.push(message) === count) break;
   } catch (error) {
-    if (!/^(STREAM_NOT_FOUND|STREAM_GONE|STREAM_REPLACED|OFFSET_GONE)$/.test(Object(error).code)) throw error;
+    if (!meansMissing(error)) throw error;
   }
   return messages;
 }
@@ -68,7 +71,7 @@ export async function lettersIn(
 /** The id of the job that a sequence runs now or next. A replayed job goes first. */
 export async function headOf({ position }: Standing, { replaying }: Letters, signal: AbortSignal) {
   if (replaying[0]) return idOf(replaying[0].value);
-  if (!position?.lag) return undefined;
+  if (!position?.lag && !position?.parked) return undefined;
   const [next] = await messagesOf(position.stream, 1, { after: position.acknowledged_to ?? 'first', signal });
   return idOf(next?.value);
 }

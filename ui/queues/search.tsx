@@ -16,8 +16,8 @@ const typingMs = 200;
 type Found = { readonly queue: string; readonly id: string };
 
 async function find(queue: string, text: string, signal: AbortSignal): Promise<Found[]> {
-  // Four of the lines may be the folders of the helper streams.
-  const lines = await listStreams({ prefix: streamOf(queue, text), delimiter: '/', limit: shownJobs + 5 }, signal);
+  // Five of the lines may be the folders of the helper streams.
+  const lines = await listStreams({ prefix: streamOf(queue, text), delimiter: '/', limit: shownJobs + 6 }, signal);
   return lines.flatMap(({ stream }) => (stream ? { queue, id: keyOf(stream) } : []));
 }
 

@@ -134,6 +134,11 @@ export class StepFold {
   readonly #eventIds = new Set<string>();
   readonly #children = new Map<string, { readonly step: Step; readonly call: Call; readonly child: Child }>();
 
+  /** The names of the events that no wait has taken, oldest first. */
+  get keptEventNames(): string[] {
+    return this.#keptEvents.map(({ event }) => String(event));
+  }
+
   /** Takes the next message, parsed, with its time. */
   apply(message: unknown, time = 0): void {
     const entry = Object(message);

@@ -130,12 +130,15 @@ export class JobTable {
     return this.#counts.get(queue)?.[storedStates.indexOf(state)] ?? 0;
   }
 
-  /** These two are about the open jobs that have stored a step. */
+  /** These three are about the open jobs that have stored a step. */
   hasAnyWithSteps(queue: string): boolean {
     return this.#counts.has(withStepsKeyOf(queue));
   }
   countWithSteps(queue: string): number {
     return this.#counts.get(withStepsKeyOf(queue))?.reduce((sum, count) => sum + count) ?? 0;
+  }
+  countParked(queue: string): number {
+    return this.countOf(withStepsKeyOf(queue), 'delayed');
   }
 
   statsOf(queue: string): QueueStats {

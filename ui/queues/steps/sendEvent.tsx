@@ -1,0 +1,148 @@
+/** The form that sends a job an event, and the events that no wait has taken. */
+import { useState } from 'preact/hooks';
+import { streamOf } from '../../../actors/database/schema/jobNames.ts';
+import { stepLimits } from '../../../actors/database/schema/stepEntries.ts';
+import { may } from '../../access.ts';
+import { call } from '../../api.ts';
+import { Confirm } from '../../confirm.tsx';
+import { actionCount } from '../../consumers/actions.tsx';
+import { bytesIn, oneLine } from '../../messages/rowWindow.ts';
+import { cut } from '../jobs.ts';
+import { Text, words } from '../parts.tsx';
+import { timeoutMs } from '../streams.ts';
+import type { JobSteps } from './reader.ts';
+
+const maxOfferedEvents = 10;
+
+interface Draft {
+  readonly event: string;
+  /** JSON, or empty. It is sent as it was typed, so large numbers keep their digits. */
+  readonly data: string;
+  /** It changes with every edit. So sending the same draft again, after a response was lost, stores one event. */
+  readonly eventId: string;
+}
+
+// `randomUUID` is missing on pages without HTTPS.
+const draftOf = (event: string, data: string): Draft => ({
+  event,
+  data,
+  eventId: crypto.getRandomValues(new Uint32Array(4)).join('-'),
+});
+
+function problemOf({ event, data }: Draft): string | undefined {
+  if (bytesIn(event) > stepLimits.nameBytes) return words.value.eventTooLong(stepLimits.nameBytes);
+  try {
+    if (data.trim()) JSON.parse(data);
+    return undefined;
+  } catch {
+    return words.value.dataNotJson;
+  }
+}
+
+async function post(queue: string, id: string, { event, data, eventId }: Draft): Promise<void> {
+  const fields = JSON.stringify({ id, event, event_id: eventId });
+  await call(`/v1/queues/${queue}/send`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: data.trim() ? `${fields.slice(0, -1)},"data":${data}}` : fields,
+    signal: AbortSignal.timeout(timeoutMs),
+  });
+}
+
+interface SendProps extends JobSteps {
+  readonly queue: string;
+  readonly id: string;
+  /** A job that is done or cancelled takes no events. The answer to the last one stays on the page. */
+  readonly hasEnded: boolean;
+}
+
+export function SendEvent({ queue, id, steps, keptEvents, hasEnded }: SendProps) {
+  const w = words.value;
+  const [draft, setDraft] = useState(() => draftOf('', ''));
+  const [phase, setPhase] = useState<'editing' | 'asking' | 'sending'>('editing');
+  const [status, setStatus] = useState<{ readonly tone: string; readonly text: string }>();
+  const awaited = new Set(steps.flatMap(({ state, events = [] }) => (state === 'waiting' ? events : [])));
+  const right = `write=${streamOf(queue, id, 'steps')}` as const;
+
+  const ask = (submission: Event): void => {
+    submission.preventDefault();
+    const problem = problemOf(draft);
+    setStatus(problem ? { tone: 'bad', text: problem } : undefined);
+    if (!problem) setPhase('asking');
+  };
+  const send = async (): Promise<void> => {
+    setPhase('sending');
+    setStatus({ tone: 'faint', text: w.sending });
+    try {
+      await post(queue, id, draft);
+      setStatus({ tone: 'good', text: `✓ ${w.eventSent(oneLine(draft.event))}` });
+      setDraft(draftOf('', ''));
+    } catch (error) {
+      const { code, message } = error as Error & { readonly code?: string };
+      setStatus({ tone: 'bad', text: code === 'JOB_FINISHED' ? w.tooLate : `${w.notConfirmed} (${message})` });
+    }
+    setPhase('editing');
+    actionCount.value++;
+  };
+
+  if (hasEnded && !status && keptEvents.length === 0) return null;
+  return (
+    <section class="panel job-events" aria-label={w.events}>
+      <h3>{w.events}</h3>
+      {keptEvents.length > 0 && (
+        <p class="warn">
+          {w.keptEvents}: <Text of={[...new Set(keptEvents)].join(', ')} />
+        </p>
+      )}
+      {!hasEnded && (
+        <form onSubmit={ask}>
+          <fieldset disabled={!may(right) || phase === 'sending'}>
+            <label>
+              {w.eventName}
+              <input
+                required
+                autoCapitalize="off"
+                value={draft.event}
+                onInput={({ currentTarget }) => setDraft(draftOf(currentTarget.value, draft.data))}
+              />
+            </label>
+            <label>
+              {w.eventData}
+              <textarea
+                rows={1}
+                spellcheck={false}
+                value={draft.data}
+                onInput={({ currentTarget }) => setDraft(draftOf(draft.event, currentTarget.value))}
+              />
+            </label>
+            <button type="submit" class="primary">
+              {w.sendEvent}
+            </button>
+            {awaited.size > 0 && (
+              <p>
+                <span class="note">{w.awaitedEvents}:</span>
+                {[...awaited].slice(0, maxOfferedEvents).map((event) => (
+                  <button key={event} type="button" class="small" onClick={() => setDraft(draftOf(event, draft.data))}>
+                    <Text of={event} />
+                  </button>
+                ))}
+              </p>
+            )}
+          </fieldset>
+          {!may(right) && <p class="note">{w.needsRight(oneLine(right))}</p>}
+        </form>
+      )}
+      <p role="status" class={status?.tone ?? 'unseen'}>
+        {status?.text}
+      </p>
+      {phase === 'asking' && (
+        <Confirm
+          ask={w.sendQuestion(oneLine(draft.event), oneLine(cut(id, 255)))}
+          will={[awaited.has(draft.event) ? w.eventWillBeTaken : w.eventWillBeKept]}
+          onConfirm={send}
+          onClose={() => setPhase((now) => (now === 'asking' ? 'editing' : now))}
+        />
+      )}
+    </section>
+  );
+}
