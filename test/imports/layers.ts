@@ -39,6 +39,8 @@ const atBothEnds = [
   jobNames,
   jobWording,
   logFormats,
+  stepEntries,
+  sha256,
   'http/api/covers.ts',
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts'],

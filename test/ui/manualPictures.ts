@@ -1,6 +1,6 @@
 /**
- * `node dist/test/ui/manualPictures.js`: retakes the pictures of a queue and a workflow in docs/pictures. Their nodes run in this
- * process, so that an hour of a queue's history takes seconds.
+ * `node dist/test/ui/manualPictures.js`: retakes the pictures of a queue, a job's steps and a workflow in docs/pictures, or only the
+ * named ones. Their nodes run in this process, so that an hour of a queue's history takes seconds.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, type Log } from '../../client/node.ts';
@@ -8,6 +8,7 @@ import { savePng } from '../../scripts/demo/picture.ts';
 import type { TestCluster } from '../../testing/cluster.ts';
 import { inBrowser, visitOf } from '../support/browser.ts';
 import { withTestCluster } from '../support/testCluster.ts';
+import { placeOrder } from './stepsWorld.ts';
 import { openShop } from './workflowsWorld.ts';
 
 /** Charts are drawn within this time. */
@@ -40,17 +41,28 @@ async function sendMails(log: Log<string>, cluster: TestCluster): Promise<void> 
 
 const scenes = [
   { name: 'queue', hash: 'queues/mails', width: 1_280, height: 1_260, play: sendMails },
+  {
+    name: 'steps',
+    hash: 'queues/orders/17',
+    width: 900,
+    height: 1_100,
+    play: (log: Log<string>) => placeOrder(log, ['tea', 'cake', 'jam'], 400),
+    part: '.job-steps',
+  },
   { name: 'workflow', hash: 'workflows/orders/1234', width: 1_280, height: 960, play: openShop },
 ];
 
-for (const { name, hash, play, ...size } of scenes)
+const named = process.argv.slice(2);
+const chosen = scenes.filter(({ name }) => named.length === 0 || named.includes(name));
+
+for (const { name, hash, play, part, ...size } of chosen)
   await withTestCluster({ nodes: 1 }, async (cluster) => {
     const log = connect(cluster.urls, { notice: () => {} });
     await play(log, cluster);
     await inBrowser(async (browser) => {
       const { page } = await visitOf(browser, `${cluster.urls[0]}/dashboard?lang=en#${hash}`, size);
       await pause(drawnMs);
-      savePng('ffmpeg', await page.screenshot(), `docs/pictures/${name}.png`);
+      savePng('ffmpeg', await (part ? page.locator(part) : page).screenshot(), `docs/pictures/${name}.png`);
     });
     await log.close({ timeoutMs: 0 });
     process.stdout.write(`saved docs/pictures/${name}.png\n`);

@@ -7,7 +7,7 @@ import { untilTrue } from '../support/waiting.ts';
 type Events = { approved: { by: string }; refused: null };
 
 /** Starts the workers, and resolves once the order 17 is parked for its review. Each of the items gets a label, except `lost`. */
-export async function placeOrder(log: Log<string>, items: readonly string[] = ['tea', 'cake', 'jam']): Promise<void> {
+export async function placeOrder(log: Log<string>, items: readonly string[], stepMs = 0): Promise<void> {
   const labels = log.queue<string, string>('labels');
   labels.work(
     ({ value }) => {
@@ -19,13 +19,13 @@ export async function placeOrder(log: Log<string>, items: readonly string[] = ['
   const orders = stepQueue<readonly string[], unknown, Events>(log, 'orders');
   orders.work(async ({ value, step, waitFor, callAll }) => {
     await Promise.all([
-      step('reserve', () => pause(40, { warehouse: 'Leeds' })),
-      step('check address', () => pause(70, 'valid')),
+      step('reserve', () => pause(stepMs, { warehouse: 'Leeds' })),
+      step('check address', () => pause(2 * stepMs, 'valid')),
     ]);
     await step('charge card', async () => {
-      await pause(60);
+      await pause(1.5 * stepMs);
       throw new PermanentFailure('the card has expired');
-    }).catch(() => step('send invoice', () => pause(50, { invoice: 'A-2041' })));
+    }).catch(() => step('send invoice', () => pause(stepMs, { invoice: 'A-2041' })));
     await callAll('labels', labels, value, { settled: true });
     return waitFor('review', ['approved', 'refused']);
   });

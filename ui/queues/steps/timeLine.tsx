@@ -90,6 +90,8 @@ interface RowProps extends StepProps {
   readonly shortened: readonly Extent[];
 }
 
+const inPercent = ({ x, width }: Extent) => ({ x: `${x}%`, width: `${width}%` });
+
 function Row({ step, state, endsAt, bar, shortened }: RowProps) {
   // A closed row does not format its result, which can have a megabyte.
   const [isOpen, setOpen] = useState(false);
@@ -106,11 +108,17 @@ function Row({ step, state, endsAt, bar, shortened }: RowProps) {
             </b>{' '}
             <code class="faint">{step.kind}</code>
           </span>
-          <svg viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true">
+          <svg aria-hidden="true">
             {shortened.map((extent) => (
-              <rect key={extent.x} class="shortened" {...extent} height={10} />
+              <rect key={extent.x} class="shortened" {...inPercent(extent)} height="100%" />
             ))}
-            <rect class={`${tones[state]} ${step.kind === 'step' ? '' : 'wait'}`} {...bar} y={2} height={6} />
+            <rect
+              class={`${tones[state]} ${step.kind === 'step' ? '' : 'wait'}`}
+              {...inPercent(bar)}
+              y={9}
+              height={14}
+              rx={2}
+            />
           </svg>
           <span class="step-length">{state !== 'abandoned' && lengthOf(Math.max(0, endsAt - step.beganAt))}</span>
           <small class="step-outcome">

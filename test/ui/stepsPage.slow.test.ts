@@ -1,0 +1,106 @@
+/** The page of a job with steps in a browser, against real workers. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect } from '../../client/node.ts';
+import { stepQueue } from '../../client/steps/index.ts';
+import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
+import { rowsIn, see } from '../support/dashboardPage.ts';
+import { withTestCluster } from '../support/testCluster.ts';
+import { untilTrue } from '../support/waiting.ts';
+import { judge } from './looks.ts';
+import { goTo, markup, type QueuesWorld } from './queuesWorld.ts';
+import { placeOrder } from './stepsWorld.ts';
+
+const Steps = suite('the page of a job with steps');
+
+type World = Pick<QueuesWorld, 'log' | 'cluster'> & Pick<Awaited<ReturnType<typeof visitOf>>, 'page'>;
+
+const test = (name: string, body: (world: World) => Promise<void>): void =>
+  (hasBrowser() ? Steps : Steps.skip)(name, () =>
+    withTestCluster({ nodes: 1 }, (cluster) =>
+      inBrowser(async (browser) => {
+        const log = connect(cluster.urls, { notice: () => {} });
+        const { page } = await visitOf(browser, `${cluster.urls[0]}/dashboard?lang=en#queues`);
+        await body({ log, cluster, page }).finally(() => log.close({ timeoutMs: 0 }));
+      }),
+    ),
+  );
+
+test('shows results, errors, children and waits, and sends an event', async ({ log, page }) => {
+  await placeOrder(log, [...Array<string>(11).fill(markup), 'lost']);
+  const button = (name: string) => page.getByRole('button', { name, exact: true });
+  await goTo(page, '#queues/orders?state=delayed');
+  assert.match(
+    (await rowsIn(page, 'Delayed')).join(),
+    /Parked\. Waits for the event “approved” or “refused”\. Cancel job$/,
+  );
+  await see(page, 'Parked jobs in this queue: 1.');
+  assert.is(await button('Run all now').count(), 0);
+
+  await goTo(page, '#queues/orders/17');
+  await see(page, '{"warehouse":"Leeds"}');
+  await see(page, 'the card has expired');
+  const state = await page.locator('.job-state').innerText();
+  assert.match(state, /^Parked.*review: Waits for the event “approved” or “refused”\.$/s);
+  assert.not.match(state, /Run now|delayed until/);
+
+  await page.locator('summary', { hasText: /labels.*Failed: 1\. Done: 11\./s }).click();
+  await see(page, '1 to 10 of 12');
+  await judge(page, 'steps');
+  assert.is(await page.locator('main img').count(), 0);
+  await page.locator('.step-children a').first().click();
+  await page.locator('.job-state', { hasText: /^Dead.*It is a child of orders \/ 17/s }).waitFor();
+  await page.getByRole('link', { name: '17', exact: true }).click();
+
+  await page.getByLabel('Event name').fill('aproved');
+  await button('Send event').click();
+  await see(page, 'No step waits for this event now.');
+  await button('Confirm').click();
+  await see(page, 'Received, but not taken by any wait: aproved');
+  await see(page, 'The event “aproved” is stored.');
+  await button('approved').click();
+  await page.getByLabel('Data as JSON').fill('ann');
+  await button('Send event').click();
+  await see(page, 'The data is not JSON.');
+  await page.getByLabel('Data as JSON').fill('{"by":"ann"}');
+  await button('Send event').click();
+  await button('Confirm').click();
+  assert.equal(await log.queue('orders').job('17').result(), { event: 'approved', data: { by: 'ann' } });
+  await page.locator('.job-state', { hasText: /^Done/ }).waitFor();
+  assert.is(await button('Send event').count(), 0);
+});
+
+test('pages through many steps, leaves a parked job alone, and explains a rollback', async ({ log, cluster, page }) => {
+  const imports = stepQueue(log, 'imports');
+  const worker = imports.work(async ({ step, waitFor }) => {
+    for (let row = 1; row <= 30; row++) await step(`row ${row}`, () => row);
+    await waitFor('end', ['end']);
+  });
+  const job = await imports.add(null, { id: 'a' });
+  await untilTrue('the job is parked', async () => (await job.status()).state === 'delayed');
+  await worker.stop();
+  await imports.add(null, { id: 'b', afterMs: 3_600_000 });
+
+  await goTo(page, '#queues/imports/a');
+  await see(page, '7 to 31 of 31');
+  await page.getByRole('button', { name: 'First' }).click();
+  await see(page, '1 to 25 of 31');
+  await page.getByLabel('Step name').fill('row 3');
+  await see(page, '2 of 31');
+  assert.equal(await page.locator('.step-name b').allInnerTexts(), ['row 3', 'row 30']);
+
+  await goTo(page, '#queues/imports?state=delayed');
+  await page.getByRole('button', { name: 'Run all now' }).click();
+  await see(page, 'Run 1 job now?');
+  await page.getByRole('button', { name: 'Confirm' }).click();
+  await see(page, 'Jobs made due in imports: 1. Parked jobs keep waiting.');
+
+  await log.listGroups(); // A node times a stall from when it first sees the lag.
+  await cluster.advance(31_000);
+  const why = /Workers without steps get no job of this queue.* After a rollback/;
+  await see(page, why);
+  await goTo(page, '#queues/imports/b');
+  await page.locator('.job-state', { hasText: why }).waitFor();
+});
+
+Steps.run();
