@@ -9,6 +9,9 @@ import { reasonOf } from '../workers/reasons.ts';
 const maxDelayMs = 10 * 365 * 86_400_000;
 const maxAwaitedEvents = 100;
 
+/** A job's error has at most 255 bytes, so a long name must leave room for the rest. */
+export const quoted = (name: unknown): string => `${JSON.stringify(name)}`.replace(/^(.{60}).{3,}$/u, '$1…"');
+
 export function checkName(what: string, name: unknown): asserts name is string {
   checkKey(what, name);
   if (byteLength(name) > stepLimits.nameBytes || /[\p{Cc}\p{Cs}]/u.test(name))

@@ -1,5 +1,6 @@
 import { PermanentFailure } from '../common/handlerErrors.ts';
 import { shareClass } from '../copies.ts';
+import { quoted } from './checks.ts';
 import type { StepError } from './types.ts';
 
 /** A step has failed for good. Unless the handler catches this, the job is dead. */
@@ -11,7 +12,7 @@ export class StepFailed extends PermanentFailure {
   readonly reason: StepError;
 
   constructor(step: string, reason: StepError) {
-    super(`the step ${JSON.stringify(step)} has failed: ${reason.message}`);
+    super(`the step ${quoted(step)} has failed: ${reason.message}`);
     this.step = step;
     this.reason = reason;
   }

@@ -4,7 +4,6 @@ import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { sourceOf } from '../copies.ts';
 import { callOptions, checkJson, checkKey, checkOptions } from '../queues/checks.ts';
-import { asJobError } from '../queues/failures.ts';
 import { jobNotFound } from '../queues/responses.ts';
 import type { QueueOptions, RunningJob, Stored } from '../queues/types.ts';
 import { knowsStepsKey, partsOf } from '../queues/working/run.ts';
@@ -30,12 +29,12 @@ export function stepQueue<Value, Result = unknown, Events = Record<string, unkno
   const source = sourceOf<StreamSource>(log);
   const queue = log.queue<Value, Result, Delivered>(name, options);
 
-  /** Makes a call about one job, and words its error in terms of jobs. */
+  /** Makes a call about one job. A queue that does not exist has no such job. */
   const aboutJob = async <R>(id: string, call: () => Promise<R>): Promise<R> => {
     checkKey('id', id);
     if (source.closing.aborted) throw new LogError('CLOSED', 'the client was closed', { outcome: 'not_done' });
     return call().catch((error) => {
-      throw asJobError(name, error.code === 'QUEUE_NOT_FOUND' ? jobNotFound(streamOf(name, id)) : error);
+      throw error.code === 'QUEUE_NOT_FOUND' ? jobNotFound(streamOf(name, id)) : error;
     });
   };
 

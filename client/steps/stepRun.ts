@@ -19,7 +19,7 @@ import type { Append } from '../types.ts';
 import type { LeaseControl, Return } from '../workers/plan.ts';
 import { readable, reasonOf, storedErrorOf } from '../workers/reasons.ts';
 import { refusalOf } from '../workers/refusals.ts';
-import { checkName } from './checks.ts';
+import { checkName, quoted } from './checks.ts';
 import { findRenamedWait, isInStepFunction, LostRaces } from './mistakes.ts';
 import { StepFailed } from './stepFailed.ts';
 import { type RefusedWrite, StepStream, type StepWrite } from './stepStream.ts';
@@ -150,10 +150,10 @@ export class StepRun {
 
   /** Checks a call of the handler, and lets `act` start or store what is missing of it. A mistake makes the job dead (R172). */
   begin(name: string, kind: StepKind, act: (stored: Step | undefined) => unknown): void {
-    this.#warnIfParked(`has reached the step ${JSON.stringify(name)}`);
+    this.#warnIfParked(`has reached the step ${quoted(name)}`);
     if (this.#running > 0 && isInStepFunction()) {
       const error = new PermanentFailure(
-        `${kind} ${JSON.stringify(name)} was called inside the function of another step, which later runs skip. Call it from the handler`,
+        `${kind} ${quoted(name)} was called inside the function of another step, which later runs skip. Call it from the handler`,
       );
       this.#ending ??= { error };
       throw error;
@@ -175,7 +175,7 @@ export class StepRun {
       act(stored);
     } catch (error) {
       this.#ending ??= {
-        error: new PermanentFailure(`${kind} ${JSON.stringify(name)} is invalid: ${reasonOf(error)}`, { cause: error }),
+        error: new PermanentFailure(`${kind} ${quoted(name)} is invalid: ${reasonOf(error)}`, { cause: error }),
       };
     }
   }
@@ -386,7 +386,7 @@ export class StepRun {
       if (this.#ending && 'result' in this.#ending) this.#abandon(asPermanent(thrown));
       this.#noteFinalFailure({ step: name, kind: entry.of === undefined ? 'call' : 'callAll' }, thrown);
     } else if ('result' in entry) this.#noteThrow({ step: name }, isConflict ? error : asPermanent(error), tries);
-    else this.#abandon(new PermanentFailure(`the step ${JSON.stringify(name)} cannot be stored`, { cause: error }));
+    else this.#abandon(new PermanentFailure(`the step ${quoted(name)} cannot be stored`, { cause: refusal }));
   }
 
   #noteWriteError(error: LogError): void {

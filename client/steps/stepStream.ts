@@ -123,7 +123,7 @@ export class StepStream {
     } catch (error) {
       if (results.messages === 0) throw new LogError('PARAMETER_INVALID', reasonOf(error));
     }
-    if (results.messages === 0) throw new LogError('BODY_TOO_LARGE', 'the step does not fit in one write of 4 MiB');
+    if (results.messages === 0) throw new LogError('PARAMETER_INVALID', 'the step does not fit in one write of 4 MiB');
     return results;
   }
 
@@ -175,9 +175,13 @@ export class StepStream {
   }
 
   async #noteStored(writes: readonly StepWrite[], { offsets, count }: StoredAppends): Promise<void> {
-    // Events, timers or outcomes of children may have come first.
-    if (count !== this.fold.count + writes.length) return this.catchUp();
-    this.#tail = offsets[0] as string;
-    for (const { entry } of writes) this.fold.apply(entry);
+    if (count === this.fold.count + writes.length) {
+      this.#tail = offsets[0] as string;
+      for (const { entry } of writes) this.fold.apply(entry);
+      return;
+    }
+    // Events, timers or outcomes of children have come first. For all parts of a `callAll`, one read after the last is enough.
+    const hasMoreParts = writes.every(({ name }) => name === this.unwritten[0]?.name);
+    if (!hasMoreParts) await this.catchUp();
   }
 }
