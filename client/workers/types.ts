@@ -144,6 +144,8 @@ export interface GroupPosition {
   /** When the back-off ends. */
   readonly retry_at?: string;
   readonly paused?: boolean;
+  /** The stream's next job is parked, so it has no lag until that job wakes. */
+  readonly parked?: boolean;
 }
 /** An operator's calls to a consumer group. */
 export interface Group {

@@ -40,7 +40,7 @@ function linesOf(job: string, status: JobStatus, isParked: boolean): string[] {
     case 'cancelled':
       return [`${job} is ${status.state}.`];
     case 'delayed':
-      if (isParked || isEndOfTime(status.until)) return [`${job} is parked.`];
+      if (isParked) return [`${job} is parked.`];
       return [`${job} is delayed until ${status.until.toISOString()}.`];
     case 'waiting':
       return [`${job} is waiting for ${causes[status.waitsFor]}.`];
@@ -64,7 +64,7 @@ function linesOf(job: string, status: JobStatus, isParked: boolean): string[] {
 const labelled = (label: string, value: unknown): string[] =>
   value === undefined ? [] : [`${label}: ${jsonText(value)}`];
 
-export function jsonOf(status: DetailedJobStatus): object {
+export function jsonOf(status: DetailedJobStatus, isParked: boolean): object {
   const fields = status.state === 'waiting' ? { state: status.state, waits_for: status.waitsFor } : status;
   const attempts = status.attempts.map(({ worker, startedAt, endedAt, error }) => ({
     worker,
@@ -72,7 +72,7 @@ export function jsonOf(status: DetailedJobStatus): object {
     ended_at: endedAt,
     error,
   }));
-  const isEndless = status.state === 'delayed' && isEndOfTime(status.until);
+  const isEndless = isParked && status.state === 'delayed' && isEndOfTime(status.until);
   return { ...fields, ...(isEndless && { until: undefined }), attempts: attempts.length > 0 ? attempts : undefined };
 }
 

@@ -58,8 +58,8 @@ export function planList(name: string, given: Arguments): Work {
 
 /** A parked job without a timer has no `until` here. That member comes before any value of a user. */
 function jsonOfJob(line: string): string {
-  const { until }: JobJson = JSON.parse(line);
-  return until && isEndOfTime(until) ? line.replace(`,"until":"${until}"`, '') : line;
+  const { until, parked }: JobJson = JSON.parse(line);
+  return parked && isEndOfTime(until) ? line.replace(`,"until":"${until}"`, '') : line;
 }
 
 /** A listing is printed while it is read, so only the state can be aligned. */

@@ -1,7 +1,7 @@
 /** The page of a job with steps in a browser, against real workers. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect } from '../../client/node.ts';
+import { connect, PermanentFailure } from '../../client/node.ts';
 import { stepQueue } from '../../client/steps/index.ts';
 import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { rowsIn, see } from '../support/dashboardPage.ts';
@@ -68,6 +68,16 @@ test('shows results, errors, children and waits, and sends an event', async ({ l
   assert.equal(await log.queue('orders').job('17').result(), { event: 'approved', data: { by: 'ann' } });
   await page.locator('.job-state', { hasText: /^Done/ }).waitFor();
   assert.is(await button('Send event').count(), 0);
+});
+
+test('says to retry a dead child before its parent', async ({ log, page }) => {
+  const labels = log.queue('labels');
+  labels.work(() => Promise.reject(new PermanentFailure('no address')));
+  const orders = stepQueue(log, 'orders');
+  orders.work(({ call }) => call('label', labels, null));
+  await orders.add(null, { id: '17' });
+  await goTo(page, '#queues/orders/17');
+  await page.locator('.job-state', { hasText: /^Dead.*retry that child first/s }).waitFor();
 });
 
 test('pages through many steps, leaves a parked job alone, and explains a rollback', async ({ log, cluster, page }) => {

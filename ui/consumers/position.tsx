@@ -19,6 +19,7 @@ function stateOf({ summary, position, done }: PositionProps): ComponentChildren 
   const { worker, paused, lag, retry_at, waits_for_archive } = position;
   if (worker !== null) return w.leasedBy(oneLine(worker) || w.unnamed);
   if (paused) return w.paused;
+  if (position.parked) return w.jobIsParked;
   // Passing a message is not success: its dead letter may have been discarded, or the task that it started may be failing.
   if (lag === 0) return done ?? w.nothingWaits;
   if (summary.paused) return w.groupPaused;

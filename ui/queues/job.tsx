@@ -22,7 +22,7 @@ import type { JobView } from './reads.ts';
 import { StepReader } from './steps/reader.ts';
 import { SendEvent } from './steps/sendEvent.tsx';
 import { StepTimeLine } from './steps/timeLine.tsx';
-import { describeWait, isParked, waitOf, waitsIn } from './steps/waits.ts';
+import { describeWait, waitOf, waitsIn } from './steps/waits.ts';
 import { timeoutMs } from './streams.ts';
 import { TimeLine } from './timeLine.tsx';
 
@@ -124,13 +124,13 @@ function Waits({ view, steps }: Pick<StateProps, 'view' | 'steps'>) {
 function State({ queue, id, view, steps }: StateProps) {
   const [w, f] = [words.value, format.value];
   const { job, reason, group, stream = '', isJoined } = view;
-  const { letter, progress, failures = 0, error, parent } = job;
-  const parked = isParked(job);
+  const { letter, progress, failures = 0, error, parent, parked } = job;
   const state = job.state as keyof typeof tones;
   const ofStream = { group: queue, isQueue: !isJoined, targets: [{ stream }] };
   // Pausing a sequence or a schedule would also hold back its other jobs.
   const mayPause = reason && group?.position && !group.position.paused && !job.sequence && !job.schedule;
   const isDiscarded = !isJoined && state === 'dead' && !letter;
+  const hasFailedChild = steps?.some((step) => step.call && step.state === 'failed' && !step.isFinal);
   const ofLetter = isJoined && letter && { group: queue, about: oneLine(cut(id, 255)), targets: [{ letter }] };
   return (
     <section class="panel job-state" aria-label={w.state}>
@@ -155,6 +155,7 @@ function State({ queue, id, view, steps }: StateProps) {
       {state === 'delayed' && !parked && <p>{w.delayedUntil(f.moment(Date.parse(job.until ?? '')))}</p>}
       {state === 'cancelled' && <p>{w.wasCancelled}</p>}
       {isDiscarded && <p>{w.wasDiscarded}</p>}
+      {state === 'dead' && !isDiscarded && hasFailedChild && <p>{w.retryChildrenFirst}</p>}
       {reason && (
         <p>
           <ReasonText queue={queue} group={group} reason={reason} />

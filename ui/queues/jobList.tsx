@@ -17,7 +17,7 @@ import { JobButtons } from './actions.tsx';
 import { listLink } from './address.ts';
 import { countOf, type ListedJob, pageOf } from './calls.ts';
 import { failuresText, JobLink, lengthOf, ShortValue, Text, toneOf, words } from './parts.tsx';
-import { describeWait, isParked, waitsIn } from './steps/waits.ts';
+import { describeWait, waitsIn } from './steps/waits.ts';
 import { triesOf } from './tries.ts';
 
 const pageSize = 20;
@@ -221,7 +221,7 @@ function Row({ queue, job }: { readonly queue: string; readonly job: ListedJob }
         )}
         <ShortValue of={value} />
         <small class="faint">
-          <Text of={summaryOf(job)} /> {job.has_steps && !isParked(job) && w.hasSteps}{' '}
+          <Text of={summaryOf(job)} /> {job.has_steps && !job.parked && w.hasSteps}{' '}
           {state === 'running' && progress !== undefined && <ShortValue of={progress} />}
         </small>
       </td>
@@ -229,7 +229,7 @@ function Row({ queue, job }: { readonly queue: string; readonly job: ListedJob }
         <JobButtons
           queue={queue}
           filter={{ state, id }}
-          only={isParked(job) ? ['cancel'] : undefined}
+          only={job.parked ? ['cancel'] : undefined}
           hasSteps={!!job.has_steps}
         />
       </td>
@@ -242,7 +242,7 @@ function summaryOf(job: ListedJob): string {
   const w = words.value;
   const { moment } = format.value;
   const last = triesOf(job).at(-1);
-  if (isParked(job)) return [`${w.is_parked}.`, ...waitsIn(job).map(describeWait)].join(' ');
+  if (job.parked) return [`${w.is_parked}.`, ...waitsIn(job).map(describeWait)].join(' ');
   if (job.until && job.waits_for !== 'pause')
     return (job.state === 'delayed' ? w.delayedUntil : w.nextTry)(moment(Date.parse(job.until)));
   if (last && last.endedAt === undefined) return w.runningSince(moment(last.startedAt), last.worker || w.unnamed);

@@ -38,6 +38,12 @@ Steps('says what a parked job waits for, and never names the year 9999', async (
   }
 });
 
+Steps('does not call a job parked because its own time is the end of the year 9999', async (user) => {
+  const at = '9999-12-31T23:59:59.999Z';
+  await user.succeeds(`jobs orders --add 1 --id held --at ${at}`);
+  assert.is(await printed(user, 'jobs orders held'), `The job held is delayed until ${at}.\n`);
+});
+
 Steps('finds the waits of a job whose steps are too large for its status', async (user) => {
   await park(user, { name: 'large', result: 'x'.repeat(300_000) }, { name: 'nap', after_ms: 3_600_000 });
   assert.match(

@@ -1,13 +1,9 @@
 /** Says what a parked job waits for. */
-import { endOfTime } from '../../../actors/database/schema/jobNames.ts';
 import type { Step } from '../../../actors/database/schema/stepEntries.ts';
 import { oneLine } from '../../messages/rowWindow.ts';
 import { format } from '../../preferences.ts';
 import type { ShownJob } from '../jobs.ts';
 import { words } from '../parts.tsx';
-
-/** A job that was put together from its streams (format7/) has only its time to tell. */
-export const isParked = ({ parked, until = '' }: ShownJob): boolean => !!parked || Date.parse(until) >= endOfTime;
 
 export interface Wait extends Pick<Step, 'name' | 'kind' | 'events' | 'until'> {
   readonly queue?: string | undefined;

@@ -18,6 +18,7 @@ export const stepWords = dictionary(
     moreWaits: (count: string) => `Further waits: ${count}.`,
     hasSteps: 'It has steps.',
     childOf: 'It is a child of',
+    retryChildrenFirst: 'A child of this job has failed. If it is dead, retry that child first, and then this job.',
     parkedAmongDelayed: (count: string) =>
       `Parked jobs in this queue: ${count}. They count as delayed, but only the end of a wait makes one run.`,
     atMost: (jobs: string) => `up to ${jobs}`,
@@ -81,6 +82,8 @@ export const stepWords = dictionary(
     moreWaits: (count: string) => `Otras esperas: ${count}.`,
     hasSteps: 'Tiene pasos.',
     childOf: 'Es hijo de',
+    retryChildrenFirst:
+      'Un hijo de este trabajo ha fallado. Si consta como fallido, reinténtalo antes que este trabajo.',
     parkedAmongDelayed: (count: string) =>
       `Trabajos aparcados en esta cola: ${count}. Cuentan como aplazados, pero solo se ejecutan cuando termina una espera.`,
     atMost: (jobs: string) => `hasta ${jobs}`,
