@@ -20,6 +20,7 @@ import {
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { putGroup, remove } from '../../support/streamWorld.ts';
 import { miscountsOf } from '../../support/tableAudit.ts';
+import { Leader } from '../assertions/leader.ts';
 
 const Steps = suite("a job's steps in the nodes");
 
@@ -155,6 +156,20 @@ Steps('a dead job takes events, but an unknown, done or cancelled one does not',
   const results: string[] = [];
   for (const id of ['dead', 'unknown', 'a', 'cancelled']) results.push(await world.send(id));
   assert.equal(results, ['done', 'jobNotFound', 'jobFinished', 'jobFinished']);
+});
+
+Steps('a job can store steps in a cluster that has no room for more streams', () => {
+  const leader = new Leader();
+  const { table, group } = leader;
+  leader.write(...jobSteps('a', 1));
+  leader.write(step({ kind: 'claim', group, worker: 'w', max: 1 }));
+  const position = table.groups.get(group)!.positionIn(table.named('jobs/q/a')!.id);
+  const renewal = step({ kind: 'renewAndAppend', group, receipt: ownReceiptOf(position) });
+  leader.limits = { ...leader.limits, streams: table.size };
+  leader.write(renewal, toSteps('a', { step: 's' }), attachment);
+  assert.is(table.size, 1, 'the limit still holds for an attachment');
+  leader.write(renewal, toSteps('a', { step: 's' }));
+  assert.is(table.named('jobs/q/steps/a')?.count, 1);
 });
 
 Steps('a full stream takes nothing more from clients, but its timers still fire', async () => {

@@ -6,6 +6,7 @@ import { type ClientOptions, WebSocket } from 'ws';
 import type { TestNode } from '../../../testing/cluster.ts';
 import { bearer, callAt, clusterTests, tokensFor } from '../../support/nodeCalls.ts';
 import { until, untilTrue } from '../../support/waiting.ts';
+import { QueueCalls } from '../queues/queueCalls.ts';
 
 const Socket = suite('the socket');
 const test = clusterTests(Socket);
@@ -156,6 +157,28 @@ test(
   },
   withRights,
 );
+
+test('joins the steps of several jobs, and counts those of each', async ([one]) => {
+  const queue = new QueueCalls(one, 'joined');
+  await queue.put();
+  const parts: [string, object][] = [];
+  for (const [i, id] of ['a', 'b', 'cancelled'].entries()) {
+    await queue.add(id);
+    const values = Array.from({ length: i + 1 }, (_, n) => ({ step: `${n}` }));
+    parts.push([
+      `step-${id}`,
+      { receipt: (await queue.claim()).receipt, ...to(`jobs/joined/steps/${id}`, { values }) },
+    ]);
+  }
+  await queue.post('/job/cancel', { id: 'cancelled' });
+  const { send, answer } = await open(one);
+  send(joint(1, '/v1/groups/joined/renew', parts));
+  const outcomes = (await answer(1)).body.split('\n').map((line) => JSON.parse(line.slice(4)));
+  assert.equal(
+    outcomes.map(({ count, code }) => count ?? code),
+    [1, 2, 'LEASE_LOST'],
+  );
+});
 
 test('makes no part of a joint write whose keys and lines do not match', async ([one]) => {
   const whole = joint(1, '/v1/append', [

@@ -213,7 +213,8 @@ function movesIn(world: QueueWorld, random: SeededRandom, hasSteps: boolean): ((
   /** The lease may have ended long ago. It stays in the list unless its job is parked. */
   const useSteps = () => {
     const lease = leases.at(-1 - random.int(2));
-    if (!lease) return;
+    // Before the queue is declared, such a stream would be an ordinary one, and later a job.
+    if (!lease || !world.group.row.queue) return;
     const record = jobAt(world.table, lease);
     const id = record ? keyOf(record.name) : anyId();
     const append = random.chance(0.5)

@@ -23,7 +23,7 @@ import type { FollowUp } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { markAppends } from './marking.ts';
 import { withChildren } from './newChildren.ts';
-import { mayConcernSteps, noteSteps, planStepWrite } from './stepWrites.ts';
+import { limitsFor, mayConcernSteps, noteSteps, planStepWrite } from './stepWrites.ts';
 import { type Decision, decideUnique, isUnique, refused } from './unique.ts';
 
 type Requests = readonly Step<StreamRequest>[];
@@ -89,7 +89,7 @@ function decideWithSteps(
 ): Decision {
   const write = planStepWrite(table, requests);
   if ('steps' in write) return write;
-  const { steps, afterwards } = decideRequests(table, write.requests, context, limits);
+  const { steps, afterwards } = decideRequests(table, write.requests, context, limitsFor(table, write, limits));
   if (steps[0]?.head.kind === 'refused') return { steps };
   // A new stream of steps would otherwise pass for the record of a new job.
   const others = steps.filter(({ head }) => head.kind !== 'append' || !write.streams.includes(head.name));

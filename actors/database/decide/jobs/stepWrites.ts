@@ -13,6 +13,7 @@ import { asJob, isActive, isLinked, type JobRow, jobAt, keepsJobs, queueOf } fro
 import { holdsSteps, isEvent, isStepEntry } from '../../reading/jobSteps.ts';
 import type { ReceiptRequest } from '../../schema/groupRequests.ts';
 import { recordOfSteps } from '../../schema/jobNames.ts';
+import type { StreamLimits } from '../../schema/limits.ts';
 import type { Operation, RefusalReason } from '../../schema/operations.ts';
 import type { AppendRequest, CreateRequest, StreamRequest } from '../../schema/requests.ts';
 import { mediaTypeOf } from '../../schema/rows.ts';
@@ -127,6 +128,17 @@ function wouldOverflow(table: StreamTable, name: string, messages: readonly Buff
 /** The stream lives as long as its job. It is always finished, so that no group delivers its messages. */
 function asAppendToSteps({ routing: _, ...head }: AppendRequest): AppendRequest {
   return { ...head, ifMissing: { keep: true }, ttlSeconds: null, finish: noCleanup };
+}
+
+/**
+ * The limit on streams does not apply to a write that creates only streams of steps. Otherwise no job could finish in a cluster that is
+ * full of jobs. Each job adds at most one such stream.
+ */
+export function limitsFor(table: StreamTable, { requests, streams }: StepWrite, limits: StreamLimits): StreamLimits {
+  if (table.size + requests.length <= limits.streams) return limits;
+  const createsOther = ({ head }: Step<StreamRequest>): boolean =>
+    (head.kind === 'append' || head.kind === 'create') && !streams.includes(head.name) && !table.named(head.name);
+  return requests.some(createsOther) ? limits : { ...limits, streams: Number.POSITIVE_INFINITY };
 }
 
 /** Call this on the operations of a planned write that was not refused. It changes them in place, and returns what must follow them. */
