@@ -110,7 +110,7 @@ export const acknowledgement = field.object(
     ),
     park: field.nullish(
       field.integer(
-        'Gives a job back without using a try, and delays it until its stream of steps has this many messages. It needs log format 10.',
+        'In a queue, gives a job back without using a try, and delays it until its stream of steps has this many messages. It needs log format 10.',
         1,
         Number.MAX_SAFE_INTEGER,
       ),

@@ -288,7 +288,9 @@ test('bad input is refused with its cause', async ([node]) => {
   ])
     assertRefused(await post(node, 'bad/ack', { receipt: wrong }), /must be a receipt/);
   assertRefused(await post(node, 'bad/ack', { receipt, appends: {} }), /must be a list/);
-  assertRefused(await post(node, 'bad/renew', { receipt, appends: [] }), /unknown field "appends"/);
+  assertRefused(await post(node, 'bad/renew', { receipt, appends: {} }), /must be a list/);
+  assertRefused(await post(node, 'bad/renew', { receipt, park: 1 }), /unknown field "park"/);
+  assertRefused(await post(node, 'bad/ack', { receipt, park: 1 }), /needs a different receipt/);
   const results = (count: number) => ({ receipt, appends: [{ stream: 'results', values: Array(count).fill(0) }] });
   assert.is(errorOf(await post(node, 'bad/ack', results(9_999))), '413 BATCH_TOO_LARGE');
   assert.is((await post(node, 'bad/ack', results(9_998))).status, 200);

@@ -140,6 +140,7 @@ function decideReceipt(
       return placed(position);
     case 'park':
       if (!group.row.queue) return 'receiptInvalid';
+      // The job has reached a wait, so its earlier failures no longer count (R159).
       return placed(Object.assign(afterStep(position), noLease, { wakeCount: request.wakeCount }));
     case 'beginSuspect':
       if (lease.sharing === 'unstated' || lease.sharing === 'alone') return 'receiptInvalid';
