@@ -72,12 +72,15 @@ export class StepRun {
   readonly #unstarted: (() => void)[] = [];
   readonly #lostRaces = new LostRaces();
 
-  /** The number of running functions, and of writes of progress. */
+  /** The number of running functions. */
   #running = 0;
+  /** The number of unfinished calls of `progress`. */
   #reporting = 0;
   #isWriting = false;
   #isStoringFailure = false;
   #isScheduled = false;
+  /** Whether a write has found that the job is cancelled or its lease is lost. */
+  #isWithdrawn = false;
   #following: AbortController | undefined;
   /** How the run is to end. Once this is set, nothing begins, and nothing is delivered. */
   #ending: Ending | undefined;
@@ -216,7 +219,7 @@ export class StepRun {
   // --------------------------------------------------------------------------------------------------------- functions
 
   get #isInterrupted(): boolean {
-    return this.#lease.interruption.aborted || this.#parts.isCancelled();
+    return this.#isWithdrawn || this.#lease.interruption.aborted || this.#parts.isCancelled();
   }
 
   get #mayStart(): boolean {
@@ -284,8 +287,9 @@ export class StepRun {
     if (this.#state !== 'running') return;
     if (this.#isInterrupted) {
       // As in any job, code that still runs keeps its slot.
-      if (this.#running === 0 && (this.#ending || this.#awaited.size > 0)) this.#end('ended');
-      return;
+      if (this.#running > 0 || !(this.#ending || this.#awaited.size > 0)) return;
+      // A cancelled job still holds the lease of its sequence.
+      return this.#lease.interruption.aborted ? this.#end('ended') : this.#release('back');
     }
     if (!this.#isWriting && this.#stream.unwritten.length > 0) void this.#write();
     while (this.#mayStart && this.#unstarted.length > 0) this.#unstarted.shift()?.();
@@ -391,9 +395,7 @@ export class StepRun {
 
   #noteWriteError(error: LogError): void {
     if (this.#isInterrupted) return;
-    if (/^JOB_(FINISHED|NOT_FOUND)$/.test(error.code)) this.#lease.release();
-    else if (refusalOf(error) === 'over' || /^(QUEUE_DELETING|GROUP_NOT_FOUND)$/.test(error.code))
-      this.#lease.lose(error);
+    if (refusalOf(error) === 'over') this.#isWithdrawn = true;
     else if (this.#stream.isFull(error)) this.#abandon(new PermanentFailure(streamFull));
     else this.#abandon(asJobError(this.#parts.context.layout.name, error));
   }

@@ -119,6 +119,21 @@ test('a step that finds no room waits for it, and does not run again', (kit) => 
   );
 });
 
+test('a job that is cancelled during a step stores nothing, and frees its sequence at once', async (log) => {
+  const queue = stepQueue<boolean, string>(log, 'q');
+  const reached: string[] = [];
+  queue.work(
+    async ({ id, value: isCancelled, step }) => {
+      await step('a', async () => isCancelled && (await queue.job(id).cancel())).finally(() => reached.push(id));
+      return id;
+    },
+    { leaseMs: 600_000 },
+  );
+  await queue.addAll([true, false], (isCancelled) => ({ id: isCancelled ? 'first' : 'second', sequence: 's' }));
+  assert.is(await queue.job('second').result(soon), 'second');
+  assert.equal([reached, await queue.steps('first')], [['second'], []]);
+});
+
 test("a child's queue is declared if the child is its first job", async (log) => {
   const parents = stepQueue<null, number>(log, 'parents');
   const children = log.queue<number, number>('children');
