@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { type JobOptions, PermanentFailure, type Queue, type Session } from '../../../../client/node.ts';
+import { type StepJob, stepQueue } from '../../../../client/steps/index.ts';
 import { untilTrue } from '../../../support/waiting.ts';
 import { type Handlers, PythonSite } from './pythonSite.ts';
 import { Site } from './site.ts';
+import { StepSite } from './stepSite.ts';
 
 export interface NewJob {
   readonly value: { name: string; [field: string]: unknown };
@@ -104,6 +106,18 @@ const python =
     }
   };
 
+/** A job with steps adds the jobs. Then it runs again, which must add nothing, and it ends without waiting for any children. */
+const fromSteps =
+  (send: (parent: StepJob<unknown>, queue: Handle['queue'], jobs: readonly NewJob[]) => unknown): Path =>
+  async ({ log }, name, jobs) => {
+    const parents = stepQueue(log, `${name}-parent`);
+    const worker = parents.work(async (parent) => {
+      await send(parent, log.queue(name), structuredClone(jobs));
+      await parent.sleep('until the next run', { afterMs: 0 });
+    });
+    await (await parents.add(null)).result().finally(() => worker.stop());
+  };
+
 export const paths = {
   'add with one handle': library([add], 'one'),
   'add with many handles': library([add], 'many'),
@@ -124,6 +138,41 @@ export const paths = {
       }
     });
     await (await site.log.queue(`${name}-parent`).add(null)).result();
+  },
+
+  'attach in a step': fromSteps(({ step }, queue, jobs) =>
+    step('attach', ({ attach }) => {
+      for (const job of jobs) {
+        attach(queue.prepare(job.value, job.options));
+        reuse(job);
+      }
+    }),
+  ),
+  call: fromSteps(({ call }, queue, jobs) => {
+    for (const [i, job] of jobs.entries()) {
+      const { unique: _unique, replace: _replace, ...options } = job.options;
+      call(`child ${i}`, queue, job.value, options);
+      reuse(job);
+    }
+  }),
+  /** Its children share their options, and have no ids. Each list has two, so that the order of the lists matters too. */
+  callAll: fromSteps(({ callAll }, queue, jobs) => {
+    const { sequence, headers, tenant } = jobs.at(-1)?.options ?? {};
+    const values = jobs.map(({ value }) => value);
+    for (let i = 0; i < values.length; i += 2)
+      callAll(`children from ${i}`, queue, values.slice(i, i + 2), { sequence, headers, tenant });
+    jobs.forEach(reuse);
+  }),
+
+  async 'a handler with steps'(_, name, jobs) {
+    const site = await StepSite.open();
+    try {
+      await post(site, name, jobs);
+      return site;
+    } catch (error) {
+      await site.close();
+      throw error;
+    }
   },
 
   async schedules({ log }, name, jobs) {

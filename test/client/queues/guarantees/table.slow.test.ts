@@ -26,6 +26,7 @@ const ofPython = {
   ...all,
   callbacks: { notApplicable: "They are options of the library's `work`, and the Python file has none." },
 };
+const ofChildren = { ...ofLibrary, uniqueKeys: { notApplicable: 'A child has no unique key.' } };
 
 const table: Record<PathName, Record<GuaranteeName, Cell>> = {
   'add with one handle': ofLibrary,
@@ -37,6 +38,10 @@ const table: Record<PathName, Record<GuaranteeName, Cell>> = {
   'add, addAll and prepare in turn': ofLibrary,
   'add and addAll with an asynchronous schema': ofLibrary,
   attach: ofLibrary,
+  'attach in a step': ofLibrary,
+  call: ofChildren,
+  callAll: { ...ofChildren, ids: { notApplicable: 'It gives each child a new id.' } },
+  'a handler with steps': ofLibrary,
   schedules: {
     ...ofLibrary,
     order: { notApplicable: 'A schedule has no sequence. It skips its runs while one is unfinished.' },
@@ -62,9 +67,10 @@ const table: Record<PathName, Record<GuaranteeName, Cell>> = {
 const fullPaths: readonly PathName[] = [
   'add, addAll and prepare in turn',
   'add and addAll with an asynchronous schema',
+  'a handler with steps',
   'Python with add_all and coroutines',
 ];
-/** The soak runs every cell. CI runs one guarantee on every path, and every guarantee on the two paths that mix the library's calls and on one of Python. */
+/** The soak runs every cell. CI runs one guarantee on every path, and every guarantee on `fullPaths`. */
 const isRun = (path: string, guarantee: string): boolean =>
   isSoak || guarantee === 'exactValues' || fullPaths.includes(path as PathName);
 
@@ -81,7 +87,7 @@ for (const [path, row] of Object.entries(table))
       Table(`${guarantee} holds for ${path}`, async () => {
         const { jobs, check } = guarantees[guarantee as GuaranteeName];
         const name = `q${++queues}`;
-        // A restore or Python brings the jobs to another cluster.
+        // Some paths, such as a restore, bring the jobs to another cluster.
         const other: unknown = await paths[path as PathName](shared, name, jobs());
         const site = other instanceof Site ? other : shared;
         await check(site, name).finally(() => (site === shared ? site.stopWorkers() : site.close()));
