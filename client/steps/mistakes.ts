@@ -16,6 +16,9 @@ export const isInStepFunction = (): boolean => `${traceHere().stack}`.includes(f
 
 const eventOf = ({ kind, result }: Step): string | undefined => (kind === 'waitFor' ? Object(result).event : undefined);
 
+/** A wait that the handler has called. It may have yet to be stored. */
+export type OpenWait = Pick<Step, 'name' | 'events'>;
+
 /**
  * The oldest wait for an event takes it. So if a deploy has renamed a wait, the new one would wait for an event that goes to the old.
  *
@@ -25,21 +28,25 @@ const eventOf = ({ kind, result }: Step): string | undefined => (kind === 'waitF
 export function findRenamedWait(
   fold: StepFold,
   called: ReadonlySet<string>,
-  awaited: readonly Step[],
+  awaited: readonly OpenWait[],
 ): string | undefined {
-  const rivals = new Map<string, Step>();
-  const waits = new Set(awaited);
+  const rivals = new Map<string, string>();
+  const names = new Set(awaited.map(({ name }) => name));
+  const conflictOf = ({ name, events }: OpenWait): string | undefined => {
+    const event = events?.find((each) => rivals.has(each));
+    if (event === undefined) return undefined;
+    return `the step ${JSON.stringify(name)} would wait for the event ${JSON.stringify(event)}, which goes to the stored wait ${JSON.stringify(rivals.get(event))}. If a deploy has renamed that wait, restore its name, and retry the job`;
+  };
   for (const step of fold.steps.values()) {
     if (!called.has(step.name)) {
       const events = step.state === 'waiting' ? (step.events ?? []) : [eventOf(step)];
-      for (const event of events) if (event !== undefined) rivals.set(event, step);
+      for (const event of events) if (event !== undefined) rivals.set(event, step.name);
     }
-    const event = waits.has(step) ? step.events?.find((each) => rivals.has(each)) : undefined;
-    if (event === undefined) continue;
-    const [name, rival] = [step.name, rivals.get(event)?.name].map((each) => JSON.stringify(each));
-    return `the step ${name} would wait for the event ${JSON.stringify(event)}, which goes to the stored wait ${rival}. If a deploy has renamed that wait, restore its name, and retry the job`;
+    const conflict = names.has(step.name) && conflictOf(step);
+    if (conflict) return conflict;
   }
-  return undefined;
+  const unstored = awaited.filter(({ name }) => !fold.steps.has(name));
+  return unstored.map(conflictOf).find((conflict) => conflict !== undefined);
 }
 
 /**

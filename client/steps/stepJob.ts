@@ -3,7 +3,8 @@ import { queueNameOf } from '../../actors/database/schema/jobNames.ts';
 import { outcomeOfChild, type StepOutcome, stepKeyOf } from '../../actors/database/schema/stepEntries.ts';
 import { checkOptions } from '../queues/checks.ts';
 import type { RunningJob } from '../queues/types.ts';
-import { streamsAfterAttaching } from '../queues/working/attachments.ts';
+import { ownIdWarning, streamsAfterAttaching } from '../queues/working/attachments.ts';
+import { partsOf } from '../queues/working/run.ts';
 import type { Append, Due } from '../types.ts';
 import { checkedDue, checkedEvents, checkTries, storedCopyOf } from './checks.ts';
 import { writeOfCall, writesOfCallAll } from './children.ts';
@@ -54,7 +55,8 @@ export function stepJobOf(job: RunningJob<unknown>, run: StepRun): UntypedJob {
     waitFor(name: string, events: string | readonly string[], timeout?: Due) {
       run.begin(name, 'waitFor', (stored) => {
         if (stored) return;
-        run.store(writeOfWait(name, checkedEvents(events), timeout === undefined ? undefined : checkedDue(timeout)));
+        const names = checkedEvents(events);
+        run.storeWait(writeOfWait(name, names, timeout === undefined ? undefined : checkedDue(timeout)), names);
       });
       return new Wait(() => run.outcomeOf(name, resultOf));
     },
@@ -107,6 +109,7 @@ async function perform(
         throw new TypeError('attach was called after its step had returned; await the work that calls it');
       if (!more.every((append) => typeof append?.stream === 'string'))
         throw new TypeError("attach takes appends, such as what a queue's prepare returns");
+      if (more.some(({ stream, ifNew }) => ifNew && stream === run.record)) partsOf(job).lease.warn(ownIdWarning);
       streams = streamsAfterAttaching(streams, more);
       appends.push(...more);
     },

@@ -20,7 +20,7 @@ import type { LeaseControl, Return } from '../workers/plan.ts';
 import { readable, reasonOf, storedErrorOf } from '../workers/reasons.ts';
 import { refusalOf } from '../workers/refusals.ts';
 import { checkName, quoted } from './checks.ts';
-import { findRenamedWait, isInStepFunction, LostRaces } from './mistakes.ts';
+import { findRenamedWait, isInStepFunction, LostRaces, type OpenWait } from './mistakes.ts';
 import { StepFailed } from './stepFailed.ts';
 import { type RefusedWrite, StepStream, type StepWrite } from './stepStream.ts';
 
@@ -70,6 +70,8 @@ export class StepRun {
   readonly #unstored: EndEntry[] = [];
   /** The functions that wait for those to be stored, or that will not start because the worker stops. */
   readonly #unstarted: (() => void)[] = [];
+  /** New waits that may be renamed ones. If those were stored, they would go on taking events after their names are restored. */
+  readonly #doubtful: (OpenWait & { readonly write: StepWrite })[] = [];
   readonly #lostRaces = new LostRaces();
 
   /** The number of running functions. */
@@ -185,6 +187,15 @@ export class StepRun {
 
   store(write: StepWrite): void {
     this.#stream.unwritten.push(write);
+  }
+
+  /** Stores a new wait for events. If it looks renamed, that is put off until the handler has had its chance to call the older wait. */
+  storeWait(write: StepWrite, events: readonly string[]): void {
+    const wait = { name: write.name, events, write };
+    // The oldest wait takes an event, so none may overtake a doubtful one.
+    if (this.#doubtful.length > 0 || findRenamedWait(this.#stream.fold, this.#called, [wait]))
+      this.#doubtful.push(wait);
+    else this.store(write);
   }
 
   start(name: string, tries: number | undefined, perform: () => Promise<Performed>): void {
@@ -305,7 +316,9 @@ export class StepRun {
     if (this.#running > 0) {
       if (waits.length > 0) this.#follow();
     } else if (this.#unstarted.length > 0) this.#release('place');
-    else if (waits.length > 0 && this.#reporting === 0) this.#park(waits);
+    else if (this.#reporting > 0) return;
+    else if (this.#doubtful.length > 0 && this.#awaited.size > 0) this.#settleDoubts();
+    else if (waits.length > 0) this.#park(waits);
   }
 
   /** Gives the handler the earliest outcome that it awaits. Returns false if there is none. */
@@ -338,6 +351,15 @@ export class StepRun {
     if (this.#following) return;
     this.#following = new AbortController();
     this.#stream.follow(this.#following.signal, () => this.#schedule()).catch(() => {});
+  }
+
+  /** The handler only waits, so it has called all the stored waits that it is going to call before the job parks. */
+  #settleDoubts(): void {
+    const doubtful = this.#doubtful.splice(0);
+    const renamed = findRenamedWait(this.#stream.fold, this.#called, doubtful);
+    if (renamed) this.#ending = { error: new PermanentFailure(renamed) };
+    else for (const { write } of doubtful) this.store(write);
+    this.#advance();
   }
 
   #park(waits: readonly Step[]): void {

@@ -3,6 +3,9 @@ import { PermanentFailure } from '../../common/handlerErrors.ts';
 import type { Append } from '../../types.ts';
 import { changesNothing, maxStreams } from '../../workers/results.ts';
 
+export const ownIdWarning =
+  'has attached a job with its own id. That id is taken, so nothing is added; give each round a new id';
+
 /** The streams that the attachments write to, with these appends added. Another try would fail in the same way, so the error is permanent. */
 export function streamsAfterAttaching(earlier: readonly string[], appends: readonly Append[]): string[] {
   const streams = new Set(earlier);

@@ -12,7 +12,7 @@ import { asJobError } from '../failures.ts';
 import { type JobMessage, lastAppend } from '../layout.ts';
 import { jobCancelled } from '../responses.ts';
 import type { RunningJob } from '../types.ts';
-import { streamsAfterAttaching } from './attachments.ts';
+import { ownIdWarning, streamsAfterAttaching } from './attachments.ts';
 import { storeLateProgress } from './lateProgress.ts';
 
 /** A job that has run this long, and has asked for its signal, begins to watch its record for a cancellation. */
@@ -117,10 +117,7 @@ export class Run {
     if (!appends.every((append) => typeof append?.stream === 'string'))
       throw new TypeError("attach takes appends, such as what a queue's prepare returns");
     const others = appends.filter(({ stream, ifNew }) => !(ifNew && this.#facts.watch && stream === this.#record));
-    if (others.length < appends.length)
-      this.#lease.warn(
-        'has attached a job with its own id. That id is taken, so nothing is added; give each round a new id',
-      );
+    if (others.length < appends.length) this.#lease.warn(ownIdWarning);
     this.#attachedStreams = streamsAfterAttaching(this.#attachedStreams, others);
     this.attached.push(...others);
   }
