@@ -35,11 +35,11 @@ CommitSeeds('start at the hash of the commit, and at a random seed where there i
 
 for (const [name, kind, busy] of [
   ['the nodes', [], /^writes +[1-9][\d,]* acknowledged/m],
-  // A seed runs plain jobs, a queue or an embedded log, and all seeds may choose the same.
+  // A seed runs plain jobs, a queue, an embedded log or steps, and all seeds may choose the same.
   [
     'the library',
     ['--library'],
-    /^jobs .* [1-9][\d,]* results|^queues .* [1-9][\d,]* runs|^embedded .* [1-9][\d,]* names/m,
+    /^jobs .* [1-9][\d,]* results|^queues .* [1-9][\d,]* runs|^embedded .* [1-9][\d,]* names|^steps +[1-9]/m,
   ],
 ] as const)
   CommitSeeds(`violate nothing in ${name}`, () => {

@@ -5,11 +5,11 @@ import { drawNearLimit, leapBy } from '../leaps.ts';
 import type { LinkShape } from './link.ts';
 import type { Machine, World } from './machine.ts';
 import type { Plan, StrikeName } from './plan.ts';
-import type { WorkerMachine } from './workers.ts';
+import type { SupervisedMachine } from './supervisedMachine.ts';
 
 export interface Target extends World {
   readonly random: SeededRandom;
-  readonly workers: readonly WorkerMachine[];
+  readonly workers: readonly SupervisedMachine[];
   /** The machines whose links may fail. */
   readonly machines: readonly Machine[];
   /** Makes the next version of the code the one that new processes run. */

@@ -70,6 +70,9 @@ export const outboxStrikeNames = [
   'nodeCut',
 ] as const;
 
+/** A run that has any of these takes place in the world of steps (steps/run.ts). With `steps` alone, each seed chooses its faults. */
+export const stepFaultNames = ['steps', 'stepCancels', 'stepReplays', 'plainWorker', 'restore'] as const;
+
 export const libraryFaultNames = [
   ...strikeNames,
   ...conditionNames,
@@ -80,6 +83,7 @@ export const libraryFaultNames = [
   ...embeddedFaultNames,
   ...absenceFaultNames,
   ...outboxFaultNames,
+  ...stepFaultNames,
 ] as const;
 export type LibraryFaultName = (typeof libraryFaultNames)[number];
 
@@ -145,6 +149,15 @@ function drawOutboxFaults(random: SeededRandom): LibraryFaultName[] {
   return [...workloads, ...aimed, ...random.shuffle(outboxStrikeNames).slice(0, random.pick([0, 1, 3]))];
 }
 
+/** Most promises of steps are about workers that end, so that world meets those more often. */
+function drawStepFaults(random: SeededRandom): LibraryFaultName[] {
+  const frequent = ['stepCancels', 'stepReplays', 'deploy', 'crashingJobs'] as const;
+  const others = ['plainWorker', 'restore', 'compaction', 'batchAnswerLost', 'batchFailover'] as const;
+  const strikes = random.shuffle(commonStrikeNames).slice(0, random.pick([0, 1, 2, 4]));
+  const chosen = [...frequent.filter(() => random.chance(0.6)), ...others.filter(() => random.chance(0.3))];
+  return [...new Set(['steps', ...chosen, ...strikes] as const)];
+}
+
 export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultName[]): Plan {
   const count = random.pick([0, 1, 1, 2, 2, 3, 4, 6, 10]);
   const disks = random.fork('disks');
@@ -183,6 +196,8 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasBursts: random.chance(0.7),
     hasShop: random.fork('shop').chance(0.3),
   };
+  const steps = random.fork('steps');
+  if (wanted?.length === 1 && wanted[0] === 'steps') return { ...plan, faults: drawStepFaults(steps) };
   if (wanted) return plan;
   const embedded = random.fork('embedded');
   if (embedded.chance(0.15))
@@ -190,6 +205,7 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
   if (random.fork('absences').chance(0.06)) return { ...plan, faults: absenceFaultNames };
   const outbox = random.fork('outbox');
   if (outbox.chance(0.1)) return { ...plan, faults: drawOutboxFaults(outbox) };
+  if (steps.chance(0.2)) return { ...plan, faults: drawStepFaults(steps) };
   if (!plan.hasQueue)
     return { ...plan, faults: [...drawn, ...takeFaultNames.filter(() => plan.hasShop && random.chance(0.6))] };
   // Most of a queue's promises are about workers that end, so it meets those more often.
@@ -206,6 +222,8 @@ export const absenceFaultsOf = ({ faults }: Plan): AbsenceFaultName[] =>
 
 export const outboxFaultsOf = ({ faults }: Plan): OutboxFaultName[] =>
   outboxFaultNames.filter((name) => faults.includes(name));
+
+export const hasSteps = ({ faults }: Plan): boolean => stepFaultNames.some((name) => faults.includes(name));
 
 const onlyQueue = { hasReplicas: false, hasWorkflows: false, hasGeneratedWorkflows: false, hasLimits: false };
 

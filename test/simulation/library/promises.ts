@@ -65,6 +65,14 @@ export const promises = {
   L57: "a session's appends are not sent before the jobs that it has added earlier, unless those wait for a sequence or a key",
   L58: 'concurrent adds share their writes, also those of a new client and those to one sequence',
   L59: "a flood of adds has bounded bytes in flight, never holds up its client's workers, and a call that it never sent is not done",
+  L60: 'a stored step never runs again, and a step that does run again has the same key',
+  L61: "a step's attachments are written once, in the write that stores its result",
+  L62: "no wake-up, event or child's outcome is lost, and a handler gets exactly what is stored",
+  L63: 'a child is added once, with its call, and is cancelled with its parent unless it is detached',
+  L64: 'a race has the same winner in every run, and a handler that has gone on after a failure gets it in every run',
+  L65: 'a worker without steps never runs a job that has stored one',
+  L66: 'a job with steps dies only if its handler throws, or if its leases run out',
+  L67: "a job's steps last as long as the job, also through a restore, and a dead job keeps them",
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -175,6 +183,24 @@ export const noCounts = {
   /** The appends whose order of sending was checked, and the jobs that a flooding process has run. */
   outboxAppendsInOrder: 0,
   outboxChores: 0,
+  /** In the world of steps, the jobs without a parent and those with one, and the runs of their handlers. */
+  stepJobs: 0,
+  stepChildren: 0,
+  stepRuns: 0,
+  stepPlainRuns: 0,
+  stepsStored: 0,
+  stepFailuresStored: 0,
+  /** The functions that ran again, because they had failed or their result was not stored. */
+  stepRepeats: 0,
+  stepAttachments: 0,
+  stepParks: 0,
+  stepEvents: 0,
+  stepRaces: 0,
+  stepDeaths: 0,
+  stepReplays: 0,
+  stepOrphansCancelled: 0,
+  /** The open jobs that had stored a step when they were restored. */
+  stepJobsRestored: 0,
   ...noCompactionCounts,
 };
 export type Counts = typeof noCounts;

@@ -19,6 +19,7 @@
  * - An embedded log (embedded/run.ts). Several processes share a folder, and are killed or frozen.
  * - Long absences (absences.ts). A client is idle for hours, or its machine sleeps.
  * - The outbox (outbox/run.ts). Bursts, long lists and floods of jobs must have true outcomes.
+ * - Jobs with steps (steps/run.ts). Generated handlers must get what is stored, also after a deploy or a restore.
  *
  * Half of the runs compact every few kilobytes, while a reader compares each kind of read with the twin (../compaction/).
  *
@@ -55,6 +56,7 @@ import {
   absenceFaultsOf,
   drawPlan,
   embeddedFaultsOf,
+  hasSteps,
   type LibraryFaultName,
   outboxFaultsOf,
   type Plan,
@@ -71,6 +73,7 @@ import { Host } from './scheduler.ts';
 import { ShortcutRules } from './shortcuts/rules.ts';
 import { narrowTokens, Shop, shopGroups } from './shortcuts/shop.ts';
 import { States } from './shortcuts/states.ts';
+import { runStepsWorld } from './steps/run.ts';
 import { type Application, catalogue, WorkerMachine } from './workers.ts';
 import { Workflows } from './workflows.ts';
 
@@ -101,6 +104,7 @@ export function runLibrary(options: LibraryOptions): Promise<LibraryResult> {
   const plan = options.adjust?.(drawn) ?? drawn;
   if (absenceFaultsOf(plan).length > 0) return new AbsenceRun(options, plan, root).run();
   if (outboxFaultsOf(plan).length > 0) return new OutboxRun(options, plan, root).run();
+  if (hasSteps(plan)) return runStepsWorld(options, plan, root);
   return new (embeddedFaultsOf(plan).length > 0 ? EmbeddedRun : Run)(options, plan, root).run();
 }
 

@@ -58,6 +58,10 @@ export class LibraryTotals {
       `absences     ${n('callsAfterAbsence')} calls after idle hours or during a sleep, of which ${n('failuresAfterAbsence')} had a reason to fail`,
       `outbox       ${n('outboxJobs')} jobs, ${n('outboxDuplicates')} duplicates; ${n('outboxCallsNotDone')} calls not done (${n('outboxCallsNeverSent')} held back in a flood), ` +
         `${n('outboxCallsInDoubt')} in doubt (${n('outboxPartialLists')} added in part); ${n('outboxAppendsInOrder')} appends behind adds, ${n('outboxChores')} jobs run in a flood`,
+      `steps        ${n('stepsStored')} stored in ${n('stepRuns')} runs of ${n('stepJobs')} jobs and ${n('stepChildren')} children; ${n('stepParks')} parks, ` +
+        `${n('stepEvents')} events, ${n('stepRaces')} races, ${n('stepAttachments')} attachments, ${n('stepRepeats')} functions run again`,
+      `their jobs   ${n('stepFailuresStored')} failures stored, ${n('stepDeaths')} deaths, ${n('stepReplays')} replays, ` +
+        `${n('stepOrphansCancelled')} cancelled with their parent, ${n('stepJobsRestored')} restored, ${n('stepPlainRuns')} run without steps`,
       `rare runs    ${n('queueLateReplays')} after a cleanup (${n('queueRenamedReplays')} with a reused id), ${n('queueOldRuns')} with the library of 0.10.0`,
       describeCompaction(n),
       `faults       ${faults.join(', ') || 'none'}`,

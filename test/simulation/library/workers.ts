@@ -1,4 +1,4 @@
-/** A machine that runs the application's worker, and starts it again whenever it has ended, as a supervisor does. */
+/** A machine that runs the application's worker. */
 
 import { LogError } from '../../../client/common/errors.ts';
 import type { Consumer } from '../../../client/types.ts';
@@ -6,14 +6,14 @@ import type { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { group, type Jobs, type JobValue } from './jobs.ts';
 import type { Limits } from './limits.ts';
 import { type AppProcess, ampleMs, type Machine } from './machine.ts';
-import type { Library } from './oldLibrary.ts';
 import type { Plan } from './plan.ts';
 import type { Queues } from './queues/queues.ts';
 import type { Replicas } from './replicas.ts';
 import type { Shop } from './shortcuts/shop.ts';
+import { type Deployment, SupervisedMachine } from './supervisedMachine.ts';
 import type { Workflows } from './workflows.ts';
 
-export interface Application {
+export interface Application extends Deployment {
   readonly plan: Plan;
   readonly jobs: Jobs;
   readonly replicas: Replicas;
@@ -22,65 +22,22 @@ export interface Application {
   readonly queues: Queues;
   readonly shop: Shop;
   readonly generated: GeneratedWorkflows;
-  /** The version of the code that a new process runs. */
-  readonly version: number;
   /** Whether the application still makes new work. */
   readonly isBusy: boolean;
-  /** Returns the library of a release if the next worker is to have that. */
-  drawLibrary(machine: Machine): Library | undefined;
 }
 
 /** A stream of 600 short messages. A page of them is larger than some gateways allow. */
 export const catalogue = { stream: 'catalogue', values: Array.from({ length: 600 }, (_, i) => `article ${i}`) };
 
-/** This outlasts every handler. */
-const lingerMs = 10_000;
-
-export class WorkerMachine {
-  readonly machine: Machine;
-  process: AppProcess;
-  version: number;
+export class WorkerMachine extends SupervisedMachine {
   readonly #application: Application;
 
   constructor(machine: Machine, application: Application) {
-    this.machine = machine;
+    super(machine, application);
     this.#application = application;
-    this.version = application.version;
-    this.process = this.#start();
   }
 
-  kill(process = this.process): void {
-    if (!process.isAlive) return;
-    process.kill();
-    if (!process.isClosing) this.#startLater();
-  }
-
-  /** The new process may start while the old one is still closing. Some exit after that, and others let their handlers end. */
-  replace(closeTimeoutMs: number): void {
-    const { process } = this;
-    if (!process.isAlive || process.isClosing) return;
-    process.isClosing = true;
-    process.host.soon(() => void process.close(closeTimeoutMs, process.random.pick([0, lingerMs])));
-    this.#startLater();
-  }
-
-  #start(): AppProcess {
-    return this.machine.start((process) => this.#main(process), {
-      library: this.#application.drawLibrary(this.machine),
-    });
-  }
-
-  #startLater(): void {
-    this.machine.world.nodes.cluster.clock.setTimeout(
-      () => {
-        this.version = this.#application.version;
-        this.process = this.#start();
-      },
-      this.process.random.between(50, 1000),
-    );
-  }
-
-  #main(process: AppProcess): void {
+  protected override main(process: AppProcess): void {
     const { plan, jobs, replicas, workflows, generated, limits, queues, shop } = this.#application;
     const { journal } = this.machine.world;
     const goesOn = (): boolean => this.#application.isBusy && !process.isClosing;

@@ -1,0 +1,306 @@
+/**
+ * Follows the jobs and their steps through the committed log, and reports what the log alone can break. It knows the names of the streams
+ * and the shapes of their messages. Of the nodes' metadata, it reads only whether a job is parked, and that it is being replayed.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { AppendOperation, Operation } from '../../../../actors/database/schema/operations.ts';
+import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
+import { Journal } from '../promises.ts';
+import { VirtualClock } from '../../../../testing/virtualClock.ts';
+import { childrenIn, type Entry } from './model.ts';
+import type { JobValue, QueueName } from './programs.ts';
+
+export const effectsStream = 'effects';
+/** The wall clocks of the nodes differ by up to this much. */
+const skewMs = 400;
+
+/** What the function of a step returns. It attaches the same as its effect. */
+export interface StepResult {
+  readonly path: string;
+  readonly step: string;
+  /** Each call of a function has its own. */
+  readonly serial: number;
+  readonly attaches?: 'effect' | 'job' | undefined;
+  readonly note?: unknown;
+}
+
+export const attachedPathOf = ({ path, step }: Pick<StepResult, 'path' | 'step'>): string => `${path}+${step}`;
+
+export interface Job {
+  readonly path: string;
+  readonly queue: QueueName;
+  readonly id: string;
+  readonly record: string;
+  readonly sequence: string | undefined;
+  /** It differs from that of a job with the same path that a restore has lost. */
+  readonly birth: string;
+  readonly parent: Job | undefined;
+  readonly isDetached: boolean;
+  readonly children: Job[];
+  readonly entries: Entry[];
+  /** When a worker has stored a message of each step, by the simulation's clock. */
+  readonly storedAt: Map<string, number>;
+  /** By the leader's clock, when the timer of each wait is due. */
+  readonly dueAt: Map<string, number>;
+  state: 'open' | 'done' | 'dead' | 'cancelled';
+  result?: unknown;
+  error?: string | undefined;
+  isDelayed: boolean;
+  isDeleted: boolean;
+  /** When its parent was cancelled, if it must be cancelled too. */
+  orphanedAt?: number;
+}
+
+interface Message {
+  readonly value?: JobValue;
+  readonly sequence?: string;
+  readonly parent?: string;
+  readonly detached?: boolean;
+  readonly state?: Job['state'];
+  readonly result?: unknown;
+  readonly error?: string;
+}
+
+/** What one write holds. Each of the steps must have its attachments there, and each of the calls its children. */
+interface Contents {
+  readonly added: Job[];
+  readonly effects: StepResult[];
+  readonly results: StepResult[];
+  readonly called: string[];
+}
+
+const streamPattern = /^jobs\/(?<queue>flows|parts)\/(?<folder>steps\/)?(?<id>[^/]+)$/;
+
+export class Ledger {
+  /** By their path. */
+  readonly jobs = new Map<string, Job>();
+  /** The paths of the jobs that the operator has asked to cancel. */
+  readonly doomed = new Set<string>();
+  /** Called after each batch, for each job that it has changed. */
+  changed: (job: Job) => void = () => {};
+  /** Called when a job dies. */
+  died: (job: Job) => void = () => {};
+  #journal: Journal;
+  readonly #writes: LoggedWrite[] = [];
+  readonly #byRecord = new Map<string, Job>();
+  /** The names of the streams by their ids, and their messages by those names. */
+  readonly #names = new Map<number, string>();
+  readonly #messages = new Map<string, unknown[]>();
+  /** While a restore runs, the messages of each stream that it has yet to write. */
+  #unrestored: Map<string, unknown[]> | undefined;
+  readonly #changed = new Set<Job>();
+
+  constructor(journal: Journal) {
+    this.#journal = journal;
+  }
+
+  get openJobs(): Job[] {
+    return [...this.jobs.values()].filter(({ state }) => state === 'open');
+  }
+
+  /** Call it for each committed write. */
+  wrote(write: LoggedWrite): void {
+    const contents: Contents = { added: [], effects: [], results: [], called: [] };
+    this.#writes.push(write);
+    for (const { head, messages } of write.steps) {
+      if (head.kind === 'append') this.#appended(head, messages, contents);
+      if (head.kind === 'append' || head.kind === 'mark') this.#marked(head);
+      if (head.kind === 'delete') this.#deleted(head.id);
+    }
+    this.#checkWhole(contents);
+  }
+
+  /** Call it after each batch. A queue that is being restored may tell parents later. */
+  committed(): void {
+    if (this.#unrestored) return;
+    for (const job of this.#changed) {
+      this.#checkReport(job);
+      this.changed(job);
+    }
+    this.#changed.clear();
+  }
+
+  /** The ledger of a new cluster, into which a backup up to this offset is about to be restored. */
+  restoredInto(journal: Journal, offset: number): Ledger {
+    const ledger = new Ledger(new Journal(new VirtualClock(), 0));
+    for (const write of this.#writes) if (write.firstAt <= offset) ledger.wrote(write);
+    ledger.#journal = journal;
+    ledger.#names.clear();
+    ledger.#unrestored = new Map([...ledger.#messages].map(([name, messages]) => [name, [...messages]]));
+    return ledger;
+  }
+
+  /** Call it when the restore has succeeded. */
+  restored(): void {
+    for (const [name, { length }] of this.#unrestored ?? [])
+      if (length > 0) this.#journal.report('L67', `the restore has left out ${length} messages of ${name}`);
+    this.#unrestored = undefined;
+    for (const job of this.openJobs) if (job.orphanedAt !== undefined) job.orphanedAt = this.#journal.now;
+    this.#journal.counts.stepJobsRestored += this.openJobs.filter(({ storedAt }) => storedAt.size > 0).length;
+    this.committed();
+  }
+
+  #appended({ id, name, time }: AppendOperation, buffers: readonly Buffer[], contents: Contents): void {
+    const place = streamPattern.exec(name)?.groups;
+    if (!place && name !== effectsStream) return;
+    this.#names.set(id, name);
+    const messages = this.#messages.get(name) ?? [];
+    this.#messages.set(name, messages);
+    for (const message of buffers.map((buffer) => JSON.parse(`${buffer}`))) {
+      const saved = this.#unrestored?.get(name)?.shift();
+      if (saved) {
+        // A restore adds the time to the first message of a record.
+        if (place?.folder && !isDeepStrictEqual(message, saved))
+          this.#journal.report('L67', `the restore has changed ${JSON.stringify(saved)} in ${name}`);
+        continue;
+      }
+      messages.push(message);
+      if (!place) contents.effects.push(message);
+      else if (place.folder) this.#stored(name.replace('/steps/', '/'), message, time, contents);
+      else if (message.state) this.#ended(name, message);
+      else if (message.value && messages.length === 1) this.#added(name, message, time, contents);
+    }
+  }
+
+  #added(record: string, message: Message, time: number, contents: Contents): void {
+    const journal = this.#journal;
+    const { path } = message.value as JobValue;
+    const [, queue, id = ''] = record.split('/');
+    const known = this.jobs.get(path);
+    if (known?.state === 'dead' && known.isDeleted) {
+      // The replay of a dead job that has been cleaned up writes its record again.
+      known.isDeleted = false;
+      return;
+    }
+    if (known) return journal.report('L63', `${path} was added twice`);
+    const job: Job = {
+      path,
+      queue: queue as QueueName,
+      id,
+      record,
+      sequence: message.sequence,
+      birth: `${path} at ${time}`,
+      parent: this.#byRecord.get(message.parent ?? ''),
+      isDetached: message.detached === true,
+      children: [],
+      entries: [],
+      storedAt: new Map(),
+      dueAt: new Map(),
+      state: 'open',
+      isDelayed: false,
+      isDeleted: false,
+    };
+    this.jobs.set(path, job);
+    this.#byRecord.set(record, job);
+    job.parent?.children.push(job);
+    contents.added.push(job);
+    journal.counts[job.parent ? 'stepChildren' : 'stepJobs']++;
+    journal.tell(`${path} is added as ${record}`);
+  }
+
+  #stored(record: string, entry: Entry, time: number, contents: Contents): void {
+    const journal = this.#journal;
+    const job = this.#byRecord.get(record);
+    if (!job || job.isDeleted) return journal.report('L67', `${record} has steps, but does not exist`);
+    const { path, state, entries, storedAt, dueAt } = job;
+    journal.tell(`${path} has message ${entries.length + 1}: ${JSON.stringify(entry).slice(0, 200)}`);
+    entries.push(entry);
+    this.#changed.add(job);
+    const child = this.#byRecord.get(entry.child ?? '');
+    if (child) this.#changed.add(child);
+    const name = entry.step ?? entry.wait ?? entry.call;
+    if (name === undefined) return;
+
+    const due = dueAt.get(name);
+    if (due !== undefined) {
+      if (entry.step === undefined || time < due - skewMs)
+        journal.report('L62', `the wait ${name} of ${path} has begun twice, or its timer has fired early`);
+      return;
+    }
+    if (state !== 'open') journal.report('L60', `${path} is ${state}, but has stored ${name}`);
+    // A call has further messages for its later children, and for its failure.
+    const earlier = entries.slice(0, -1).filter((each) => (each.step ?? each.wait) === name);
+    if (earlier.length > 0) journal.report('L60', `${path} has stored ${name} twice`);
+    if (!storedAt.has(name)) storedAt.set(name, journal.now);
+    if (entry.after_ms !== undefined) dueAt.set(name, time + entry.after_ms);
+    if (entry.result) contents.results.push(entry.result as StepResult);
+    contents.called.push(...childrenIn(entry));
+    journal.counts[entry.error ? 'stepFailuresStored' : 'stepsStored']++;
+  }
+
+  #ended(record: string, { state = 'open', result, error }: Message): void {
+    const journal = this.#journal;
+    const job = this.#byRecord.get(record);
+    if (!job) return journal.report('L20', `${record} is ${state}, but has no job`);
+    journal.tell(`${job.path} is ${state}${error ? `: ${error}` : ''}`);
+    if (job.state !== 'open') journal.report('L20', `${job.path} is ${state} after it was ${job.state}`);
+    Object.assign(job, { state, result, error });
+    this.#changed.add(job);
+    if (state === 'dead') this.died(job);
+    if (state === 'cancelled') this.#cancelled(job);
+  }
+
+  #cancelled(job: Job): void {
+    const journal = this.#journal;
+    const isOrphan = job.parent?.state === 'cancelled' && !job.isDetached;
+    if (isOrphan) journal.counts.stepOrphansCancelled++;
+    else if (!this.doomed.has(job.path)) journal.report('L63', `${job.path} is cancelled, but nobody has asked for that`);
+    for (const child of job.children) if (child.state === 'open' && !child.isDetached) child.orphanedAt = journal.now;
+  }
+
+  #marked({ id, job: metadata }: Extract<Operation, { kind: 'append' | 'mark' }>): void {
+    const job = this.#byRecord.get(this.#names.get(id) ?? '');
+    if (!job || !metadata) return;
+    const isDelayed = metadata.state === 'delayed';
+    if (isDelayed && !job.isDelayed && job.storedAt.size > 0) this.#journal.counts.stepParks++;
+    if (isDelayed !== job.isDelayed) this.#journal.tell(`${job.path} is ${metadata.state}`);
+    job.isDelayed = isDelayed;
+    this.#changed.add(job);
+    if (job.state !== 'dead' || metadata.state === 'dead') return;
+    this.#journal.tell(`${job.path} is replayed`);
+    this.#journal.counts.stepReplays++;
+    job.state = 'open';
+    delete job.orphanedAt;
+  }
+
+  /** A dead job needs its steps and its parent for a replay. */
+  #deleted(id: number): void {
+    const name = this.#names.get(id);
+    const job = this.#byRecord.get(name?.replace('/steps/', '/') ?? '');
+    if (!name || !job) return;
+    this.#messages.delete(name);
+    const hasTies = job.entries.length > 0 || job.parent !== undefined;
+    if (job.state === 'open' || (job.state === 'dead' && hasTies))
+      this.#journal.report('L67', `${name} was deleted while ${job.path} was ${job.state}`);
+    job.isDeleted ||= name === job.record;
+    this.#changed.add(job);
+  }
+
+  #checkWhole({ added, effects, results, called }: Contents): void {
+    const journal = this.#journal;
+    const differ = (a: readonly unknown[], b: readonly unknown[]): boolean =>
+      !isDeepStrictEqual(a.toSorted(), b.toSorted());
+    const serialsOf = (some: readonly StepResult[]): number[] => some.map(({ serial }) => serial);
+    const attaching = (what: StepResult['attaches']): StepResult[] =>
+      results.filter(({ attaches }) => attaches === what);
+    const attachedJobs = added.map(({ path }) => path).filter((path) => /\+[^>]*$/.test(path));
+    if (
+      differ(serialsOf(effects), serialsOf(attaching('effect'))) ||
+      differ(attachedJobs, attaching('job').map(attachedPathOf))
+    )
+      journal.report('L61', `a write has the steps ${JSON.stringify(results)}, but other attachments`);
+    const children = added.filter(({ parent }) => parent).map(({ record }) => record);
+    if (differ(children, called)) journal.report('L63', `a write calls [${called}], but adds [${children}]`);
+    journal.counts.stepAttachments += effects.length + attachedJobs.length;
+  }
+
+  /** A parent that can still run must know how its child stands. */
+  #checkReport({ path, record, parent, state, result, isDeleted }: Job): void {
+    if (isDeleted && this.#messages.has(record.replace(/[^/]+$/, 'steps/$&')))
+      this.#journal.report('L67', `${path} was deleted without its steps`);
+    if (!parent || parent.state === 'done' || parent.state === 'cancelled') return;
+    const told = parent.entries.findLast(({ child }) => child === record)?.outcome ?? { state: 'waiting' };
+    if (told.state !== (state === 'open' ? 'waiting' : state) || !isDeepStrictEqual(told.result, result))
+      this.#journal.report('L62', `${path} is ${state}, but its parent has been told ${JSON.stringify(told)}`);
+  }
+}

@@ -1,0 +1,72 @@
+/** The machines whose workers run the two queues, with steps or without. */
+import { stepQueue } from '../../../../client/steps/index.ts';
+import type { Consumer, QueueOptions, QueueWorkerOptions } from '../../../../client/types.ts';
+import type { AppProcess, Machine } from '../machine.ts';
+import { type Deployment, SupervisedMachine } from '../supervisedMachine.ts';
+import type { Handlers } from './handlers.ts';
+import { type JobValue, queueNames } from './programs.ts';
+
+export interface Application extends Deployment {
+  readonly handlers: Handlers;
+  readonly queueOptions: QueueOptions<JobValue, JobValue>;
+  readonly settings: QueueWorkerOptions;
+  /** The chance that a worker is killed just after the function of a step. */
+  readonly crashChance: number;
+}
+
+function watch(process: AppProcess, { done }: Consumer): void {
+  const { journal } = process.machine.world;
+  done.catch((error) => process.isClosing || journal.report('L14', `${process.name} has ended: ${error.stack}`));
+}
+
+export class StepWorkerMachine extends SupervisedMachine {
+  readonly #application: Application;
+
+  constructor(machine: Machine, application: Application) {
+    super(machine, application);
+    this.#application = application;
+  }
+
+  protected override main(process: AppProcess): void {
+    const { handlers, queueOptions, settings } = this.#application;
+    const worker = { process, version: this.version, performed: () => this.#mayCrash(process) };
+    for (const name of queueNames) {
+      const queue = stepQueue(process.log, name, queueOptions);
+      watch(
+        process,
+        queue.work((job) => handlers.handle(worker, job), settings),
+      );
+    }
+  }
+
+  /** The step's write may be unsent by then, on its way, or committed. */
+  #mayCrash(process: AppProcess): void {
+    const { random, host, name } = process;
+    if (!random.chance(this.#application.crashChance)) return;
+    void host.sleep(random.pick([0, 1, 5, 20])).then(() => {
+      this.machine.world.journal.tell(`${name} crashes`);
+      this.kill(process);
+    });
+  }
+}
+
+/** Its code is from before the queues had steps. */
+export class PlainWorkerMachine extends SupervisedMachine {
+  readonly #application: Application;
+
+  constructor(machine: Machine, application: Application) {
+    super(machine, application);
+    this.#application = application;
+  }
+
+  protected override main(process: AppProcess): void {
+    const { handlers, queueOptions, settings } = this.#application;
+    for (const name of queueNames) {
+      const queue = process.log.queue(name, queueOptions);
+      watch(
+        process,
+        queue.work(({ value }) => handlers.handlePlainly(process, value), settings),
+      );
+    }
+  }
+}
