@@ -24,6 +24,7 @@ let current: Host | undefined;
 /** A timer with the methods of Node's. */
 class Timer {
   cancel: () => void = () => {};
+  refresh: () => void = () => {};
   ref(): this {
     return this;
   }
@@ -89,7 +90,11 @@ function startTimer(host: Host, repeats: boolean, callback: Callback, ms: number
     if (repeats) timer.cancel = host.setTimer(ms, fire);
     callback(...args);
   };
-  timer.cancel = host.setTimer(ms, fire);
+  timer.refresh = () => {
+    timer.cancel();
+    timer.cancel = host.setTimer(ms, fire);
+  };
+  timer.refresh();
   return timer;
 }
 

@@ -100,7 +100,7 @@ export class Handlers {
   /** The last run has parked the job, unless a worker has gone on after it had lost its lease. */
   #checkAwake(job: Job): void {
     const run = this.#runs.get(job)?.at(-1);
-    if (!run || job.state !== 'open' || !job.isDelayed || this.hasLostLease(job, run.process)) return;
+    if (!run || job.state !== 'open' || !job.isParked || this.hasLostLease(job, run.process)) return;
     const endings = endingsIn(job.entries);
     const ended = [...run.awaited].filter((name) => endings.has(name));
     if (ended.length > 0) this.journal.report('L62', `${job.path} is parked, although it awaits ${ended}`);
@@ -233,7 +233,10 @@ class Interpreter {
       return seen;
     });
     if (!isDeepStrictEqual(stored, seen))
-      this.#journal.report('L64', `${name} of ${path} was ${JSON.stringify(stored)}, and is now ${JSON.stringify(seen)}`);
+      this.#journal.report(
+        'L64',
+        `${name} of ${path} was ${JSON.stringify(stored)}, and is now ${JSON.stringify(seen)}`,
+      );
   }
 
   /** Checks the start of a function. */
@@ -279,7 +282,10 @@ class Interpreter {
     // Another worker may since have stored the failure of a child that was replayed.
     if (ending?.hasFailed && this.#handlers.hasLostLease(this.#job, this.#worker.process)) return;
     if (!ending || ending.hasFailed || !isDeepStrictEqual(result, ending.result))
-      return this.#journal.report('L62', `${name} of ${path} has ${JSON.stringify(ending)}, not ${JSON.stringify(result)}`);
+      return this.#journal.report(
+        'L62',
+        `${name} of ${path} has ${JSON.stringify(ending)}, not ${JSON.stringify(result)}`,
+      );
     for (const other of this.#run.awaited) {
       const { index = Infinity, hasFailed } = endings.get(other) ?? {};
       if (!hasFailed && index < ending.index && !this.#handlers.hasLostLease(this.#job, this.#worker.process))

@@ -1,12 +1,12 @@
 /**
  * Follows the jobs and their steps through the committed log, and reports what the log alone can break. It knows the names of the streams
- * and the shapes of their messages. Of the nodes' metadata, it reads only whether a job is parked, and that it is being replayed.
+ * and the shapes of their messages. Of the nodes' own state, it reads only whether a job is parked, and that it is being replayed.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AppendOperation, Operation } from '../../../../actors/database/schema/operations.ts';
 import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
-import { Journal } from '../promises.ts';
 import { VirtualClock } from '../../../../testing/virtualClock.ts';
+import { Journal } from '../promises.ts';
 import { childrenIn, type Entry } from './model.ts';
 import type { JobValue, QueueName } from './programs.ts';
 
@@ -45,7 +45,7 @@ export interface Job {
   state: 'open' | 'done' | 'dead' | 'cancelled';
   result?: unknown;
   error?: string | undefined;
-  isDelayed: boolean;
+  isParked: boolean;
   isDeleted: boolean;
   /** When its parent was cancelled, if it must be cancelled too. */
   orphanedAt?: number;
@@ -105,6 +105,7 @@ export class Ledger {
     for (const { head, messages } of write.steps) {
       if (head.kind === 'append') this.#appended(head, messages, contents);
       if (head.kind === 'append' || head.kind === 'mark') this.#marked(head);
+      if (head.kind === 'position') this.#placed(head.position.stream, (head.position.wakeCount ?? 0) > 0);
       if (head.kind === 'delete') this.#deleted(head.id);
     }
     this.#checkWhole(contents);
@@ -126,6 +127,7 @@ export class Ledger {
     for (const write of this.#writes) if (write.firstAt <= offset) ledger.wrote(write);
     ledger.#journal = journal;
     ledger.#names.clear();
+    for (const job of ledger.jobs.values()) job.isParked = false;
     ledger.#unrestored = new Map([...ledger.#messages].map(([name, messages]) => [name, [...messages]]));
     return ledger;
   }
@@ -187,7 +189,7 @@ export class Ledger {
       storedAt: new Map(),
       dueAt: new Map(),
       state: 'open',
-      isDelayed: false,
+      isParked: false,
       isDeleted: false,
     };
     this.jobs.set(path, job);
@@ -244,23 +246,31 @@ export class Ledger {
     const journal = this.#journal;
     const isOrphan = job.parent?.state === 'cancelled' && !job.isDetached;
     if (isOrphan) journal.counts.stepOrphansCancelled++;
-    else if (!this.doomed.has(job.path)) journal.report('L63', `${job.path} is cancelled, but nobody has asked for that`);
+    else if (!this.doomed.has(job.path))
+      journal.report('L63', `${job.path} is cancelled, but nobody has asked for that`);
     for (const child of job.children) if (child.state === 'open' && !child.isDetached) child.orphanedAt = journal.now;
   }
 
   #marked({ id, job: metadata }: Extract<Operation, { kind: 'append' | 'mark' }>): void {
     const job = this.#byRecord.get(this.#names.get(id) ?? '');
     if (!job || !metadata) return;
-    const isDelayed = metadata.state === 'delayed';
-    if (isDelayed && !job.isDelayed && job.storedAt.size > 0) this.#journal.counts.stepParks++;
-    if (isDelayed !== job.isDelayed) this.#journal.tell(`${job.path} is ${metadata.state}`);
-    job.isDelayed = isDelayed;
+    if (job.sequence !== undefined) this.#placed(id, metadata.state === 'delayed');
     this.#changed.add(job);
     if (job.state !== 'dead' || metadata.state === 'dead') return;
     this.#journal.tell(`${job.path} is replayed`);
     this.#journal.counts.stepReplays++;
     job.state = 'open';
     delete job.orphanedAt;
+  }
+
+  /** A job in a sequence is parked if its metadata says so, and any other if its position does. */
+  #placed(id: number, isParked: boolean): void {
+    const job = this.#byRecord.get(this.#names.get(id) ?? '');
+    if (!job || job.storedAt.size === 0 || job.isParked === isParked) return;
+    job.isParked = isParked;
+    this.#changed.add(job);
+    this.#journal.tell(`${job.path} is ${isParked ? 'parked' : 'woken'}`);
+    if (isParked) this.#journal.counts.stepParks++;
   }
 
   /** A dead job needs its steps and its parent for a replay. */

@@ -83,7 +83,7 @@ function drawCall({ random }: Scope): Call {
     count: kind === 'call' ? 1 : size,
     detached: random.chance(0.2),
     isInSequence: size < manyChildren && random.chance(0.2),
-    afterMs: random.chance(0.15) ? random.pick([100, 5000]) : undefined,
+    afterMs: random.chance(0.15) ? random.pick([100, 3000]) : undefined,
   };
 }
 

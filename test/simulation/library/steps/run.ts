@@ -133,7 +133,9 @@ class StepsRun implements Application, Target, AimedTarget {
 
   run(): Promise<LibraryResult> {
     const { options, faults } = this.#setting;
-    this.journal.tell(`the faults are ${this.plan.faults.join(', ')}, and the settings ${JSON.stringify(this.settings)}`);
+    this.journal.tell(
+      `the faults are ${this.plan.faults.join(', ')}, and the settings ${JSON.stringify(this.settings)}`,
+    );
     this.#supervisor.soon(() => this.nodes.cluster.start());
     return resultOf(options, faults, this.#machine('observer'), (observer) => this.#play(observer));
   }
@@ -217,7 +219,7 @@ class StepsRun implements Application, Target, AimedTarget {
         () => this.isBusy,
         this.#supervisor.setTimer,
       );
-    await this.#strike(observer, path ? this.plan.faultyMs / 2 : this.plan.faultyMs);
+    await this.#strike(observer, this.plan.faultyMs / (path ? 4 : 2));
     if (path && !this.#isRestored) return this.#backUp(observer, path);
 
     this.isBusy = false;
@@ -246,13 +248,13 @@ class StepsRun implements Application, Target, AimedTarget {
     const callers = this.#callersIn(process);
     const isBusy = (): boolean => this.isBusy;
     // With few jobs, a queue often has none with steps, so the plain worker gets some.
-    const addEveryMs = process.random.pick([100, 300, this.#has('plainWorker') ? 1500 : 300]);
+    const addEveryMs = process.random.pick([30, 100, this.#has('plainWorker') ? 600 : 200]);
     return Promise.all([
       callers.repeat(addEveryMs, isBusy, () => callers.add()),
       callers.repeat(process.random.pick([30, 300]), isBusy, () => callers.sendAny()),
       callers.repeat(100, isBusy, () => callers.answerWaits(0.2)),
       callers.repeat(200, isBusy, async () => this.#checkOrphans()),
-      this.#has('stepCancels') && callers.repeat(700, isBusy, () => callers.cancel()),
+      this.#has('stepCancels') && callers.repeat(400, isBusy, () => callers.cancel()),
       this.#has('stepReplays') && callers.repeat(300, isBusy, () => callers.replay()),
     ]);
   }
@@ -265,7 +267,7 @@ class StepsRun implements Application, Target, AimedTarget {
     const { plan, random, journal } = this;
     const names = strikeNames.filter((name) => this.#has(name));
     for (const until = journal.now + forMs; journal.now < until; ) {
-      await host.sleep(random.between(0, plan.faultEveryMs));
+      await host.sleep(random.between(0, plan.faultEveryMs / 2));
       if (names.length > 0) this.strikeIn(0, random.pick(names));
     }
   }
