@@ -39,7 +39,7 @@ for (const [name, kind, busy] of [
   [
     'the library',
     ['--library'],
-    /^jobs .* [1-9][\d,]* results|^queues .* [1-9][\d,]* runs|^embedded .* [1-9][\d,]* names|^steps +[1-9]/m,
+    /^jobs .* [1-9][\d,]* results|^queues .* [1-9][\d,]* runs|^embedded .* [1-9][\d,]* names|^steps .* of [1-9][\d,]* jobs/m,
   ],
 ] as const)
   CommitSeeds(`violate nothing in ${name}`, () => {

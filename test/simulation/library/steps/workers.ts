@@ -50,7 +50,7 @@ export class StepWorkerMachine extends SupervisedMachine {
   }
 }
 
-/** Its code is from before the queues had steps. */
+/** Its code is from before the queues had steps. It is slow, so that it leaves jobs for the others. */
 export class PlainWorkerMachine extends SupervisedMachine {
   readonly #application: Application;
 
@@ -61,12 +61,14 @@ export class PlainWorkerMachine extends SupervisedMachine {
 
   protected override main(process: AppProcess): void {
     const { handlers, queueOptions, settings } = this.#application;
+    const handle = async ({ value }: { readonly value: JobValue }): Promise<unknown> => {
+      const result = handlers.handlePlainly(process, value);
+      await process.host.sleep(process.random.between(0, 500));
+      return result;
+    };
     for (const name of queueNames) {
       const queue = process.log.queue(name, queueOptions);
-      watch(
-        process,
-        queue.work(({ value }) => handlers.handlePlainly(process, value), settings),
-      );
+      watch(process, queue.work(handle, { ...settings, concurrency: 1 }));
     }
   }
 }

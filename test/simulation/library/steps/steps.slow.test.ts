@@ -1,0 +1,44 @@
+/** Generated handlers with steps, on simulated links and in virtual time. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { heavy, seeds } from '../../../support/seeds.ts';
+import type { LibraryFaultName } from '../plan.ts';
+import type { Counts } from '../promises.ts';
+import type { LibraryResult } from '../result.ts';
+import { runLibrary } from '../run.ts';
+
+const Steps = suite('the world of steps');
+
+const run = (seed: number, faults: readonly LibraryFaultName[]): Promise<LibraryResult> =>
+  runLibrary({ seed, faults, adjust: (plan) => ({ ...plan, faultyMs: 8000, faultEveryMs: 1500, workers: 2 }) });
+
+/** Each run must break no promise, and the runs together must have met all that `reached` counts. */
+const holds = (faults: readonly LibraryFaultName[], reached: readonly (keyof Counts)[]) => async (): Promise<void> => {
+  const missing = new Set<keyof Counts>(['stepsStored', 'stepParks', 'stepEvents', 'stepChildren', ...reached]);
+  for (const seed of seeds(10)) {
+    const { broken, counts } = await run(seed, ['steps', ...faults]);
+    assert.equal(broken, [], `seed ${seed}`);
+    for (const name of missing) if (counts[name] > 0) missing.delete(name);
+  }
+  assert.equal([...missing], []);
+};
+
+Steps(
+  'handlers get what is stored while workers crash, answers are lost and the code changes',
+  holds(['crashingJobs', 'batchAnswerLost', 'deploy'], ['stepRepeats', 'stepRaces', 'stepAttachments']),
+);
+Steps(
+  'parents and children are cancelled and replayed while leaders fail',
+  holds(['stepCancels', 'stepReplays', 'nodeKill'], ['stepOrphansCancelled', 'stepReplays', 'stepFailuresStored']),
+);
+Steps('jobs go on after a restore', holds(['restore', 'stepCancels'], ['stepJobsRestored']));
+heavy(Steps)('steps outlast compaction', holds(['compaction', 'nodeKill', 'batchFailover'], ['rewrites']));
+heavy(Steps)('a worker without steps gets only jobs without', holds(['plainWorker', 'pause'], ['stepPlainRuns']));
+
+heavy(Steps)('a run with a restore replays exactly', async () => {
+  const faults = ['restore', 'nodeKill', 'crashingJobs'] as const;
+  const [first, again] = [await run(1, faults), await run(1, faults)];
+  assert.equal([first.broken, again], [[], first]);
+});
+
+Steps.run();
