@@ -89,7 +89,7 @@ function drawCall({ random }: Scope): Call {
 
 function drawLeaf(scope: Scope): Program {
   const { random, events, mayAddJobs } = scope;
-  const kind = random.pick(['step', 'step', 'step', 'sleep', 'waitFor', 'call'] as const);
+  const kind = random.pick(['step', 'step', 'step', 'sleep', 'waitFor', 'call', 'call'] as const);
   if (kind === 'sleep') return { kind, ms: random.pick([...durationsMs, 2000]) };
   if (kind === 'waitFor') {
     const ms = random.pick([undefined, 20, 300, 1500]);

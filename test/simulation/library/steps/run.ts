@@ -115,7 +115,7 @@ class StepsRun implements Application, Target, AimedTarget {
     const random = root.fork('settings');
     const { leaseMs, backoffMs, maxBackoffMs, tries, concurrency } = plan.settings;
     const limit = random.chance(0.2) ? { concurrency: 3 } : {};
-    this.settings = { leaseMs, backoffMs, maxBackoffMs, tries, concurrency: 2 * concurrency, limit };
+    this.settings = { leaseMs, backoffMs, maxBackoffMs, tries, concurrency: concurrency + 4, limit };
     this.queueOptions = random.chance(0.5) ? { keepFinished: { seconds: 5 } } : {};
   }
 
@@ -248,13 +248,13 @@ class StepsRun implements Application, Target, AimedTarget {
     const callers = this.#callersIn(process);
     const isBusy = (): boolean => this.isBusy;
     // With few jobs, a queue often has none with steps, so the plain worker gets some.
-    const addEveryMs = process.random.pick([30, 100, this.#has('plainWorker') ? 600 : 200]);
+    const addEveryMs = process.random.pick([30, 60, this.#has('plainWorker') ? 400 : 60]);
     return Promise.all([
       callers.repeat(addEveryMs, isBusy, () => callers.add()),
       callers.repeat(process.random.pick([30, 300]), isBusy, () => callers.sendAny()),
       callers.repeat(100, isBusy, () => callers.answerWaits(0.2)),
       callers.repeat(200, isBusy, async () => this.#checkOrphans()),
-      this.#has('stepCancels') && callers.repeat(400, isBusy, () => callers.cancel()),
+      this.#has('stepCancels') && callers.repeat(250, isBusy, () => callers.cancel()),
       this.#has('stepReplays') && callers.repeat(300, isBusy, () => callers.replay()),
     ]);
   }

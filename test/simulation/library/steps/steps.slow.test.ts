@@ -27,11 +27,14 @@ Steps(
   'handlers get what is stored while workers crash, answers are lost and the code changes',
   holds(['crashingJobs', 'batchAnswerLost', 'deploy'], ['stepRepeats', 'stepRaces', 'stepAttachments']),
 );
-Steps(
+heavy(Steps)(
   'parents and children are cancelled and replayed while leaders fail',
   holds(['stepCancels', 'stepReplays', 'nodeKill'], ['stepOrphansCancelled', 'stepReplays', 'stepFailuresStored']),
 );
-Steps('jobs go on after a restore', holds(['restore', 'stepCancels'], ['stepJobsRestored']));
+Steps(
+  'jobs go on after a restore',
+  holds(['restore', 'stepCancels', 'stepReplays'], ['stepJobsRestored', 'stepOrphansCancelled']),
+);
 heavy(Steps)('steps outlast compaction', holds(['compaction', 'nodeKill', 'batchFailover'], ['rewrites']));
 heavy(Steps)('a worker without steps gets only jobs without', holds(['plainWorker', 'pause'], ['stepPlainRuns']));
 
