@@ -50,7 +50,8 @@ interface Subscriber {
   deliver(outcome: Outcome): void;
 }
 
-type Ending = { readonly result: unknown } | { readonly error: unknown };
+/** An error that neither the handler nor a step has thrown is one of the run itself, such as a mistake that it has found. */
+type Ending = { readonly result: unknown } | { readonly error: unknown; readonly thrownBy?: 'handler' | 'step' };
 
 export class StepRun {
   /** The name of the job's record. */
@@ -84,7 +85,7 @@ export class StepRun {
   /** Whether a write has found that the job is cancelled or its lease is lost. */
   #isWithdrawn = false;
   #following: AbortController | undefined;
-  /** How the run is to end. Once this is set, nothing begins, and nothing is delivered. */
+  /** How the run is to end. Once this is set, nothing begins. */
   #ending: Ending | undefined;
   #state: 'running' | 'parked' | 'ended' = 'running';
   #resolveEnd = (): void => {};
@@ -123,25 +124,39 @@ export class StepRun {
       onAbort(lease.interruption, () => this.#schedule());
       (async () => await handle())().then(
         (result) => this.#noteHandlerEnd({ result }),
-        (error) => this.#noteHandlerEnd({ error: readable(error) }),
+        (error) => this.#noteHandlerEnd({ error: readable(error), thrownBy: 'handler' }),
       );
     });
-    if (this.#ending && 'error' in this.#ending) throw this.#ending.error;
-    return this.#ending?.result;
+    const ending = this.#ending;
+    if (!ending || 'result' in ending) return ending?.result;
+    throw ending.thrownBy === 'handler' ? this.#fatalIfFinal(ending.error) : ending.error;
   }
 
   #noteHandlerEnd(ending: Ending): void {
     this.#warnIfParked('has ended');
     if ('result' in ending) this.#storeFailures();
-    this.#ending ??= 'error' in ending ? { error: this.#fatalIfFinal(ending.error) } : ending;
+    const isFatal = 'error' in ending && this.#thrownBy === 'step' && this.#hasUnstoredFailure;
+    if (!this.#ending || isFatal) this.#ending = ending;
     this.#advance();
+  }
+
+  get #thrownBy(): 'handler' | 'step' | undefined {
+    return this.#ending && 'error' in this.#ending ? this.#ending.thrownBy : undefined;
+  }
+
+  /** Whether a final failure is neither stored nor on its way there. */
+  get #hasUnstoredFailure(): boolean {
+    return this.#unstored.length > 0 || this.#hasUndeliveredFailure;
+  }
+  get #hasUndeliveredFailure(): boolean {
+    return [...this.#failures.keys()].some((name) => this.#awaited.has(name));
   }
 
   /** After a final failure, another try would run that step again. So the job dies, and only a replay does that. */
   #fatalIfFinal(error: unknown): unknown {
     // The job's attempts then show where the step's own error was thrown.
     if (error instanceof StepFailed) error.cause ??= this.#failures.get(error.step)?.thrown;
-    return this.#unstored.length > 0 ? asPermanent(error) : error;
+    return this.#hasUnstoredFailure ? asPermanent(error) : error;
   }
 
   #warnIfParked(what: string): void {
@@ -260,8 +275,7 @@ export class StepRun {
       return this.#noteFinalFailure(entry, thrown);
     if (this.#ending) return;
     if (tries !== undefined && !this.#isInterrupted) this.#lease.replaceTries(tries);
-    this.#storeFailures();
-    this.#ending = { error: thrown };
+    this.#ending = { error: thrown, thrownBy: 'step' };
   }
 
   #noteFinalFailure(entry: EndEntry, thrown: unknown): void {
@@ -273,7 +287,7 @@ export class StepRun {
   }
 
   #storeFailures(): void {
-    if (this.#ending) return;
+    if (this.#ending && this.#thrownBy !== 'step') return;
     for (const entry of this.#unstored.splice(0)) {
       this.store({ name: entry.step, entry });
       this.#isStoringFailure = true;
@@ -306,8 +320,8 @@ export class StepRun {
     while (this.#mayStart && this.#unstarted.length > 0) this.#unstarted.shift()?.();
     if (this.#ending) {
       // After an error, the other steps may finish, so that the next try need not repeat them.
-      if (!this.#isWriting && (this.#running === 0 || 'result' in this.#ending)) this.#end('ended');
-      return;
+      if (this.#isWriting || (this.#running > 0 && 'error' in this.#ending)) return;
+      return this.#thrownBy === 'step' ? this.#failTry() : this.#end('ended');
     }
     if (this.#isScheduled || this.#deliverNext() || this.#isWriting) return;
 
@@ -319,6 +333,14 @@ export class StepRun {
     else if (this.#reporting > 0) return;
     else if (this.#doubtful.length > 0 && this.#awaited.size > 0) this.#settleDoubts();
     else if (waits.length > 0) this.#park(waits);
+  }
+
+  /** The next try must not run a step that has failed for good. So the handler first gets those failures, and may die of one. */
+  #failTry(): void {
+    if (this.#hasUnstoredFailure && (this.#isScheduled || (this.#hasUndeliveredFailure && this.#deliverNext()))) return;
+    this.#storeFailures();
+    if (this.#stream.unwritten.length > 0) this.#advance();
+    else this.#end('ended');
   }
 
   /** Gives the handler the earliest outcome that it awaits. Returns false if there is none. */

@@ -88,6 +88,21 @@ test('a replay runs a step again unless the handler has gone on after its failur
   assert.equal(runs.sort(), ['plain', 'plain', 'undone']);
 });
 
+test('a step that has failed for good does not run again when the step beside it is retried', async (log) => {
+  const queue = stepQueue<boolean, unknown>(log, 'q');
+  const runs: string[] = [];
+  queue.work(({ id, value: isCaught, step }) => {
+    const isFirstTry = !runs.includes(id);
+    const flaky = step('flaky', () => (isFirstTry ? Promise.reject(new Error('later')) : 'sent'));
+    const once = step('once', () => Promise.reject(new Error(`try ${runs.push(id)}`)), { tries: 1 });
+    return Promise.all([flaky, isCaught ? once.catch(() => 'caught') : once]);
+  });
+  const [caught, uncaught] = await queue.addAll([true, false], (isCaught) => ({ id: `${isCaught}` }));
+  await log.advance(hourMs);
+  assert.equal([await caught?.result(), (await uncaught?.status())?.state], [['sent', 'caught'], 'dead']);
+  assert.equal([runs.sort(), await queue.steps('false')], [['false', 'true'], []]);
+});
+
 test('a mistake in the handler makes the job dead, and says what to do', async (log) => {
   const queue = stepQueue<string>(log, 'q');
   queue.work(async ({ value, step, sleep }) => {
