@@ -71,7 +71,7 @@ export const promises = {
   L63: 'a child is added once, with its call, and is cancelled with its parent unless it is detached',
   L64: 'a race has the same winner in every run, and a handler that has gone on after a failure gets it in every run',
   L65: 'a worker without steps never runs a job that has stored one',
-  L66: 'a job with steps dies only if its handler throws, or if its leases run out',
+  L66: 'a job with steps dies only if its handler throws or times out, or if its leases run out',
   L67: "a job's steps last as long as the job, also through a restore, and a dead job keeps them",
 } as const;
 export type PromiseId = keyof typeof promises;

@@ -18,6 +18,7 @@ interface Run {
   /** The steps whose outcome it awaits. */
   readonly awaited: Set<string>;
   hasThrown: boolean;
+  readonly signal: AbortSignal;
 }
 
 export interface Worker {
@@ -70,7 +71,7 @@ export class Handlers {
   async handle(worker: Worker, calls: StepJob<JobValue>): Promise<unknown> {
     const { process, version } = worker;
     const job = this.ledger.jobs.get(calls.value.path) as Job;
-    const run: Run = { process, awaited: new Set(), hasThrown: false };
+    const run: Run = { process, awaited: new Set(), hasThrown: false, signal: calls.signal };
     this.#runs.set(job, [...(this.#runs.get(job) ?? []), run]);
     this.journal.counts.stepRuns++;
     this.journal.tell(`${job.path} runs in ${process.name}, version ${version}, after ${calls.failures} failures`);
@@ -108,9 +109,9 @@ export class Handlers {
 
   #checkDeath(job: Job): void {
     this.journal.counts.stepDeaths++;
-    const hasThrown = this.#runs.get(job)?.at(-1)?.hasThrown;
+    const run = this.#runs.get(job)?.at(-1);
     // The handler of a job that was dying at the time of a backup has run in the old cluster.
-    const isOwnFailure = hasThrown ?? job.error?.includes('has failed');
+    const isOwnFailure = run ? run.hasThrown || run.signal.aborted : job.error?.includes('has failed');
     if (!isOwnFailure && !this.hasLostLease(job)) this.journal.report('L66', `${job.path} has died: ${job.error}`);
   }
 }

@@ -98,9 +98,28 @@ function drawLeaf(scope: Scope): Program {
   return kind === 'call' && mayAddJobs ? drawCall(scope) : drawStep(scope);
 }
 
+/** Another outcome may land between a final failure and its message. The sleep afterwards makes a later run decide the same race. */
+function drawRaceWithFailure(scope: Scope): Program {
+  const { random, events } = scope;
+  const ms = random.pick([5, 20, 60]);
+  const failing: Step = { ...drawStep(scope), ms, failure: 'permanent' };
+  const rival = random.pick<Program>([
+    { kind: 'sleep', ms },
+    { kind: 'waitFor', events, ms },
+    { ...drawStep(scope), ms },
+  ]);
+  const body: Program = {
+    kind: random.pick(['race', 'race', 'all'] as const),
+    parts: random.shuffle([failing, rival]),
+    isRecorded: true,
+  };
+  return { kind: 'try', body, compensation: { kind: 'sleep', ms: 100 } };
+}
+
 function drawProgram(scope: Scope, height: number): Program {
   const { random } = scope;
   if (height === 0 || random.chance(0.3)) return drawLeaf(scope);
+  if (random.chance(0.2)) return drawRaceWithFailure(scope);
   const kind = random.pick(['series', 'all', 'race', 'race', 'loop', 'try', 'try'] as const);
   const drawPart = (): Program => drawProgram(scope, height - 1);
   if (kind === 'loop') return { kind, body: drawPart() };

@@ -115,7 +115,9 @@ class StepsRun implements Application, Target, AimedTarget {
     const random = root.fork('settings');
     const { leaseMs, backoffMs, maxBackoffMs, tries, concurrency } = plan.settings;
     const limit = random.chance(0.2) ? { concurrency: 3 } : {};
-    this.settings = { leaseMs, backoffMs, maxBackoffMs, tries, concurrency: concurrency + 4, limit };
+    // The longest functions then time out in some of their runs.
+    const handlerMs = random.chance(0.25) ? 400 : undefined;
+    this.settings = { handlerMs, leaseMs, backoffMs, maxBackoffMs, tries, concurrency: concurrency + 4, limit };
     this.queueOptions = random.chance(0.5) ? { keepFinished: { seconds: 5 } } : {};
   }
 

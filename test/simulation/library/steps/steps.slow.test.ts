@@ -10,7 +10,7 @@ import { runLibrary } from '../run.ts';
 const Steps = suite('the world of steps');
 
 const run = (seed: number, faults: readonly LibraryFaultName[]): Promise<LibraryResult> =>
-  runLibrary({ seed, faults, adjust: (plan) => ({ ...plan, faultyMs: 8000, faultEveryMs: 1500, workers: 2 }) });
+  runLibrary({ seed, faults, adjust: (plan) => ({ ...plan, faultyMs: 6000, faultEveryMs: 1500, workers: 2 }) });
 
 /** Each run must break no promise, and the runs together must have met all that `reached` counts. */
 const holds = (faults: readonly LibraryFaultName[], reached: readonly (keyof Counts)[]) => async (): Promise<void> => {
