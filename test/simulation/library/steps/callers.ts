@@ -67,7 +67,17 @@ export class Callers {
     if (jobs.length === 0) return;
     const { path, queue, id } = random.pick(jobs);
     doomed.add(path);
-    await this.#call('cancel()', (bounds) => log.queue(queue).job(id).cancel(bounds));
+    if (random.chance(0.7)) {
+      await this.#call('cancel()', (bounds) => log.queue(queue).job(id).cancel(bounds));
+      return;
+    }
+    // One write may then cancel both a parent and its child.
+    const others = random
+      .shuffle(openJobs.filter((job) => job.queue === queue && job.path.startsWith(`${path}>`)))
+      .slice(0, 2);
+    for (const other of others) doomed.add(other.path);
+    const ids = random.shuffle([id, ...others.map((other) => other.id)]);
+    await this.#call('cancel()', (bounds) => log.queue(queue).cancel({ ids }, bounds));
   }
 
   async replay(): Promise<void> {
@@ -99,7 +109,7 @@ export class Callers {
     const { path, queue, id, entries } = job;
     const data = ++this.#memory.serial;
     const eventId = random.chance(0.3) ? `${event} ${random.int(entries.length + 2)}` : undefined;
-    const wasDeleted = job.isDeleted;
+    const wasDeleted = job.isDeleted; // A replay may bring it back during the call.
     const error = await this.#call('send()', (bounds) =>
       stepQueue(log, queue).send(id, event, data, { eventId, ...bounds }),
     );

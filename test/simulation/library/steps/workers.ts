@@ -63,7 +63,7 @@ export class PlainWorkerMachine extends SupervisedMachine {
     const { handlers, queueOptions, settings } = this.#application;
     const handle = async ({ value }: { readonly value: JobValue }): Promise<unknown> => {
       const result = handlers.handlePlainly(process, value);
-      await process.host.sleep(process.random.between(0, 500));
+      await process.host.sleep(process.random.between(0, 300));
       return result;
     };
     for (const name of queueNames) {
