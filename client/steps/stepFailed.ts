@@ -12,7 +12,7 @@ export class StepFailed extends PermanentFailure {
   readonly reason: StepError;
 
   constructor(step: string, reason: StepError) {
-    super(`the step ${quoted(step)} has failed: ${reason.message}`);
+    super(`the step ${quoted(step)} has failed: ${reason.message || reason.name}`);
     this.step = step;
     this.reason = reason;
   }

@@ -113,8 +113,9 @@ type Summary = GroupSummary & { readonly queue?: { readonly ready: boolean; read
 export function wordsOfStepsGate({ group: queue, jobs_with_steps: count }: GroupSummary): string | undefined {
   if (!count) return undefined;
   return (
+    'Start a worker that uses steps. ' +
     `Workers without steps get none of its jobs, because they would repeat the stored steps of ${counted(count, 'unfinished job')}. ` +
-    'Start a worker that uses steps. After a rollback, keep one running until those jobs have finished, or cancel them. ' +
+    'If you have rolled back to such workers, keep a newer one running until those jobs have finished, or cancel them. ' +
     `To find them: distributed-log jobs ${queue} --list`
   );
 }
@@ -157,7 +158,7 @@ export function wordsOfSuspensions(all: readonly Summary[]): string[] {
     if (queue?.ready !== false || !pausedNames.has(second)) return [];
     return (
       `The queue ${group} is not ready, because its group ${second} is paused. ` +
-      `Unless a restore is unfinished, resume it: distributed-log group ${second} --resume`
+      `If a restore was interrupted, run it again. Otherwise resume it: distributed-log group ${second} --resume`
     );
   });
 }

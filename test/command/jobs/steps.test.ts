@@ -115,7 +115,7 @@ Steps('status says why workers without steps get no job, until the jobs with ste
   await queue.add('18');
   await user.succeeds('status');
   await user.node.cluster.advance(31_000);
-  const why = /Workers without steps get none of its jobs, .* of 1 unfinished job\. .* After a rollback/;
+  const why = /Workers without steps get none of its jobs, .* of 1 unfinished job\. If you have rolled back/;
   assert.match((await user.succeeds('status')).err, why);
   assert.match((await user.succeeds('jobs orders 18')).err, why);
   await user.succeeds('jobs orders 17 --cancel');
