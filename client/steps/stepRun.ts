@@ -166,6 +166,13 @@ export class StepRun {
     );
   }
 
+  #warnIfReturned(name: string): void {
+    if (this.#state !== 'ended' || !this.#ending || 'error' in this.#ending) return;
+    this.#lease.warn(
+      `has returned before its step ${quoted(name)} ended, so nothing that the step attached is written. Await the step`,
+    );
+  }
+
   // ------------------------------------------------------------------------------------------- what the handler calls
 
   /** Checks a call of the handler, and lets `act` start or store what is missing of it. A mistake makes the job dead (R172). */
@@ -258,6 +265,7 @@ export class StepRun {
     this.#running++;
     try {
       const { result, appends } = await perform();
+      if (appends.length > 0) this.#warnIfReturned(name);
       this.store({ name, entry: { step: name, result, ms: elapsedMs() }, appends, tries });
     } catch (error) {
       this.#noteThrow({ step: name, ms: elapsedMs() }, readable(error), tries);

@@ -76,6 +76,15 @@ printingTests(Rules)("the worker warns if that successor has the job's own id", 
   assert.match(await prints(/own id/), 'give each round a new id');
 });
 
+printingTests(Rules)('the worker warns if a step attaches after its handler has returned', async ({ log, prints }) => {
+  const queue = stepQueue(log, 'q');
+  queue.work(({ step }) => {
+    void step('late', ({ attach }) => pause(30).then(() => attach({ stream: 'ledger', values: [1] })));
+  });
+  await queue.add(null);
+  assert.match(await prints(/before its step "late" ended/), 'Await the step');
+});
+
 test('a handler that changes a result does not change what is stored', async (log) => {
   const { job } = await start(log, async ({ step, sleep }) => {
     const cart = await step('cart', () => ['book']);
