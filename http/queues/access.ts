@@ -1,8 +1,8 @@
 /** Finds a queue for a call that needs the states of all its jobs. */
 
 import { companionIn } from '../../actors/database/decide/jobs/declaring.ts';
-import { needsSweep } from '../../actors/database/decide/jobs/sweep.ts';
 import { isActive, queueNamed } from '../../actors/database/reading/jobState.ts';
+import { isUnsweptQueue } from '../../actors/database/schema/groupRows.ts';
 import { shortened } from '../../actors/database/schema/limits.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
@@ -41,7 +41,7 @@ export async function activeQueue(
   requireQueueFormat(earlier);
   const known = queueNamed(earlier.table, name);
   if (known) {
-    await waitForChore(streams, timeoutMs, () => !needsSweep(known));
+    await waitForChore(streams, timeoutMs, () => !isUnsweptQueue(known.row));
     await waitForLetters(streams, known.row.id, known.dying, timeoutMs);
   }
   const view = streams.view();

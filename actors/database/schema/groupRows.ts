@@ -69,6 +69,10 @@ export const limitsConcurrency = ({ limits = noLimits }: GroupRow, tenant: strin
 export const covers = (streams: string, name: string): boolean =>
   streams.endsWith('*') ? name.startsWith(streams.slice(0, -1)) : name === streams;
 
+/** A suspended queue is swept only after it has been resumed (R93). */
+export const isUnsweptQueue = ({ queue }: GroupRow): boolean =>
+  queue !== undefined && queue.phase !== 'active' && queue.phase !== 'suspended';
+
 /** The stream that takes a group's dead letters and its notes of lost messages (R56, R57). */
 export const deadLettersOf = (group: string): string => `dead/${group}`;
 

@@ -82,7 +82,9 @@ const usualMaxBackoffMs = (backoffMs: number): number =>
 export function wouldCrowd(groups: GroupTable, streams: string): boolean {
   const isFull = (name: string): boolean =>
     groups.covering(name).filter(({ row }) => covers(row.streams, name)).length >= groupLimits.groupsOnStream;
-  return isFull(streams) || groups.all.some(({ row }) => covers(streams, row.streams) && isFull(row.streams));
+  if (isFull(streams)) return true;
+  const prefix = streams.slice(0, -1);
+  return streams.endsWith('*') && groups.all.some(({ row }) => row.streams.startsWith(prefix) && isFull(row.streams));
 }
 
 /** A pause keeps new leases from being granted, and ends none (R73). Resuming a group also ends the holds of its workers (R84). */

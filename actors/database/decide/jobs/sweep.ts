@@ -37,9 +37,6 @@ import { adoptSteps, mayHoldSteps, readContentsOfSteps } from './restoredSteps.t
 /** How long the sweep waits before it looks again at a letter that a worker has. */
 const leasedLetterMs = 100;
 
-export const needsSweep = ({ row: { queue } }: Group): boolean =>
-  queue !== undefined && queue.phase !== 'active' && queue.phase !== 'suspended';
-
 export class Sweep {
   readonly #ports: BackgroundTaskPorts;
   readonly #group: Group;

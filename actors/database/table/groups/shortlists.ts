@@ -5,7 +5,7 @@
  */
 
 import type { Limiter } from '../../schema/groupLimits.ts';
-import type { GroupId, GroupRow } from '../../schema/groupRows.ts';
+import { type GroupId, type GroupRow, isUnsweptQueue } from '../../schema/groupRows.ts';
 import type { Letters } from './letters.ts';
 
 /** What the lists need to know of a group. */
@@ -23,7 +23,7 @@ export const shortlistConditions = {
   leasing: (group) => group.leased > 0,
   dying: (group) => group.dying.size > 0,
   unswept: (group) => group.needsSweep,
-  unreadyQueues: ({ row }) => row.queue !== undefined && row.queue.phase !== 'active',
+  unsweptQueues: ({ row }) => isUnsweptQueue(row),
   withWindows: (group) => group.limiter.hasWindows,
   withLetters: (group) => group.letters.stream > 0,
   withTakenLetters: (group) => group.letters.taken.size > 0,

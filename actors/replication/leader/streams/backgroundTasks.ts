@@ -10,7 +10,7 @@ import { recordDeaths } from '../../../database/decide/jobs/deaths.ts';
 import { declareIfPair, isUndeclaredPair } from '../../../database/decide/jobs/declaring.ts';
 import { measureLetters } from '../../../database/decide/jobs/measuring.ts';
 import { cancelOrphans } from '../../../database/decide/jobs/orphans.ts';
-import { needsSweep, Sweep } from '../../../database/decide/jobs/sweep.ts';
+import { Sweep } from '../../../database/decide/jobs/sweep.ts';
 import type { BackgroundTaskPorts, Journal } from '../../../database/decide/streams/journal.ts';
 import {
   hasGapBefore,
@@ -88,8 +88,8 @@ export class BackgroundTasks {
     if (this.#hasQueues && shortlists.get('withLetters').size > 0)
       this.#start('measuring', () => measureLetters(this.#ports));
     if (this.#ports.committed.jobs.hasOrphans) this.#start('orphans', () => cancelOrphans(this.#ports));
-    for (const group of shortlists.get('unreadyQueues'))
-      if (needsSweep(group)) this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
+    for (const group of shortlists.get('unsweptQueues'))
+      this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
   }
 
   #start(name: BackgroundTaskName, task: () => Task): void {

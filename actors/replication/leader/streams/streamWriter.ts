@@ -18,7 +18,6 @@ import { encodedWriteOf, FollowUps } from '../../../database/decide/jobs/followU
 import { markAppends } from '../../../database/decide/jobs/marking.ts';
 import { type Transition, transitionsIn } from '../../../database/decide/jobs/relatives.ts';
 import { decideShortcut } from '../../../database/decide/jobs/shortcuts.ts';
-import { needsSweep } from '../../../database/decide/jobs/sweep.ts';
 import { decide, firingOf } from '../../../database/decide/streams/decide.ts';
 import { type DecisionContext, deletionOf, momentAt } from '../../../database/decide/streams/lifetime.ts';
 import { producersToForget } from '../../../database/decide/streams/producers.ts';
@@ -27,7 +26,7 @@ import {
   countBeforeShortcuts,
   type ShortcutRequest,
 } from '../../../database/schema/groupRequests.ts';
-import type { GroupId, Position } from '../../../database/schema/groupRows.ts';
+import { type GroupId, isUnsweptQueue, type Position } from '../../../database/schema/groupRows.ts';
 import { limitsIn, type StreamLimits } from '../../../database/schema/limits.ts';
 import type { Operation } from '../../../database/schema/operations.ts';
 import type { StreamRequest } from '../../../database/schema/requests.ts';
@@ -238,7 +237,7 @@ export class StreamWriter {
   isSweeping(id: GroupId): boolean {
     const table = this.#table ?? this.#core.applier.table;
     const group = table.groups.get(id);
-    return this.version >= formatOfLimits && group !== undefined && (group.needsSweep || needsSweep(group));
+    return this.version >= formatOfLimits && group !== undefined && (group.needsSweep || isUnsweptQueue(group.row));
   }
 
   /** Returns the next entry of the leader's own, if one is due. */
