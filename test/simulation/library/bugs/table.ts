@@ -733,7 +733,7 @@ export const libraryBugs: readonly LibraryBug[] = [
     file: 'oneOrphanOnly',
     replaces: 'actors/database/decide/jobs/relatives',
     breaks: 'L63',
-    measured: 5,
+    measured: 7,
     plan: { faults: ['steps', 'stepCancels'] },
     settings: {},
   },

@@ -62,8 +62,10 @@ export class Callers {
   async cancel(): Promise<void> {
     const { log, random } = this.#process;
     const { openJobs, doomed } = this.#ledger;
-    const parents = openJobs.filter(({ children }) => children.some(({ state }) => state === 'open'));
-    const jobs = parents.length > 0 && random.chance(0.6) ? parents : openJobs;
+    const leastChildren = random.pick([0, 1, 2, 2, 2]);
+    const jobs = openJobs.filter(
+      ({ children }) => children.filter(({ state }) => state === 'open').length >= leastChildren,
+    );
     if (jobs.length === 0) return;
     const { path, queue, id } = random.pick(jobs);
     doomed.add(path);

@@ -256,7 +256,7 @@ class StepsRun implements Application, Target, AimedTarget {
       callers.repeat(process.random.pick([30, 300]), isBusy, () => callers.sendAny()),
       callers.repeat(100, isBusy, () => callers.answerWaits(0.2)),
       callers.repeat(200, isBusy, async () => this.#checkOrphans()),
-      this.#has('stepCancels') && callers.repeat(250, isBusy, () => callers.cancel()),
+      this.#has('stepCancels') && callers.repeat(120, isBusy, () => callers.cancel()),
       this.#has('stepReplays') && callers.repeat(300, isBusy, () => callers.replay()),
     ]);
   }
