@@ -724,7 +724,7 @@ export const libraryBugs: readonly LibraryBug[] = [
     file: 'cancelUntold',
     replaces: 'actors/database/decide/jobs/relatives',
     breaks: 'L62',
-    measured: 1,
+    measured: 3,
     plan: { faults: ['steps', 'stepCancels'] },
     settings: {},
   },
