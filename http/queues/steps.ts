@@ -3,9 +3,10 @@
 import { isActive, stepsOf } from '../../actors/database/reading/jobState.ts';
 import { streamOf } from '../../actors/database/schema/jobNames.ts';
 import { nameError } from '../../actors/database/schema/limits.ts';
+import { isError } from '../../actors/facade.ts';
 import { recordToFind } from '../api/jobs.ts';
 import * as api from '../api/steps.ts';
-import { orThrow } from '../errors.ts';
+import { HttpError, orThrow } from '../errors.ts';
 import { errorFor } from '../groups/calls.ts';
 import { requireFormatOfSteps } from '../groups/claimRoute.ts';
 import { renewalWith } from '../groups/settlements.ts';
@@ -58,7 +59,13 @@ export const storeStep = route(api.storeStep, async (input) => {
 /** In an older log format, or in a queue that is not ready, the leader would take the event for an ordinary message. */
 export const sendEvent = route(api.sendEvent, async ({ edge, ctx, params: { name }, body, write }) => {
   await requireFormatOfSteps(edge);
-  const { view, group } = await findQueue(edge, name, write);
+  const { view, group } = await findQueue(edge, name, write).catch((error: unknown) => {
+    // The library adds jobs without declaring their queue, so a job can be there before any worker has done that.
+    const now = edge.node.streams.view();
+    const isMissing = error instanceof HttpError && error.code === 'QUEUE_NOT_FOUND';
+    if (!isMissing || isError(now) || !now.table.named(recordToFind(name, body.id))) throw error;
+    return declareQueue(edge, ctx, name, write);
+  });
   if (!isActive(group)) await activeQueue(edge, name, view, write.timeoutMs);
   const stream = api.stepsToFind(name, body.id);
   if (nameError(stream)) throw noSuchJob(name, body.id);

@@ -19,6 +19,14 @@ const test = queueTests(Rules);
 const refuse = (why: string) => () => Promise.reject(new PermanentFailure(why));
 const reasonOf = ({ reason }: StepFailed): string => reason.name;
 
+test('a job takes an event before any worker has started', async (log) => {
+  const queue = stepQueue(log, 'q');
+  const job = await queue.add(null, { id: 'j' });
+  await queue.send('j', 'approved', 'ann');
+  queue.work(({ waitFor }) => waitFor('review', 'approved'));
+  assert.equal(await job.result(), { event: 'approved', data: 'ann' });
+});
+
 // Other systems store these keys, so this test states their formula without the product's code.
 for (const kind of ['plain job', 'delayed job in a sequence', 'run of a schedule'])
   test(`the key of a step follows its formula, also in a retry and a replay of a ${kind}`, async (log) => {
