@@ -122,6 +122,14 @@ const neverPromised: readonly Exception[] = [
       'It lists the requests of a new client. Its first job now goes ahead of the burst, because the response tells the client ' +
       'the log format. The same jobs are added, in the same order.',
   },
+  {
+    release: '0.12.0',
+    name: 'behind a proxy that refuses the routes of batches, jobs go alone',
+    failure: /"add-many",\s+····"append",\s+····"append",\s+Expected:/,
+    reason:
+      'It counts the requests behind such a proxy. Jobs that are added together now share an append, which the proxy lets through ' +
+      'as before. The same jobs are added, in the same order.',
+  },
 ];
 
 /** Correct programs of 0.9.0 that 0.10.0 broke. Its manual promises the opposite for the same calls, so no library can serve both. */
