@@ -37,7 +37,15 @@ const choice: Choice = {
 /** Runs `use` in a temporary folder that is always removed, even if the process exits. */
 async function inFolder<T>(parent: string, use: (folder: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(parent, 'bench-'));
-  const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  const removeOnce = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  // A server's helper process may still create a file, and the retries of `rmSync` do not list the folder again.
+  const remove = (): void => {
+    try {
+      removeOnce();
+    } catch {
+      removeOnce();
+    }
+  };
   process.once('exit', remove);
   try {
     return await use(folder);
