@@ -355,7 +355,7 @@ export function readPosition(from: ByteReader): Position {
     unchargedCrashes,
     place,
   };
-  if (ofSteps) return { ...position, ...ofSteps };
+  if (ofSteps) return Object.assign(position, ofSteps);
   if (hasMore && !needsFormat7(position)) from.fail();
   return position;
 }

@@ -86,7 +86,7 @@ export function settle(
 
 /** A stored step gives its job all tries again. The job has begun, so it also keeps its turn in its sequence (R158). */
 export const afterStep = (position: Position): Position =>
-  Object.assign(withoutSteps(position), noFailures, { wakeCount: position.wakeCount ?? 0 });
+  Object.assign({}, withoutSteps(position), noFailures, { wakeCount: position.wakeCount ?? 0 });
 
 /** Moves a dying position past its message, which has become a dead letter (R90). */
 export function buried(position: Position, message: Point): PositionOperation {

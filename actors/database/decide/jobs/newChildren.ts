@@ -2,7 +2,7 @@
 
 import { childLinkIn } from '../../reading/children.ts';
 import { type JobRow, jobAt, queueOf } from '../../reading/jobState.ts';
-import { isOpen } from '../../schema/jobMetadata.ts';
+import { isOpen, type JobMetadata, withFields } from '../../schema/jobMetadata.ts';
 import { siblingOf, streamOf } from '../../schema/jobNames.ts';
 import type { StreamRequest } from '../../schema/requests.ts';
 import type { Step } from '../../schema/steps.ts';
@@ -31,7 +31,7 @@ export function withChildren(table: StreamTable, requests: Requests, decision: D
     if (head?.kind !== 'append' || !head.settings) return refused(table, request, 'offsetConflict');
     const waitsForParent = link.sequence && streamOf(queue, link.sequence, 'sequences') === parentsSequence;
     if (waitsForParent || !isOpen(head.job)) return refused(table, request, 'notChild');
-    Object.assign(head, { job: { ...head.job, parent: parent.id, detached: link.detached } });
+    Object.assign(head, { job: withFields(head.job as JobMetadata, { parent: parent.id, detached: link.detached }) });
   }
   return decision;
 }

@@ -12,6 +12,7 @@ import { beginsWith } from '../../reading/jobMessages.ts';
 import { asJob, isActive, isLinked, type JobRow, jobAt, keepsJobs, queueOf } from '../../reading/jobState.ts';
 import { holdsSteps, isEvent, isStepEntry } from '../../reading/jobSteps.ts';
 import type { ReceiptRequest } from '../../schema/groupRequests.ts';
+import { withFields } from '../../schema/jobMetadata.ts';
 import { recordOfSteps } from '../../schema/jobNames.ts';
 import type { StreamLimits } from '../../schema/limits.ts';
 import type { Operation, RefusalReason } from '../../schema/operations.ts';
@@ -127,7 +128,7 @@ function wouldOverflow(table: StreamTable, name: string, messages: readonly Buff
 
 /** The stream lives as long as its job. It is always finished, so that no group delivers its messages. */
 function asAppendToSteps({ routing: _, ...head }: AppendRequest): AppendRequest {
-  return { ...head, ifMissing: { keep: true }, ttlSeconds: null, finish: noCleanup };
+  return Object.assign(head, { ifMissing: { keep: true }, ttlSeconds: null, finish: noCleanup });
 }
 
 /**
@@ -156,7 +157,7 @@ export function noteSteps({ own, streams, storesStep }: StepWrite, [first]: read
       const lifecycle = new JobLifecycle(journal, group);
       // A job that has stored a step has begun, so it never regains its unique key (R124).
       const stored = isFirstStep && ({ hasStoredStep: true, formerKey: undefined } as const);
-      lifecycle.setMetadata(record, { ...record.job, hasSteps: true, ...stored });
+      lifecycle.setMetadata(record, withFields(record.job, { hasSteps: true, ...stored }));
       lifecycle.restate(record.id);
     }
   };
