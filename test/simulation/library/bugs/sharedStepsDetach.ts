@@ -1,4 +1,4 @@
-/** Of the steps that share a write, only the first keeps its attachments. */
+/** When steps share a write, only the first keeps its attachments. */
 import * as real from '../../../../client/steps/stepStream.ts';
 
 export * from '../../../../client/steps/stepStream.ts';
