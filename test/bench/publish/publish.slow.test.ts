@@ -20,10 +20,13 @@ const read = (file: string): string => readFileSync(new URL(`../../../../${file}
 const details = 'tools/bench/README.md';
 const saved = JSON.parse(read(savedFile)) as Saved;
 
+/** The version of a method belongs to its own scenario, so the others must not inherit it. */
+const { method: _, ...template } = saved.scenarios.failover!;
+
 /** The saved result, with other findings for one scenario. */
 const changed = (name: string, findings: Partial<SavedScenario>): Saved => ({
   ...saved,
-  scenarios: { ...saved.scenarios, [name]: { ...saved.scenarios.failover!, ...nothingFound, ...findings } },
+  scenarios: { ...saved.scenarios, [name]: { ...template, ...nothingFound, ...findings } },
 });
 
 const faultsOf = (name: string, result: Saved): string[] =>
