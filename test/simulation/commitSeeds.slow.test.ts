@@ -33,14 +33,19 @@ CommitSeeds('start at the hash of the commit, and at a random seed where there i
   }
 });
 
+/** For each world of the library's simulation, a line of the summary that shows its work. All seeds may choose the same world. */
+const libraryWork = [
+  /^jobs .* [1-9][\d,]* results/,
+  /^queues .* [1-9][\d,]* runs/,
+  /^embedded .* [1-9][\d,]* names/,
+  /^absences +[1-9][\d,]* calls/,
+  /^outbox +[1-9][\d,]* jobs/,
+  /^steps .* of [1-9][\d,]* jobs/,
+];
+
 for (const [name, kind, busy] of [
   ['the nodes', [], /^writes +[1-9][\d,]* acknowledged/m],
-  // A seed runs plain jobs, a queue, an embedded log or steps, and all seeds may choose the same.
-  [
-    'the library',
-    ['--library'],
-    /^jobs .* [1-9][\d,]* results|^queues .* [1-9][\d,]* runs|^embedded .* [1-9][\d,]* names|^steps .* of [1-9][\d,]* jobs/m,
-  ],
+  ['the library', ['--library'], new RegExp(libraryWork.map(({ source }) => source).join('|'), 'm')],
 ] as const)
   CommitSeeds(`violate nothing in ${name}`, () => {
     const args = [...kind, '--from', String(firstSeedIn(root)), '--seeds', isSoak ? '5' : '1'];
