@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { TestNode } from '../../../testing/cluster.ts';
 import { useFormat } from '../../formats/format5.ts';
-import { clusterTests, errorOf, whileAdvancing } from '../../support/nodeCalls.ts';
+import { clusterTests, errorOf } from '../../support/nodeCalls.ts';
 import { append, post } from '../jobCalls.ts';
 import { bodyOf, type Json, QueueCalls } from '../queues/queueCalls.ts';
 
@@ -69,25 +69,34 @@ test('a run that ends by parking counts against a rate, and frees its place unde
   assert.equal(await queue.counts(), { delayed: 2, waiting: 1 });
 });
 
-test('a worker without steps waits without writing, learns why, and goes on when it may', async ([node], cluster) => {
-  const { queue, toGroup, claim, toSteps } = await withJob(node, 'gate');
-  const { receipt, messages } = await claim();
-  // This claim waits at the leader when the gate closes.
-  const early = post(node, 'groups/gate/claim?timeout=60000', { worker: 'early' });
-  await cluster.advance(100);
-  await toGroup('/renew', { receipt, appends: [toSteps('a', { step: 's' })] });
-  for (const id of ['b', 'c']) await queue.add(id);
-  const late = post(node, 'groups/gate/claim?timeout=60000', { worker: 'late' });
-  const { headers } = await append(node, { stream: 'mark', values: [1] });
-  const refused = await whileAdvancing(cluster, post(node, 'groups/gate/claim?timeout=50'));
-  assert.is(refused.status, 204);
-  assert.match(`${refused.headers['log-warning']}`, 'unfinished jobs there have stored steps');
-  const after = await append(node, { stream: 'mark', values: [2] });
-  assert.is(Number(after.headers['lamport-time']), Number(headers['lamport-time']) + 2);
+test(
+  'a worker without steps waits without writing, learns why, and goes on when it may',
+  async ([node], cluster) => {
+    const { queue, toGroup, claim, toSteps } = await withJob(node, 'gate');
+    const { receipt, messages } = await claim();
+    const waitingClaim = (worker: string) =>
+      post(node, 'groups/gate/claim?timeout=60000', { worker }).then(({ status }) => status, String);
+    // This claim waits at the leader when the gate closes.
+    const early = waitingClaim('early');
+    await cluster.advance(100);
+    await toGroup('/renew', { receipt, appends: [toSteps('a', { step: 's' })] });
+    for (const id of ['b', 'c']) await queue.add(id);
+    // The node appends entries of its own for a while. The cluster is not shared, because other tests' timers would add more.
+    await cluster.advance(5000);
+    const { headers } = await append(node, { stream: 'mark', values: [1] });
+    const late = waitingClaim('late');
+    const refused = await post(node, 'groups/gate/claim?timeout=50');
+    assert.is(refused.status, 204);
+    assert.match(`${refused.headers['log-warning']}`, 'unfinished jobs there have stored steps');
+    await cluster.advance(5000);
+    const after = await append(node, { stream: 'mark', values: [2] });
+    assert.is(Number(after.headers['lamport-time']), Number(headers['lamport-time']) + 2);
 
-  bodyOf(await toGroup('/ack', { receipt: messages[0].receipt, outcome: {} }));
-  assert.equal([(await early).status, (await late).status], [200, 200]);
-});
+    bodyOf(await toGroup('/ack', { receipt: messages[0].receipt, outcome: {} }));
+    assert.equal([await early, await late], [200, 200]);
+  },
+  { nodes: 1 },
+);
 
 test(
   'in log format 9, every request of a worker with steps is refused',
