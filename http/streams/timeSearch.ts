@@ -2,18 +2,18 @@
  * Turns a wall time into an offset, for `since` and `until` (R75). Both searches are binary, and take times to rise along the log.
  * If the agreed time (R101) was set back, the result can be off by as much.
  *
- * A compacted batch has no times for its dead entries, so the search must choose a side for them (R146). A reader must not be
- * refused for truncated messages that it may not have asked for.
+ * A compacted batch has no times for its dead entries, so the search must choose a side for them. Time marks show when a stream's
+ * truncated messages begin and end, so that choice does not decide whether a read is refused for them (R146).
  */
 
-import { cutOf } from '../../actors/database/reading/reading.ts';
+import { cutOf, partsOf } from '../../actors/database/reading/reading.ts';
 import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { CompactedBody } from '../../actors/protocol/formats/compactedBatch.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
-import { SkippingReader, unreadable } from './reader.ts';
+import { offsetGone, SkippingReader, unreadable } from './reader.ts';
 import type { ReadQuery } from './readQuery.ts';
 
 /** A plain message has the time at which it reached its node, which may be a while before the leader appended it. */
@@ -39,9 +39,16 @@ export async function rangeOfTimes(
   // A read that starts before a truncation must not run into it needlessly. Any other must end past it, so that it can be continued.
   const dead = row && typeof start === 'number' && start < cutOf(view.table, row) ? 'newer' : 'older';
   const end = orThrow(await offsetBefore(streams, view, row, until, dead));
+  // The ends of a range cross if it lies among dead entries.
+  const hasCrossed = offset !== undefined && end < offset && (since as number) < until;
+  if (row && hasCrossed && isAmongTruncated(view, row, end, offset)) throw offsetGone(row.name, offset, 'truncated');
   // Nobody knows the times of trimmed messages, so a range that may have some must run into them.
   return { offset, upTo: end === 0 && !row?.settings.keep ? firstIn(view) : end };
 }
+
+/** Whether the stream's truncated messages begin by the offset `from`, and end after `to`. */
+const isAmongTruncated = ({ table }: StreamsView, stream: StreamRow, from: Lamport, to: Lamport): boolean =>
+  partsOf(table, stream).some(({ row, upTo }) => row.id < from && Math.min(row.cut.offset, upTo) > to);
 
 /**
  * The offset after which all messages are from `time` or later. It is 0 if that may include trimmed ones, so that the reader reports
@@ -66,24 +73,17 @@ async function searchLog(
   dead: DeadEntries,
 ): Promise<Lamport | HttpError> {
   let offset = 0;
-  let low = view.startIndex - 1;
-  let firstNewer: Batch | undefined;
-  for (let high = view.commitIndex; low < high; ) {
+  for (let [low, high] = [view.startIndex - 1, view.commitIndex]; low < high; ) {
     const middle = Math.floor((low + high) / 2);
     const probe = await firstTelling(streams, middle, high, time);
     if (probe instanceof HttpError) return probe;
     const end = probe ? olderUpTo(probe, time, dead) : 0;
     offset = Math.max(offset, end);
     if (probe && end === probe.endLamport) low = probe.endIndex;
-    else if (end > 0) return offset;
-    else {
-      high = Math.min(middle, (probe?.baseIndex ?? high) - 1);
-      firstNewer = probe ?? firstNewer;
-    }
+    else if (end > 0) break;
+    else high = Math.min(middle, (probe?.baseIndex ?? high) - 1);
   }
-  // A batch that has been split (R136) may begin earlier than it says.
-  const next = dead === 'older' && offset > 0 && firstNewer?.baseIndex === low + 1 ? firstNewer.compacted : null;
-  return next ? beforeNewerSteps(next, time) : offset;
+  return offset;
 }
 
 /** The first batch between the two indexes whose times show on which side of `time` it lies. */

@@ -4,6 +4,7 @@
  *
  *   the messages of an append    while their stream has a row, even that of a deleted source of forks, and one of them is not truncated
  *   those of a bulk operation    the same, for each job
+ *   a time mark                  while it stands for its stream's first message, or the last truncated one (R146)
  *   a part of a copy             while a row names it, or may yet do so
  *   an idempotency key           while the key table keeps it (R138)
  *   a reply                      while the key of its write is live
@@ -19,7 +20,8 @@ import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
 import { type LiveStep, wholeMsOf } from '../../protocol/formats/compactedBatch.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
 import type { AddSlots, EndSlots } from '../schema/bulkOperations.ts';
-import { type LoggedOperation, operationCodec } from '../schema/operations.ts';
+import { appendOfJob } from '../schema/folding.ts';
+import { type AppendOperation, type LoggedOperation, operationCodec } from '../schema/operations.ts';
 import type { StreamId } from '../schema/rows.ts';
 import { contentsIn, messageCountIn } from '../schema/steps.ts';
 import { noTimers } from '../schema/timers.ts';
@@ -112,7 +114,7 @@ function liveStepsOf(step: LiveStep, { table, namedParts }: Judge, hasLiveKey: (
   if (head === 'malformed') invariant(false, 'R132', `entry ${step.index} is a malformed operation`);
   switch (head.kind) {
     case 'append':
-      if (!table.stored.hasMessage(head.name, head.id, step.at + step.count - 1)) return [];
+      if (!table.stored.hasMessage(head.name, head.id, step.at + step.count - 1)) return timeMarkOf(step, head, table);
       // The values of timers are in the table, and must not outlive their timers.
       return [head.timers.length === 0 ? step : partOf(step, { ...head, timers: noTimers }, 0, step.count)];
     case 'addSlots':
@@ -130,23 +132,53 @@ function liveStepsOf(step: LiveStep, { table, namedParts }: Judge, hasLiveKey: (
   }
 }
 
-/** Each run of live jobs becomes a bulk operation of its own. A job takes two entries: a head or a tag, and its message. */
-function liveJobsOf(step: LiveStep, head: AddSlots | EndSlots, { stored }: Judge['table']): LiveStep[] {
-  const jobs = head.keys.length;
-  const isLive = (job: number): boolean => {
-    const at = step.at + 2 * job;
-    return stored.hasMessage(head.prefix, head.kind === 'addSlots' ? at : (head.ids[job] as StreamId), at + 1);
+/**
+ * What stays of an append that is no longer live: nothing, or a *time mark*. That is an append without messages, in the place of one
+ * truncated message. It tells a search by time when that message was written.
+ */
+function timeMarkOf(step: LiveStep, head: AppendOperation, { stored }: Judge['table']): LiveStep[] {
+  const truncated = stored.truncatedCountOf(head.id);
+  if (truncated === 0) return [];
+  const isMark = step.count === 1;
+  const messages = isMark ? 1 : step.count - 1;
+  const isFirst = head.earlier === 0;
+  if (!isFirst && head.earlier + messages !== truncated) return [];
+  if (isMark) return [step];
+  const place = isFirst ? 1 : messages;
+  const { kind, name, id, previous, time } = head;
+  const earlier = head.earlier + place - 1;
+  const noEffect = {
+    settings: null,
+    close: false,
+    producer: null,
+    seq: null,
+    timers: noTimers,
+    usedAt: 0,
+    keeps: false,
   };
+  return [partOf(step, { kind, name, id, previous, earlier, time, ...noEffect }, place, place + 1, [])];
+}
+
+/** Each run of live jobs becomes a bulk operation of its own. A job takes two entries: a head or a tag, and its message. */
+function liveJobsOf(step: LiveStep, head: AddSlots | EndSlots, table: Judge['table']): LiveStep[] {
+  const jobs = head.keys.length;
+  const atOf = (job: number): Lamport => step.at + 2 * job;
+  const idOf = (job: number): StreamId => (head.kind === 'addSlots' ? atOf(job) : (head.ids[job] as StreamId));
   const runs: LiveStep[] = [];
   let contents: readonly Buffer[] | undefined;
   for (let from = 0, to = 0; from < jobs; from = ++to) {
-    while (to < jobs && isLive(to)) to++;
+    while (to < jobs && table.stored.hasMessage(head.prefix, idOf(to), atOf(to) + 1)) to++;
     if (to - from === jobs) return [step];
-    if (to === from) continue;
-    const keys = head.keys.slice(from, to);
-    const own = head.kind === 'addSlots' ? { ...head, keys } : { ...head, keys, ids: head.ids.slice(from, to) };
-    contents ??= contentsIn(step.contents);
-    runs.push(partOf(step, own, 2 * from, 2 * to, contents));
+    if (to > from) {
+      const keys = head.keys.slice(from, to);
+      const own = head.kind === 'addSlots' ? { ...head, keys } : { ...head, keys, ids: head.ids.slice(from, to) };
+      contents ??= contentsIn(step.contents);
+      runs.push(partOf(step, own, 2 * from, 2 * to, contents));
+    }
+    if (to < jobs && table.stored.truncatedCountOf(idOf(to)) > 0) {
+      const dead = { ...step, index: step.index + 2 * to, at: atOf(to), count: 2 };
+      runs.push(...timeMarkOf(dead, appendOfJob(head, to, idOf(to)), table));
+    }
   }
   return runs;
 }

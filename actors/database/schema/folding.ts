@@ -53,11 +53,11 @@ export function expand(logged: readonly Step<LoggedOperation>[], firstAt: Lampor
 export function stepOfJob(head: BulkOperation, contents: readonly Buffer[], at: Lamport, job: number): Step<Operation> {
   switch (head.kind) {
     case 'addSlots':
-      return { head: appendOf(head, job, at + 2 * job), messages: [contents[2 * job] as Buffer] };
+      return { head: appendOfJob(head, job, at + 2 * job), messages: [contents[2 * job] as Buffer] };
     case 'leaseSlots':
       return { head: { kind: 'position', position: leasedPositionOf(head, at, job) }, messages: noMessages };
     case 'endSlots':
-      return { head: appendOf(head, job, head.ids[job] as StreamId), messages: [contents[2 * job] as Buffer] };
+      return { head: appendOfJob(head, job, head.ids[job] as StreamId), messages: [contents[2 * job] as Buffer] };
     case 'dropSlots': {
       const id = head.ids[job] as StreamId;
       return { head: { kind: 'delete', id, removed: [id], time: head.time }, messages: noMessages };
@@ -65,7 +65,7 @@ export function stepOfJob(head: BulkOperation, contents: readonly Buffer[], at: 
   }
 }
 
-function appendOf(head: AddSlots | EndSlots, job: number, id: StreamId): AppendOperation {
+export function appendOfJob(head: AddSlots | EndSlots, job: number, id: StreamId): AppendOperation {
   const name = head.prefix + head.keys[job];
   return head.kind === 'addSlots'
     ? plainAdd(name, id, head.time)

@@ -243,7 +243,8 @@ export function encodeCompactedBatch(
  * The part of a compacted batch after `index`, which must be the end of one of the batches that it stands for (R136). If the batch
  * begins after that index, it is returned as it is.
  *
- * Nothing says when a dead entry was written. So the new batch gets the latest Lamport time and wall time at which it can have begun.
+ * Nothing says when a dead entry was written. So the new batch gets the latest Lamport time at which it can have begun. Its wall
+ * time is the earliest, which tells a search by time that all steps before it are no newer (R146).
  */
 export function compactedAfter(batch: Batch, index: Index): Batch {
   const { epoch, firstId, endIndex, compacted } = batch;
@@ -259,7 +260,7 @@ export function compactedAfter(batch: Batch, index: Index): Batch {
   const writer = new CompactedWriter(header);
   for (const step of steps) writer.addStep(step);
   for (const record of records) writer.addKeyRecord(record);
-  const firstTime = steps[0]?.time || lastTime;
+  const firstTime = compacted.steps.findLast((step) => step.index <= index)?.time || compacted.firstTime;
   return encodeCompactedBatch(header, { endLamport, asOf, firstTime, lastTime, keyFloors }, writer);
 }
 

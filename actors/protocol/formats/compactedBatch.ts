@@ -39,7 +39,7 @@ export interface CompactedFacts {
   readonly endLamport: Lamport;
   /** The commit index of the newest table that has judged it. */
   readonly asOf: Index;
-  /** The wall time of the first write and the highest one, in milliseconds, or 0. If the first is unknown, a later one stands in. */
+  /** The wall time of the first write and the highest one, in milliseconds, or 0. If the first is unknown, an earlier one stands in. */
   readonly firstTime: number;
   readonly lastTime: number;
   readonly keyFloors: KeyFloors;

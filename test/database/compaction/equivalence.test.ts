@@ -3,19 +3,19 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { liveBytesOf } from '../../../actors/database/compaction/compaction.ts';
 import { holdingsOf } from '../../../actors/database/compaction/judge.ts';
-import { cutOf, rangeOfPart } from '../../../actors/database/reading/reading.ts';
+import { cutOf, messagesIn, partsOf, rangeOfPart } from '../../../actors/database/reading/reading.ts';
 import type { StreamRow } from '../../../actors/database/schema/rows.ts';
 import type { StreamsFacade } from '../../../actors/facade.ts';
 import { type Batch, compactedAfter, decodeBatch } from '../../../actors/protocol/formats/batch.ts';
 import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
-import { orThrow } from '../../../http/errors.ts';
+import { HttpError, orThrow } from '../../../http/errors.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { messagesBefore } from '../../../http/streams/scrollback.ts';
 import { offsetBefore, rangeOfTimes } from '../../../http/streams/timeSearch.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { byDepth } from '../../support/seeds.ts';
-import { append } from '../../support/streamWorld.ts';
+import { append, remove } from '../../support/streamWorld.ts';
 import { linesOf, readAll, readPrefixBackwards } from './reads.ts';
 import { type Log, TwoLogs, valid } from './twoLogs.ts';
 import { timerValue, Workload } from './workload.ts';
@@ -93,9 +93,6 @@ Compacted(
     const { original, compacted, untrimmed, start } = logs;
     const readAfter = ({ streams, view }: Log, row: StreamRow | null, after: number): Promise<string[]> =>
       readAll(row ? new StreamReader(streams, view(), row, after) : new PrefixReader(streams, view(), '', after));
-    const [oldest] = compacted.batches as [Batch];
-    // A batch that was split at the log's start does not know when it begins.
-    const unknownUpTo = start.index > 1 && oldest.baseIndex === start.index ? (oldest.compacted?.firstTime ?? 0) : 0;
     const startTime = holdingsOf(original.batches.find(({ baseIndex }) => baseIndex >= start.index) as Batch).firstTime;
     for (const row of [null, ...readableRows(logs)])
       for (const time of [1_000_000 + random.int(logs.now - 999_998), Math.max(1, startTime + random.int(20) - 10)]) {
@@ -103,7 +100,6 @@ Compacted(
           readAfter(log, row, orThrow(await offsetBefore(log.streams, log.view(), row, time)));
         const expected = await since(original);
         const found = await since(compacted);
-        if (found[0] === 'OFFSET_GONE' && time <= unknownUpTo) continue;
         if (found[0] === 'OFFSET_GONE' || expected[0] !== 'OFFSET_GONE') {
           assert.equal(found, expected, `seed ${random.seed}`);
           continue;
@@ -119,24 +115,50 @@ Compacted(
   }),
 );
 
+/** The offsets of the messages that a stream has got or inherited in this time, including those that are gone. */
+function writtenBetween({ untrimmed, table }: TwoLogs, stream: StreamRow, since: number, until: number): number[] {
+  return partsOf(table, stream)
+    .flatMap(({ row: { id, tail }, upTo }) => {
+      const chunks = untrimmed.read({ id, after: 0, tail, maxBytes: Infinity });
+      return messagesIn(stream, chunks, 0, upTo);
+    })
+    .filter(({ time }) => time >= since && time < until)
+    .map(({ offset }) => offset);
+}
+
 async function readBetween(
   { streams, view }: Log,
   row: StreamRow,
   since: number | undefined,
   until: number,
 ): Promise<string[]> {
-  const { offset = 0, upTo = 0 } = await rangeOfTimes(streams, view(), row, { offset: 0, since, until });
+  const range = await rangeOfTimes(streams, view(), row, { offset: 0, since, until }).catch(
+    (error: HttpError) => error,
+  );
+  if (range instanceof HttpError) return [range.code];
+  const { offset = 0, upTo = 0 } = range;
   return readAll(new StreamReader(streams, view(), { ...row, tail: Math.min(upTo, row.tail) }, offset));
 }
 
 Compacted(
-  'gives the same messages until a time, unless the read was refused before',
+  'gives the same messages until a time, and refuses the read if one of them has been truncated',
   inRandomLogs(async (logs, _, random) => {
     for (const row of readableRows(logs)) {
       const until = 1_000_000 + random.int(logs.now - 999_998);
-      const expected = await readBetween(logs.original, row, undefined, until);
-      if (expected.includes('OFFSET_GONE')) continue;
-      assert.equal(await readBetween(logs.compacted, row, undefined, until), expected, `seed ${random.seed}`);
+      for (const since of [undefined, until - 1 - random.int(20)]) {
+        const expected = await readBetween(logs.original, row, since, until);
+        const found = await readBetween(logs.compacted, row, since, until);
+        if (`${found}` === `${expected}`) continue;
+        const written = writtenBetween(logs, row, since ?? 0, until);
+        // Either read may be refused needlessly. But the compacted log refuses only a range that has no message to return.
+        if (expected.includes('OFFSET_GONE'))
+          assert.equal(
+            found.map((line) => Number(line.split(' ')[1])),
+            written,
+            `seed ${random.seed}`,
+          );
+        else assert.equal([found, expected], [['OFFSET_GONE'], []], `seed ${random.seed}`);
+      }
     }
   }),
 );
@@ -155,6 +177,38 @@ Compacted('does not refuse a read that ends before the truncated messages of its
     assert.equal([await read(log, undefined, 25), await read(log, 15, 25)], [[], []]);
     assert.equal([await read(log, 15, 55), await read(log, 45, 55)], [['OFFSET_GONE'], ['a 10 3 50 50']]);
   }
+});
+
+Compacted('refuses a read by time that includes truncated messages, however often it is rewritten', async () => {
+  const logs = new TwoLogs();
+  for (const [i, name] of [...'baaaab'].entries()) {
+    logs.now = 10 * (i + 1);
+    logs.write(append(name, { ifMissing: { keep: false } }, `${logs.now}`));
+  }
+  logs.truncate('a', 8, 3);
+  for (let round = 0; round < 2; round++) logs.compact();
+  const ranges = [
+    [undefined, 25],
+    [25, 35],
+    [35, 55],
+  ] as const;
+  for (const [since, until] of ranges)
+    assert.equal(await readBetween(logs.compacted, logs.row('a'), since, until), ['OFFSET_GONE'], `until ${until}`);
+});
+
+Compacted('does not refuse a read since a time among the dead entries at the start of the log', async () => {
+  const logs = new TwoLogs();
+  for (const [i, name] of [...'abba'].entries()) {
+    logs.now = 10 * (i + 1);
+    logs.write(append(name, { ifMissing: { keep: false } }, `${logs.now}`));
+  }
+  logs.write(remove('b'));
+  logs.compact();
+  logs.start = { index: 3, lamport: 3 };
+  const { compacted } = logs;
+  compacted.replace(0, 1, [compactedAfter(compacted.batches[0] as Batch, 2)]);
+  assert.equal(await readBetween(compacted, logs.row('a'), 25, 100), ['a 8 2 40 40']);
+  assert.equal(await readBetween(compacted, logs.row('a'), 5, 100), ['OFFSET_GONE']);
 });
 
 Compacted('neither skips nor refuses a read since a time if a batch was split among its dead entries', async () => {

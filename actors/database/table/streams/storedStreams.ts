@@ -67,6 +67,9 @@ export class StoredStreams extends BothForms<CachedRows> implements PackedJobSto
   cutOf(name: string, id: StreamId): Lamport | undefined {
     return this.jobs.queueOf(name)?.has(id) ? 0 : this.rows.withId(id)?.row.cut.offset;
   }
+  truncatedCountOf(id: StreamId): number {
+    return this.rows.withId(id)?.row.cut.count ?? 0;
+  }
   holds(encoded: Buffer): boolean {
     const name = textAt(encoded, 0);
     const packed = this.jobs.queueOf(name)?.named(name);

@@ -108,6 +108,10 @@ export class PackedStreams extends SortedStreams implements StreamMap {
   hasMessage(name: string, id: StreamId, offset: Lamport): boolean {
     return offset > (this.#stored.cutOf(name, id) ?? offset);
   }
+  /** How many messages of this stream have been truncated. It is 0 if the stream has no row. */
+  truncatedCountOf(id: StreamId): number {
+    return this.#stored.truncatedCountOf(id);
+  }
   /** Whether there is a stream with exactly this encoding. */
   holds(encoded: Buffer): boolean {
     return this.#stored.holds(encoded);
