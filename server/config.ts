@@ -164,7 +164,7 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
     chaos: reader.flag('CHAOS'),
     inspect: reader.word('INSPECT', inspections, 'off'),
     memory: reader.flag('MEMORY'),
-    compaction: reader.flag('COMPACTION', true),
+    compaction: reader.compaction(),
     archive: reader.archive(),
     timing: Object.freeze(timing),
     segmentBytes: reader.integer('SEGMENT_MB', 32) * mib,

@@ -61,6 +61,8 @@ function isOrigin(text: string): boolean {
   return url !== undefined && /^https?:$/.test(url.protocol) && url.origin === text;
 }
 
+const wordsForOn = ['1', 'true', 'yes', 'on'];
+
 /** Splits a list of hosts as web frameworks write it: at commas, semicolons or spaces, and perhaps as a JSON array. */
 const splitHosts = (text: string): readonly string[] => text.match(/[^\s,;"'[\]]+/g) ?? [];
 
@@ -123,11 +125,18 @@ export class Reader {
     return value ?? byDefault ?? ranges[name].min;
   }
 
-  flag(name: string, byDefault = false): boolean {
+  /**
+   * Releases up to 0.12.0 ignore this variable, so it may have been set for another program, and no value is an error. An unknown one
+   * turns compaction off, which loses nothing, and which `status` reports.
+   */
+  compaction(): boolean {
+    return wordsForOn.includes(this.text('COMPACTION')?.toLowerCase() ?? 'on');
+  }
+
+  flag(name: string): boolean {
     const text = this.text(name)?.toLowerCase();
-    if (text === undefined) return byDefault;
-    if (['0', 'false', 'no', 'off'].includes(text)) return false;
-    if (!['1', 'true', 'yes', 'on'].includes(text)) this.fault(name, flag);
+    if (text === undefined || ['0', 'false', 'no', 'off'].includes(text)) return false;
+    if (!wordsForOn.includes(text)) this.fault(name, flag);
     return true;
   }
 

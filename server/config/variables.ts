@@ -192,7 +192,7 @@ export const variables: readonly Variable[] = [
   },
   {
     name: 'COMPACTION',
-    accepted: flag,
+    accepted: '1, true, yes, on; anything else is off',
     byDefault: 'on',
     meaning: '[frees the space of deleted data](operations.md#disk-space); the same on every node',
   },

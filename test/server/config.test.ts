@@ -38,6 +38,11 @@ const readFrom =
     return text;
   };
 
+Reading('starts without compaction if COMPACTION has been set for another program', () => {
+  const compacts = (COMPACTION: string): boolean => configOf({ COMPACTION }).compaction;
+  assert.equal(['', 'On', '0', 'leveled'].map(compacts), [true, true, false, false]);
+});
+
 Reading('takes an archive, but not in memory, and never shows a URL that it refuses', () => {
   assert.is(configOf({}).archive, null);
   const { archive } = configOf({ ARCHIVE_URL: 's3://logs/a/', AWS_REGION: 'eu-west-1', OTHER: '1' });
