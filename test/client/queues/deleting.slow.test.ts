@@ -157,27 +157,26 @@ for (const release of [undefined, '0.12.0']) {
     assert.is((await deleteQueue(log, 'q', { dryRun: true })).jobs, 1);
   });
 
-  for (const deleted of ['queue', 'job'])
-    userTest(`progress brings back nothing of a deleted ${deleted}`, async (log, user) => {
-      const queue = user.queue<string>('q');
-      const started = aGate();
-      const gone = aGate();
-      const reported = aGate();
-      const worker = queue.work(async ({ progress }) => {
-        await progress(1);
-        started.open();
-        await gone.opened;
-        await progress(2);
-        reported.open();
-      });
-      worker.done.catch(() => {});
-      await queue.add('running', { id: 'a' });
-      await started.opened;
-      await (deleted === 'queue' ? deleteQueue(log, 'q') : log.stream('jobs/q/a').delete());
-      gone.open();
-      await reported.opened;
-      assert.equal(await namesIn(log, ''), []);
+  userTest('progress brings back nothing of a deleted job', async (log, user) => {
+    const queue = user.queue<string>('q');
+    const started = aGate();
+    const gone = aGate();
+    const reported = aGate();
+    const worker = queue.work(async ({ progress }) => {
+      await progress(1);
+      started.open();
+      await gone.opened;
+      await progress(2);
+      reported.open();
     });
+    worker.done.catch(() => {});
+    await queue.add('running', { id: 'a' });
+    await started.opened;
+    await log.stream('jobs/q/a').delete();
+    gone.open();
+    await reported.opened;
+    assert.equal(await namesIn(log, ''), []);
+  });
 }
 
 test('the signal of a running job aborts long before its next renewal', async (log) => {

@@ -76,6 +76,12 @@ test(
   { ports: wall.ports },
 );
 
+test('outside a queue, a stream with the name of progress is an ordinary one', async ([one]) => {
+  const stream = 'jobs/plain/progress/17';
+  await append(one, { stream, values: [1], keep: false, finish: { keep_seconds: 60, keep_streams: 10 } });
+  assert.is((await callAt(one, `/v1/stream/${stream}`)).status, 200);
+});
+
 test('the nodes delete progress that belongs to no job when they take over a queue', async ([one], cluster) => {
   const report = (id: string) =>
     append(one, { stream: `jobs/older/progress/${id}`, values: [1], finish: { keep_seconds: 3600 } });
