@@ -115,7 +115,13 @@ export async function runClaim(
       turn.pass(); // Each try begins here, and may wait long for a message.
       const group = yield* awaited(groupFor(edge, ctx, name, { ...step, lamportTime, linearizable }));
       objection = group instanceof HttpError ? undefined : objectionToGroup(edge, ctx, group.row);
-      return group instanceof HttpError ? group : (deletionError(group.row) ?? group);
+      if (group instanceof HttpError) return group;
+      const { id, queue } = group.row;
+      const deletion = deletionError(group.row);
+      if (deletion || !knowsSteps || !queue || queue.usesSteps) return deletion ?? group;
+      // The leader refuses this only if the group has been deleted, which the claim then finds out too.
+      const declared = yield* ports.write([{ head: { kind: 'declareSteps', group: id }, messages: [] }]);
+      return declared instanceof HttpError ? declared : group;
     },
     *write(steps, waiting) {
       const result = yield* awaited(write(edge, steps, { ...step, ...waiting }));

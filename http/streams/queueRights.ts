@@ -10,7 +10,7 @@
 import { companionIn } from '../../actors/database/decide/jobs/declaring.ts';
 import { childLinkIn } from '../../actors/database/reading/children.ts';
 import { queueNamed } from '../../actors/database/reading/jobState.ts';
-import { isEvent } from '../../actors/database/reading/jobSteps.ts';
+import { isEvent, isReservedForSteps } from '../../actors/database/reading/jobSteps.ts';
 import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
 import { deadLettersOf, type GroupRow } from '../../actors/database/schema/groupRows.ts';
 import {
@@ -27,7 +27,7 @@ import {
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { Step } from '../../actors/database/schema/steps.ts';
 import type { Part, StreamsView } from '../../actors/facade.ts';
-import { formatOfJobs, formatOfSteps } from '../../actors/protocol/formats/logFormats.ts';
+import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
 import type { Grant } from '../api/rights.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
@@ -103,11 +103,8 @@ export function objectionToStream(edge: Needs, ctx: Exchange, stream: string): O
   if (queue === undefined) return undefined;
   const denial = denialFor(edge, ctx, queue, stream, [`write:${prefixOf(queue)}`]);
   if (!denial) return undefined;
-  return ({ table, format }) => {
-    // An earlier release may have added a job under such a name.
-    const isRecord = isForSteps && (format < formatOfSteps || table.named(stream)?.job);
-    return queueNamed(table, queue) && !isRecord ? denial : undefined;
-  };
+  return ({ table }) =>
+    (isForSteps ? isReservedForSteps(table, stream) : queueNamed(table, queue)) ? denial : undefined;
 }
 
 /** Whether a request only adds events to a job's steps. Timers would add other messages, and the other options could end the stream. */

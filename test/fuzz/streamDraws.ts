@@ -92,7 +92,11 @@ const mark = sometimes(
 );
 const queueSettings = { phase: fc.constantFrom('active', 'suspended'), since: number, keep: record(finishLimits) };
 const raises = fc.array(record({ at: number, keep: record(finishLimits) }), { minLength: 1, maxLength: 8 });
-const queue = fc.oneof(record(queueSettings), record({ ...queueSettings, raises }));
+const queue = fc.oneof(
+  record(queueSettings),
+  record({ ...queueSettings, raises }),
+  record({ ...queueSettings, raises, usesSteps: fc.constant(true) }),
+);
 const row = record({
   id: number,
   name: text,
@@ -349,6 +353,7 @@ const requests: Draws<StreamRequest> = {
   park: sometimes(record({ kind: kind('park'), group: number, receipt, wakeCount: number }), pacing),
   postpone: record({ kind: kind('postpone'), group: number, receipt }),
   beginSuspect: record({ kind: kind('beginSuspect'), group: number, receipt }),
+  declareSteps: record({ kind: kind('declareSteps'), group: number }),
   rest: record({ kind: kind('rest'), group: number, receipt, ms: number }),
   readyTime: record({ kind: kind('readyTime'), group: number, stream: number, since: number }),
   endWait: record({ kind: kind('endWait'), group: number, claim: text }),

@@ -6,9 +6,9 @@
  */
 import { objectIn } from '../../protocol/formats/json.ts';
 import type { ClaimRequest } from '../schema/groupRequests.ts';
-import { recordOfSteps } from '../schema/jobNames.ts';
+import { queueNameOf, recordOfSteps } from '../schema/jobNames.ts';
 import type { Group } from '../table/groups/group.ts';
-import { asJob, type JobRow, type Table } from './jobState.ts';
+import { asJob, type JobRow, queueNamed, type Table } from './jobState.ts';
 
 /** The job whose steps an existing stream with this name holds. */
 export function ownerOfSteps(table: Table, name: string): JobRow | undefined {
@@ -21,6 +21,12 @@ export function ownerOfSteps(table: Table, name: string): JobRow | undefined {
 }
 
 export const holdsSteps = (table: Table, name: string): boolean => ownerOfSteps(table, name) !== undefined;
+
+/** Whether a name below `steps/` is not free for a job. It is free in a queue that has never had a worker with steps. */
+export function isReservedForSteps(table: Table, name: string): boolean {
+  const usesSteps = queueNamed(table, queueNameOf(name))?.row.queue?.usesSteps;
+  return usesSteps ? !table.named(name)?.job : holdsSteps(table, name);
+}
 
 const entryKinds = ['step', 'wait', 'call', 'event', 'child'];
 

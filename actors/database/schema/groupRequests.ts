@@ -188,6 +188,8 @@ export type GroupRequest =
   | ClaimRequest
   /** Asks the node at which the claim with this name waits to answer it now. */
   | { readonly kind: 'endWait'; readonly group: GroupId; readonly claim: string }
+  /** Notes that a worker with steps works on this queue (R157). */
+  | { readonly kind: 'declareSteps'; readonly group: GroupId }
   | ControlRequest
   | LettersRequest
   | PlaceRequest
@@ -201,6 +203,7 @@ export function formatForGroup(request: GroupRequest): number {
   if (request.kind === 'claim' && request.knowsSteps) return formatOfSteps;
   if (request.kind === 'fail' && request.tries !== undefined) return formatOfSteps;
   if (request.kind === 'renewAndAppend' || request.kind === 'park') return formatOfSteps;
+  if (request.kind === 'declareSteps') return formatOfSteps;
   if (request.kind === 'claim' && request.slots !== undefined) return formatOfClaimSlots;
   if (request.kind === 'ack' && request.isUnstarted) return formatOfUnstartedJobs;
   if (request.kind === 'readyTime') return formatOfReadyTimes;
@@ -479,6 +482,11 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
     code: 131,
     write: writeReadyTime,
     read: (from) => ({ kind: 'readyTime', ...readReadyTime(from) }),
+  },
+  declareSteps: {
+    code: 134,
+    write: (out, { group }) => out.varint(group),
+    read: (from) => ({ kind: 'declareSteps', group: from.varint() }),
   },
   beginSuspect: {
     code: 115,

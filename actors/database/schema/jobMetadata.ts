@@ -117,6 +117,8 @@ export interface QueueSettings {
   readonly keep: FinishLimits;
   /** The times at which they were raised, oldest first, from log format 9 (R103). It is never empty. */
   readonly raises?: readonly Raise[];
+  /** A worker with steps has asked for a job. From then on, the names below `steps/` are reserved (R157). */
+  readonly usesSteps?: true;
 }
 
 /** A queue that is being deleted is suspended, and has these limits, which no client can set. Earlier releases can store that too (R126). */
@@ -220,18 +222,28 @@ export const writeMetadata = (out: ByteWriter, metadata: JobMetadata): void =>
   writeMetadataFields(out.varint(codeOf(metadata)), metadata);
 export const readMetadata = (from: ByteReader): JobMetadata => readMetadataFields(from, from.varint());
 
-/** The lowest four bits of the first byte are the phase. The others are the number of raises. */
+/** The lowest three bits of the first byte are the phase, and the next is `usesSteps`. The others are the number of raises. */
+const usesStepsBit = 8;
 const phaseCodes = 16;
 
-export function writeQueueSettings(out: ByteWriter, { phase, since, keep, raises = [] }: QueueSettings): void {
-  writeFinishLimits(out.u8(queuePhases.indexOf(phase) + phaseCodes * raises.length).varint(since), keep);
+export function writeQueueSettings(
+  out: ByteWriter,
+  { phase, since, keep, raises = [], usesSteps }: QueueSettings,
+): void {
+  const code = queuePhases.indexOf(phase) + (usesSteps ? usesStepsBit : 0) + phaseCodes * raises.length;
+  writeFinishLimits(out.u8(code).varint(since), keep);
   for (const raise of raises) writeFinishLimits(out.varint(raise.at), raise.keep);
 }
 export function readQueueSettings(from: ByteReader): QueueSettings {
   const code = from.u8();
-  const phase = queuePhases[code % phaseCodes];
+  const phase = queuePhases[code % usesStepsBit];
   if (!phase) from.fail();
-  const settings = { phase: phase ?? 'active', since: from.varint(), keep: readFinishLimits(from) };
+  const settings = {
+    phase: phase ?? 'active',
+    since: from.varint(),
+    keep: readFinishLimits(from),
+    ...(code & usesStepsBit && { usesSteps: true as const }),
+  };
   const length = Math.floor(code / phaseCodes);
   const raises = Array.from({ length }, () => ({ at: from.varint(), keep: readFinishLimits(from) }));
   return length > 0 ? { ...settings, raises } : settings;

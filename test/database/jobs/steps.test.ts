@@ -125,6 +125,7 @@ Steps('without its lease, a write can append only events to the steps of a job',
   const world = await withJob();
   await world.ask(...jobSteps('b', 2));
   const lease = await world.lease();
+  await world.ask(step({ kind: 'declareSteps', group: lease.group }));
   const event = { event: 'e', data: 1, id: 'x' };
   const name = 'jobs/q/steps/b';
   const creation = { name, contentType: 'application/json', ttlSeconds: null, expiresAt: null, keep: true, fork: null };
@@ -337,6 +338,15 @@ Steps('a job that a program has named steps/ID by hand stays a job', async () =>
   await world.ask(remove('jobs/q/a'));
   assert.is(await world.complete(await world.lease()), 'done');
   assert.equal(world.counts, { done: 1 });
+});
+
+Steps('a queue reserves the names below steps/ only once it uses steps, and remembers that', async () => {
+  const world = await withJob();
+  assert.is(await world.ask(toSteps('before', { step: 's' })), 'done');
+  await world.ask(step({ kind: 'declareSteps', group: world.group.row.id }));
+  await world.declare(null, 5);
+  world.restartAll();
+  assert.is(await world.ask(toSteps('after', { step: 's' })), 'notEvent');
 });
 
 Steps('in log format 9, an event is a job like any other message', async () => {

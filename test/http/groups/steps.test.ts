@@ -51,9 +51,9 @@ test("the response to a job's progress is that of a plain renewal", async ([node
 test('each refusal of an append to steps has its code', async ([node]) => {
   const { queue, toSteps } = await withJob(node, 'codes');
   assert.is(errorOf(await append(node, toSteps('b', { event: 'e' }))), '404 JOB_NOT_FOUND');
-  assert.is(errorOf(await append(node, toSteps('a', { step: 's' }))), '400 JOB_INVALID');
   const large = toSteps('a', { event: 'e', data: 'x'.repeat(1_000_000) });
   for (let i = 0; i < 33; i++) bodyOf(await append(node, large));
+  assert.is(errorOf(await append(node, toSteps('a', { step: 's' }))), '400 JOB_INVALID');
   assert.match(errorOf(await append(node, large)), 'STREAM_FULL');
   await queue.run('/complete');
   assert.is(errorOf(await append(node, toSteps('a', { event: 'e' }))), '409 JOB_FINISHED');

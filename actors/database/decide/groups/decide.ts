@@ -38,6 +38,11 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, decisi
       return place(table, group, request, decisionTime);
     case 'readyTime':
       return group.row.isPaused ? request : 'groupDiffers';
+    case 'declareSteps': {
+      const { row } = group;
+      if (!row.queue) return 'groupDiffers';
+      return { kind: 'group', row: { ...row, queue: { ...row.queue, usesSteps: true } }, isFromNow: false };
+    }
     case 'endWait':
       return { kind: 'endWait', claim: request.claim };
     case 'claim':

@@ -10,7 +10,7 @@
  */
 import { beginsWith } from '../../reading/jobMessages.ts';
 import { asJob, isActive, isLinked, type JobRow, jobAt, keepsJobs, queueOf } from '../../reading/jobState.ts';
-import { holdsSteps, isEvent, isStepEntry } from '../../reading/jobSteps.ts';
+import { holdsSteps, isEvent, isReservedForSteps, isStepEntry } from '../../reading/jobSteps.ts';
 import type { ReceiptRequest } from '../../schema/groupRequests.ts';
 import { withFields } from '../../schema/jobMetadata.ts';
 import { recordOfSteps } from '../../schema/jobNames.ts';
@@ -86,7 +86,9 @@ function ownJobOf(table: StreamTable, { group: id, receipt }: ReceiptRequest): J
 
 /** The alternative is a job that a program has named like this by hand. Creating a stream that exists appends nothing. */
 function isMeantForSteps(table: StreamTable, head: AppendRequest | CreateRequest, [first]: readonly Buffer[]): boolean {
-  if (!table.named(head.name)) return first !== undefined && isStepEntry(first);
+  // An event may come before the queue's first worker.
+  const beginsSteps = isReservedForSteps(table, head.name) ? isStepEntry : isEvent;
+  if (!table.named(head.name)) return first !== undefined && beginsSteps(first);
   if (head.kind === 'create') return false;
   return holdsSteps(table, head.name) || (first !== undefined && isEvent(first));
 }
