@@ -7,7 +7,7 @@ export { LogError } from './common/errors.ts';
 export { InstanceFailed, isRetryLater } from './common/handlerErrors.ts';
 export { bindContext } from './runtime/asyncContext.ts';
 export { nodeRuntime } from './runtime/nodeRuntime.ts';
-export type { Runtime } from './runtime/runtime.ts';
+export { isRealSetImmediate, type Runtime } from './runtime/runtime.ts';
 export { sleep } from './runtime/waiting.ts';
 export type { Connect } from './session/connect.ts';
 export { connectIn } from './session/full.ts';

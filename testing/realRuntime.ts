@@ -2,7 +2,7 @@
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { setImmediate } from 'node:timers';
 import { runInNewContext } from 'node:vm';
-import { bindContext, nodeRuntime, type Runtime } from '../client/host.ts';
+import { bindContext, isRealSetImmediate, nodeRuntime, type Runtime } from '../client/host.ts';
 import { setRealTimer } from './thread.ts';
 
 /** The global `Date` may have been replaced before this file was loaded, but a new context has the real one. */
@@ -16,7 +16,8 @@ export const realRuntime: Runtime = {
   now: realDateNow,
   monotonicNow: () => process.uptime() * 1000,
   setTimer,
-  afterTurn: setImmediate,
+  // A test may have mocked `node:timers` before it loaded the kit.
+  afterTurn: isRealSetImmediate(setImmediate) ? setImmediate : (callback) => void setTimer(0, callback),
   hasTurns: true,
   fetch: httpFetch,
   openSocket,

@@ -44,7 +44,7 @@ export function bufferedRandom(): number {
 /** `queueMicrotask` is taken now, because a test may fake it later. */
 const inMicrotask = queueMicrotask.bind(globalThis);
 
-const directly: InContext = (callback) => callback();
+export const directly: InContext = (callback) => callback();
 
 /** A page has no `nextTick`, `setImmediate` or async contexts, so its bundle leaves out the search for them. */
 export const pageRuntime: Runtime = {
@@ -67,14 +67,13 @@ export const pageRuntime: Runtime = {
 };
 
 /** A fake `setImmediate` may never call back. Those of Vitest and Jest have a `clock`, and that of node:test has another name. */
-function realSetImmediate(): typeof soon | undefined {
-  const found = processOfNode() && Reflect.get(globalThis, 'setImmediate');
-  return found?.name === 'setImmediate' && !('clock' in found) ? found : undefined;
-}
+export const isRealSetImmediate = (found: typeof soon | undefined): found is typeof soon =>
+  found?.name === 'setImmediate' && !('clock' in found);
 
 /** `setImmediate` is taken now, because a test may fake it later. */
 function withTurnsOfNode(runtime: Runtime): Runtime {
-  const atEndOfTurn = realSetImmediate() ?? soon;
+  const found = processOfNode() && Reflect.get(globalThis, 'setImmediate');
+  const atEndOfTurn = isRealSetImmediate(found) ? found : soon;
   return {
     ...runtime,
     soon: (callback) => soon(callback),

@@ -30,4 +30,18 @@ for (const [runner, fake] of Object.entries(fakes))
     assert.is((await promisify(execFile)(process.execPath, args, { timeout: 60_000 })).stdout, '2\n');
   });
 
+FakeTimers("the test kit's workers run if node:test has mocked node:timers before anything imported it", async () => {
+  const program = `
+    ${fakes['node:test']};
+    const { testLog } = await import(${JSON.stringify(new URL('../../../testing/index.js', import.meta.url))});
+    const log = await testLog();
+    const job = await log.queue('q').add(1);
+    log.queue('q').work(({ value }) => value + 1);
+    console.log(String(await job.result()));
+    await log.close();
+  `;
+  const args = ['--input-type=module', '--eval', program];
+  assert.is((await promisify(execFile)(process.execPath, args, { timeout: 60_000 })).stdout, '2\n');
+});
+
 FakeTimers.run();
