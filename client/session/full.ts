@@ -60,7 +60,7 @@ function withBoundCallbacks(runtime: Runtime, options: Options): Options {
   return {
     ...options,
     ...(typeof auth === 'function' && { auth: bindContext(runtime, auth) }),
-    ...(notice && { notice: bindContext(runtime, notice) }),
+    ...(notice && { notice: bindContext(runtime, notice.bind(options)) }),
   };
 }
 
@@ -94,6 +94,7 @@ export function connectIn(
       startWorkers: watching(startWorkersAs(workerName)),
     },
   });
-  return (urls: string | readonly string[], options: Options = {}) =>
-    connect(urls, withBoundCallbacks(runtime, options));
+  // The codec and the bookmark may be inherited, so a spread alone would lose them.
+  return (urls: string | readonly string[], { codec, bookmark, ...options }: Options & { codec?: unknown } = {}) =>
+    connect(urls, Object.assign(withBoundCallbacks(runtime, options), { codec, bookmark }));
 }
