@@ -21,8 +21,9 @@ import {
   shortestTryMs,
   sickCheckMs,
 } from '../common/limits.ts';
+import type { InContext } from '../runtime/asyncContext.ts';
 import type { Deadline } from '../runtime/deadline.ts';
-import { type Runtime, randomName } from '../runtime/runtime.ts';
+import { directly, type Runtime, randomName } from '../runtime/runtime.ts';
 import {
   noDeadline,
   onAbort,
@@ -118,6 +119,8 @@ export class Nodes {
   declare readonly options: Options;
   declare readonly isEmbedded: boolean | undefined;
   declare readonly sockets: Sockets | undefined;
+  /** Runs the requests that several callers share (R121). A custom `fetch` may need a caller's async context, so it keeps one. */
+  declare readonly detached: InContext;
   /** The cluster's log format, as a node has last said it, or 0 if none has. */
   format = 0;
   readonly #nodes: readonly Node[];
@@ -149,9 +152,10 @@ export class Nodes {
     this.#nodes = this.urls.map((url) => ({ url, distanceMs: Infinity, failedAt: [] }));
     this.#sick = new SickNodes(runtime, this.urls);
     this.#unreached = newUnreached?.(runtime);
-    this.#checkedAt = runtime.monotonicNow();
+    this.#checkedAt = this.runtime.monotonicNow();
     if (urls.length === 0) throw new TypeError('connect needs the URL of a node');
     this.options = options;
+    this.detached = options.fetch ? directly : runtime.detached;
   }
 
   /** Keys are numbered, because nodes need less memory for those than for random ones. */
@@ -241,7 +245,7 @@ export class Nodes {
   health(url: string): Promise<Health> {
     const known = this.#health.get(url);
     if (known && this.runtime.monotonicNow() - known.askedAt < healthFreshMs) return known.answer;
-    const answer = this.runtime.detached(() => this.#askHealth(url));
+    const answer = this.detached(() => this.#askHealth(url));
     this.#health.set(url, { askedAt: this.runtime.monotonicNow(), answer });
     return answer;
   }
@@ -306,7 +310,7 @@ export class Nodes {
   }
 
   #untilMet(ms: number, signal: Signal | undefined): Promise<void> {
-    this.#met ??= this.runtime.detached(() => this.#meet());
+    this.#met ??= this.detached(() => this.#meet());
     return within(this.runtime, ms, this.#met, signal);
   }
 
@@ -440,7 +444,7 @@ function noteAttempt(
 function baseOf(text: string): string {
   const { location } = globalThis as { readonly location?: { readonly href: string } };
   const here = location?.href;
-  const url = URL.canParse(text, here) ? new URL(text, here) : undefined;
+  const url = URL.canParse(text, here) && new URL(text, here);
   if (!url || !/^https?:$/.test(url.protocol))
     throw new TypeError(`${JSON.stringify(text)} is not a node URL, such as http://127.0.0.1:8001`);
   if (url.username || url.password)

@@ -108,7 +108,7 @@ export class Writer implements Busy {
       held.length += length;
       this.#open.add(item);
       this.#queue.push(item);
-      this.#runtime.detached(() => {
+      this.#nodes.detached(() => {
         this.#lookIn(item.deadline.leftMs);
         if (!this.#limits.busy.has(this)) this.idle = this.#work();
       });
@@ -149,7 +149,7 @@ export class Writer implements Busy {
       this.#tries = new Attempts('write');
       if (this.#stop.signal.aborted) this.#stop = new AbortController();
       try {
-        const inContext = items.length > 1 ? this.#runtime.detached : (items[0] as Item).inContext;
+        const inContext = items.length > 1 ? this.#nodes.detached : (items[0] as Item).inContext;
         const positions = await inContext(() => this.#write());
         let from = 0;
         for (const item of this.#underWay) {

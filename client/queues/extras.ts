@@ -24,8 +24,8 @@ function extend(context: QueueContext, { schema, keepFinished = {} }: QueueOptio
 
 /** Declares a producer's queue, for all calls of its client. Resolves with false if it is too early to check the cleanup. */
 function declare(context: WorkerContext, options: CallOptions): Promise<boolean> {
-  const { runtime } = context.source();
-  return runtime.detached(() => declareQueue(context, options).then((queue) => checkCleanup(context, queue, options)));
+  const { nodes } = context.source();
+  return nodes.detached(() => declareQueue(context, options).then((queue) => checkCleanup(context, queue, options)));
 }
 
 const checkingAdder: Adder<PreparedJob> = {

@@ -94,7 +94,7 @@ export class Polls {
         for (const wait of others) this.#move(wait, poll);
       }
     this.#open.add(poll);
-    const inContext = waits.size > 1 ? this.#source.runtime.detached : ([...waits][0] as Wait).inContext;
+    const inContext = waits.size > 1 ? this.#source.nodes.detached : ([...waits][0] as Wait).inContext;
     inContext(() =>
       this.#run(poll).catch((error) => {
         for (const wait of waits) wait.reject(error);

@@ -178,7 +178,7 @@ class Followers implements Pacer {
     const wakes = watch.streams.get(stream) ?? new Set();
     watch.streams.set(stream, wakes.add(wake));
     this.#watches.set(prefix, watch);
-    if (!known) void this.#source.runtime.detached(() => this.#run(prefix, watch));
+    if (!known) void this.#source.nodes.detached(() => this.#run(prefix, watch));
     return () => {
       wakes.delete(wake);
       if (wakes.size === 0) watch.streams.delete(stream);

@@ -70,7 +70,7 @@ export class SharedWrite {
   /** Resolves when all calls have their outcome, and never rejects. */
   send(): Promise<void> {
     if (this.#batch.route === 'alone') return this.#sender.sendAlone(this.#first);
-    return this.#first.submission.source.runtime.detached(() => this.#sendTogether());
+    return this.#first.submission.source.nodes.detached(() => this.#sendTogether());
   }
 
   async #sendTogether(): Promise<void> {

@@ -12,6 +12,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createMachine, fromPromise } from 'xstate';
 import { connect, type Log, type Options } from '../../../client/node.ts';
+import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
+import type { Connect } from '../../../client/session/connect.ts';
+import { connectIn } from '../../../client/session/full.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { openLog } from '../../../server/embedded/openLog.ts';
 import { pause, untilTrue } from '../../support/waiting.ts';
@@ -85,6 +88,10 @@ async function checkWorkers(log: Log<string>): Promise<void> {
     consume: ['consumer'],
   });
 }
+
+/** Connects on a platform that has this `fetch` and no WebSockets. */
+const connectOver = (send: typeof fetch): Connect =>
+  connectIn({ ...nodeRuntime, fetch: send, openSocket: () => undefined }, () => 'test');
 
 const ignore = (): void => {};
 async function using(log: Log<string>, use: (log: Log<string>) => Promise<void>): Promise<void> {
@@ -198,7 +205,7 @@ test('a request that serves one call is made in its context, and one that is sha
   };
   const urls = [url, `${url}/other`];
   await using(
-    user.run('first', () => connect(urls, { fetch: recording })),
+    user.run('first', () => connectOver(recording)(urls)),
     async (log) => {
       const queue = log.queue('q');
       const together = (call: (name: string) => Promise<unknown>) =>
@@ -222,6 +229,24 @@ test('a request that serves one call is made in its context, and one that is sha
   assert.equal(seen['POST /v1/queues/q/outcomes'], ['first', undefined]);
 });
 
+test("the option fetch is always called in a caller's context, which it may need", async ({ url }) => {
+  const seen = new Set<unknown>();
+  const recording: typeof fetch = (address, init) => {
+    seen.add(user.getStore());
+    return fetch(address, init);
+  };
+  await using(connect([url, `${url}/other`], { fetch: recording }), (log) =>
+    user.run('program', async () => {
+      const queue = log.queue('q');
+      const jobs = await Promise.all(numbers(3).map((n) => queue.add(n)));
+      await Promise.all(numbers(3).map(() => log.append('joined')));
+      queue.work(ignore);
+      await Promise.all(jobs.map((job) => job.result()));
+    }),
+  );
+  assert.equal([...seen], ['program']);
+});
+
 test("no request's store outlives it, not even that of the request which has connected", async ({ url }) => {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
@@ -233,9 +258,9 @@ test("no request's store outlives it, not even that of the request which has con
   };
   // The connections of Node's own `fetch` keep the context that has opened them, so the second client hides it from them.
   const detached: typeof fetch = (address, init) => outside(fetch, address, init);
-  for (const options of [{}, { fetch: detached }])
+  for (const isOverHttp of [false, true])
     await using(
-      inRequest(() => connect(options.fetch ? [url, `${url}/other`] : url, options)),
+      inRequest(() => (isOverHttp ? connectOver(detached)([url, `${url}/other`]) : connect(url))),
       async (log) => {
         const queue = log.queue(`q${stores.length}`);
         const flow = workflows(log, 'flow', createMachine({ on: { tick: { actions: ignore } } }), { version: 'v1' });
@@ -248,7 +273,7 @@ test("no request's store outlives it, not even that of the request which has con
           await (await queue.add(1)).result();
           await sum.send(1);
           await instance.send({ type: 'tick' });
-          if (options.fetch) await log.append('text');
+          if (isOverHttp) await log.append('text');
         };
         await inRequest(request);
         await Promise.all(numbers(3).map(() => inRequest(request))).then(ignore);
@@ -277,7 +302,7 @@ test("with OpenTelemetry, a request's span is the parent only of what it has cau
     return fetch(address, init);
   };
   try {
-    await using(connect(url, { fetch: traced }), async (log) => {
+    await using(connectOver(traced)(url), async (log) => {
       const queue = log.queue('q');
       queue.work(() => tracer.startSpan('handler').end(), { onDone: () => tracer.startSpan('onDone').end() });
       await serve((i) =>
