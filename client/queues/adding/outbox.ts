@@ -49,7 +49,7 @@ export class Outbox implements Busy, Sender {
   #weightInFlight = 0;
   /** The wall time of the latest write that has succeeded. */
   #succeededAt = -Infinity;
-  /** The client's timeout, counted from the latest write that has succeeded while calls were waiting. */
+  /** The default timeout, counted from the latest write that has succeeded while calls were waiting. */
   #sinceProgress: Deadline | undefined;
   #isScheduled = false;
   #isSending = false;
@@ -105,7 +105,7 @@ export class Outbox implements Busy, Sender {
     this.#send();
   }
 
-  /** A call without a timeout of its own does not run out of time while the calls before it succeed (R130). */
+  /** Unless the call or its client has set a timeout, it does not run out of time while the calls before it succeed (R130). */
   deadlineFor({ deadline, submission }: PendingCall): Deadline {
     const renewed = submission.options.timeoutMs === undefined ? this.#sinceProgress : undefined;
     return renewed && renewed.leftMs > deadline.leftMs ? renewed : deadline;
@@ -119,7 +119,8 @@ export class Outbox implements Busy, Sender {
 
   noteSuccess(): void {
     this.#succeededAt = this.#client.runtime.now();
-    if (this.#size > 1) this.#sinceProgress = new Deadline(this.#client);
+    const isDefaultTimeout = this.#client.nodes.options.timeoutMs === undefined;
+    if (this.#size > 1 && isDefaultTimeout) this.#sinceProgress = new Deadline(this.#client);
   }
 
   // ---------------------------------------------------------------------------------------------------------- order

@@ -4,6 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Runtime, standardRuntime } from '../../../client/runtime/runtime.ts';
 import { connectIn } from '../../../client/session/full.ts';
+import type { Options } from '../../../client/types.ts';
 import { VirtualClock } from '../../../testing/virtualClock.ts';
 import { fakeNodes, hasNoStreams, never, says } from '../falseNodes.ts';
 import { failureOf } from '../outcomes.ts';
@@ -13,7 +14,7 @@ const Timeouts = suite("the outbox's timeouts");
 const timeoutMs = 1_000;
 
 /** A queue whose node takes `delayMs` for each append. */
-function slowQueue(delayMs: number) {
+function slowQueue(delayMs: number, options: Options = { timeoutMs }) {
   const clock = new VirtualClock();
   const runtime: Runtime = {
     ...standardRuntime,
@@ -29,7 +30,7 @@ function slowQueue(delayMs: number) {
     await (delayMs === Infinity ? never() : new Promise<void>((resolve) => runtime.setTimer(delayMs, resolve)));
     return says(200, { offsets: JSON.parse(body).appends.map(() => '0000000000000001_0000000000000001') });
   });
-  const log = connectIn(runtime, () => 'test')('http://127.0.0.1:1', { fetch, timeoutMs, notice: () => {} });
+  const log = connectIn(runtime, () => 'test')('http://127.0.0.1:1', { ...options, fetch, notice: () => {} });
   /** Moves the clock until the call has ended, and resolves with the time that has passed. */
   async function timeOf(call: Promise<unknown>): Promise<number> {
     const began = clock.now();
@@ -41,17 +42,25 @@ function slowQueue(delayMs: number) {
 }
 
 Timeouts("the default timeout starts again at each success, and a call's own does not", async () => {
-  const { queue, timeOf } = slowQueue(400);
+  const { queue, timeOf } = slowQueue(4_000, {});
   const inSequence = { sequence: 's' };
-  const calls = [...numbers(6).map((n) => queue.addAll([n], inSequence)), queue.add(6, inSequence)];
-  const impatient = [queue.add(7, { ...inSequence, timeoutMs }), queue.addAll([8], inSequence, { timeoutMs })].map(
-    failureOf,
-  );
-  assert.ok((await timeOf(Promise.all(calls))) > 2 * timeoutMs);
+  const own = { timeoutMs: 10_000 };
+  const calls = [...numbers(15).map((n) => queue.addAll([n], inSequence)), queue.add(15, inSequence)];
+  const impatient = [queue.add(16, { ...inSequence, ...own }), queue.addAll([17], inSequence, own)].map(failureOf);
+  assert.ok((await timeOf(Promise.all(calls))) > 2 * 30_000);
   assert.equal(
     (await Promise.all(impatient)).map(({ outcome, message }) => `${outcome}; ${message.split('; ')[1]}`),
     ['not_done; use addAll for many jobs, or allow more time', 'not_done; allow more time'],
   );
+});
+
+Timeouts("a client's own timeout counts from the call too", async () => {
+  const { queue, timeOf } = slowQueue(400);
+  const inSequence = { sequence: 's' };
+  for (const n of numbers(6)) queue.addAll([n], inSequence).catch(() => {});
+  const failing = failureOf(queue.add(6, inSequence));
+  assert.ok((await timeOf(failing)) < 1.2 * timeoutMs);
+  assert.is((await failing).code, 'TIMEOUT');
 });
 
 for (const options of [{}, { sequence: 's' }])
