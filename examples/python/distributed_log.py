@@ -403,12 +403,14 @@ class _Worker:
         self.error: Exception | None = None
         self.loop = _EventLoop()
         self.has_old_node_until = -math.inf
+        # The id of the log in which the worker has declared its queue.
+        self.log_id: str | None = None
 
     def run(self, settings: dict, concurrency: int, grace: float) -> None:
         with _process.running(self):
             with _process.stopping_on_signals():
                 self._declare(settings)
-                threads = [_start(self._run_jobs) for _ in range(concurrency)]
+                threads = [_start(functools.partial(self._run_jobs, settings)) for _ in range(concurrency)]
                 self._wait_for_stop()
             _join(threads, grace)
             self.grace_is_over.set()
@@ -420,6 +422,7 @@ class _Worker:
     def _declare(self, settings: dict) -> None:
         before = self._ask("PUT", "", {}) if settings.get("keep_finished") else None
         after = self._ask("PUT", "", settings)
+        self.log_id = self.nodes.log_id
         if not before or not after:
             return
         old, new = before["keep_finished"], after["keep_finished"]
@@ -456,10 +459,10 @@ class _Worker:
         is_handled = signal.getsignal(signal.SIGTERM) != signal.SIG_DFL
         return bool(_process.earlier_handlers) or (self.has_callers_stop and is_handled)
 
-    def _run_jobs(self) -> None:
+    def _run_jobs(self, settings: dict) -> None:
         try:
             while not self.stop.is_set():
-                claimed = self._claim()
+                claimed = self._claim_or_declare(settings)
                 if claimed:
                     self._create_try(claimed).run()
         except Exception as error:
@@ -468,6 +471,17 @@ class _Worker:
 
     def _create_try(self, claimed: dict) -> _Try:
         return _Try(self, claimed)
+
+    def _claim_or_declare(self, settings: dict) -> Any:
+        """If the cluster has begun a new log, nobody has deleted the queue, so the worker goes on."""
+        log_id = self.log_id
+        try:
+            return self._claim()
+        except QueueError as error:
+            if error.code != "GROUP_NOT_FOUND" or self.nodes.log_id == log_id:
+                raise
+        self._declare(settings)
+        return None
 
     def _claim(self) -> Any:
         """Fails if the queue has been deleted, instead of creating it again."""
@@ -1231,6 +1245,7 @@ class _Nodes:
         self.timeout = timeout
         # The log's Lamport time after the latest write, and the wall time at which that was sent.
         self.last_write = ("0", -math.inf)
+        self.log_id: str | None = None
         self.warned_at = -math.inf
         self.headers = {"Content-Type": "application/json"}
         if token:
@@ -1308,6 +1323,7 @@ class _Nodes:
                 connection.request(method, urlsplit(url).path + target, data, headers)
                 response = connection.getresponse()
                 text = response.read()
+            self.log_id = response.getheader("Log-Id") or self.log_id
             if sickness := response.getheader("Node-Sick"):
                 # A sick node still works, so it goes before those that have failed in the last minute.
                 self._leave(url, sickness, time.monotonic() - 60)

@@ -7,9 +7,10 @@ import os
 import signal
 import sys
 import threading
+import time
 
-from distributed_log import PermanentFailure, RetryLater
-from scenario import error_of, logged, outcomes_of, queue, stop_while_claiming
+from distributed_log import PermanentFailure, Queue, RetryLater
+from scenario import error_of, logged, outcomes_of, queue, stop_while_claiming, until
 
 
 def ids_of(values, **options):
@@ -225,6 +226,27 @@ def deletion():
         assert "has been deleted" in worker.result() or "is being deleted" in worker.result(), worker.result()
     assert aborted.is_set()
     assert "QUEUE_NOT_FOUND" in error_of(queue.status, "any")
+
+
+def replacement():
+    """The second address is that of another log, which takes the place of the first."""
+    first, second = os.environ["DISTRIBUTED_LOG_URLS"].split()
+    other = Queue("replacement", second)
+    stop = threading.Event()
+
+    def handle(job):
+        if job.value == "old":
+            queue._nodes._leave(first, "it is gone", time.monotonic())
+            threading.Thread(target=add_once_declared, daemon=True).start()
+        else:
+            stop.set()
+
+    def add_once_declared():
+        until(lambda: "QUEUE_NOT_FOUND" not in error_of(other.status, "any"))
+        other.add("new")
+
+    queue.add("old")
+    queue.work(handle, stop=stop)
 
 
 def cleanup():

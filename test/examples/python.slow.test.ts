@@ -83,6 +83,10 @@ withPython('stops when its queue is deleted, and does not bring it back', () =>
   withLocalNode(({ url }) => play('handlers.py', 'deletion', url)),
 );
 
+withPython('declares its queue again in a log that has replaced its own', () =>
+  withLocalNode((old) => withLocalNode(({ url }) => play('handlers.py', 'replacement', `${old.url} ${url}`))),
+);
+
 withPython("leaves its deaths for a library's worker with onDead", () =>
   withLocalNode(async ({ url }) => {
     await play('handlers.py', 'generators', url);
