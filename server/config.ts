@@ -78,7 +78,8 @@ export interface Config {
   readonly chaos: boolean;
   readonly inspect: Inspection;
   readonly memory: boolean;
-  readonly compaction: boolean;
+  /** Default: true. */
+  readonly compaction?: boolean;
   readonly archive: ArchiveConfig | null;
   readonly timing: TimingConfig;
   readonly segmentBytes: number;

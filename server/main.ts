@@ -113,7 +113,7 @@ async function main(): Promise<void> {
     voters: config.voters,
     node_version: process.versions.node,
     memory: config.memory,
-    compaction: config.compaction,
+    compaction: config.compaction ?? true,
     archive: config.archive?.location.url ?? null,
     chaos: config.chaos,
     inspect: config.inspect,

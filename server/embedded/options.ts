@@ -4,10 +4,10 @@ import type { Options } from '../../client/node.ts';
 import { blockedPortWarning } from '../portAdvice.ts';
 
 /** A limit that is left out is removed. */
-interface Retention {
+type Retention = {
   readonly days?: number | undefined;
   readonly gb?: number | undefined;
-}
+};
 
 export interface OpenLogOptions extends Omit<Options, 'auth' | 'fetch'> {
   /** The folder of the log. It is created if it is missing. */

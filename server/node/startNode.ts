@@ -222,7 +222,7 @@ export async function startNode(
     streamLimits: config.streamLimits,
     streamSizes: { ...streamSizes, hashSeed: randomInt(2 ** 32) },
     memory: config.memory,
-    compacts: config.compaction,
+    compacts: config.compaction ?? true,
     autoVote: config.autoVote,
     ...(on.failed && { failed }),
     past: historyResponder(incidentHistory),

@@ -163,7 +163,7 @@ Planning(
       const options = optionsOf(...words);
       const plan = planOf(options, 'logs');
       const outcome = readConfig(environmentOf(plan, plan.nodes[0]!, options, env), () => 'a-secret-of-enough-letters');
-      return 'ok' in outcome && outcome.ok.compaction;
+      return 'ok' in outcome && outcome.ok.compaction === true;
     };
     assert.equal(
       [compacts({}), compacts({ COMPACTION: '0' }), compacts({ COMPACTION: '1' }, '--no-compaction')],
