@@ -1,4 +1,4 @@
-/** The parts of the soak. Each takes less than an hour on two cores, and can run by itself. Pure. */
+/** The parts of the soak. Each takes at most about an hour on two cores, and can run by itself. Pure. */
 import { type Parsed, parse } from '../../server/program/arguments.ts';
 
 export interface SoakPart {
@@ -41,6 +41,10 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     files: /\/sickNode\.soak\./,
   },
   queue: { about: 'a job queue at full speed for 20 minutes', files: /\/queue\.soak\./ },
+  life: {
+    about: 'an application with steps at full load for an hour, on disks of 1 GB, through kills and upgrades',
+    files: /\/longLife\./,
+  },
   waits: { about: 'floods of every call that can wait, at a node with a small heap', files: /\/waitingCalls\./ },
   processes: {
     about: 'power cuts, packet faults, floods, mixed releases and Windows',

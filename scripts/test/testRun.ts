@@ -14,7 +14,7 @@ import { estimateAt } from './times.ts';
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
 export const cores = availableParallelism();
 /** A file that takes longer than this must be hanging. */
-const timeoutsMs: Readonly<Record<Depth, number>> = { quick: 120_000, ci: 480_000, full: 3_000_000 };
+const timeoutsMs: Readonly<Record<Depth, number>> = { quick: 120_000, ci: 480_000, full: 4_500_000 };
 /** A file in the background may take this many times as long, because it often waits for a core. */
 const backgroundSlowdown = 3;
 
