@@ -77,6 +77,10 @@ export class EmbeddedInstance {
     return this.#seeking;
   }
 
+  findLoss(): Error | undefined {
+    return this.#ownNode?.findLoss();
+  }
+
   report(report: LeaseReport): void {
     this.#heldLeases.apply(report);
     if (this.#ownWatcher) this.#ownWatcher.hear(this.#heldLeases);

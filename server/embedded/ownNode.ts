@@ -16,10 +16,8 @@ import type { Obstacle } from './owner.ts';
 import { stoppingIn, withdrawStop } from './stopNotes.ts';
 import { warnIfDiskIsSmall, warningsOf } from './warnings.ts';
 
-export interface OwnNode {
+export interface OwnNode extends Pick<StartedNode, 'stop' | 'findLoss' | 'abandon'> {
   readonly access: Access;
-  stop(): Promise<void>;
-  abandon(): void;
 }
 
 const clusterHint = 'Start its node with `distributed-log node`, and use connect() instead of openLog().';
@@ -59,7 +57,7 @@ export async function startOwnNode(
     const access = { ...starting, url: `http://127.0.0.1:${node.port}`, token, logId: node.facade.logId() };
     announced = access;
     writeAccess(dir, access);
-    return { access, stop: node.stop, abandon: node.abandon };
+    return { access, stop: node.stop, findLoss: node.findLoss, abandon: node.abandon };
   } catch (error) {
     await node.stop();
     throw error;

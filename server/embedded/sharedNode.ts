@@ -74,7 +74,7 @@ export class SharedNode {
   /** Resolves with the folder's node, once that has read its log. The member must `leave` it. */
   static async join(place: Place, member: Member): Promise<SharedNode> {
     const nodes = registry();
-    nodes.get(place.dir)?.checkFolder();
+    await nodes.get(place.dir)?.checkFolder();
     while (nodes.get(place.dir)?.ending) await nodes.get(place.dir)?.ending;
     const node = nodes.get(place.dir) ?? nodeRuntime.detached(() => new SharedNode(place));
     nodes.set(place.dir, node);
@@ -97,12 +97,15 @@ export class SharedNode {
     return this.access.url;
   }
 
-  /** A node whose folder has been deleted or replaced must make way for a new one. */
-  checkFolder(): void {
-    if (!this.#access) return;
+  /** A node whose folder has been deleted, replaced or overwritten must make way for a new one. */
+  async checkFolder(): Promise<void> {
+    if (!this.#access || this.#ending) return;
     const { dir } = this.#place;
     const isReplaced = this.#access.folder !== undefined && this.#access.folder !== folderIdOf(dir);
-    if (isReplaced || !existsSync(join(dir, identityName))) this.#fail(new Error(folderGone));
+    if (isReplaced || !existsSync(join(dir, identityName))) return this.#fail(new Error(folderGone));
+    // The call fails only if the node has ended meanwhile.
+    const loss = await this.#thread.call('findLoss').catch(() => undefined);
+    if (loss && !this.#ending) this.#fail(new Error(loss));
   }
 
   async enter(member: Member): Promise<void> {

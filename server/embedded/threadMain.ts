@@ -38,6 +38,9 @@ const calls = {
     const outcome = await instance.node;
     return 'code' in outcome ? outcome : { id: await instance.id() };
   },
+  async findLoss(): Promise<string | undefined> {
+    return instance.findLoss()?.message;
+  },
   async report(report: LeaseReport): Promise<void> {
     instance.report(report);
   },

@@ -57,6 +57,8 @@ export interface StartedNode extends Serving {
   readonly port: number;
   /** Why the node has failed, or undefined if it has not. */
   failure(): string | undefined;
+  /** Why the node no longer has its folder, or undefined if it has. By itself, an idle node looks only once a second. */
+  findLoss(): Error | undefined;
   /** Call this before ending the node's thread, if `stop` has not finished. */
   abandon(): void;
 }
@@ -291,7 +293,14 @@ export async function startNode(
     const { status, error } = node.root.getSnapshot();
     return status === 'error' ? messageOf(error) : undefined;
   };
-  return { facade: node.facade, port, stop, failure, abandon: () => folder.abandon() };
+  return {
+    facade: node.facade,
+    port,
+    stop,
+    failure,
+    findLoss: () => folder.findLoss(),
+    abandon: () => folder.abandon(),
+  };
 }
 
 function throwUncaught(reason: string): never {

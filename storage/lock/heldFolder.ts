@@ -124,7 +124,7 @@ function describeMove({ given, followsMoves, newPath }: FolderPlace): string {
   const where = newPath === undefined ? 'until it needs a new file' : `now at ${newPath}`;
   return (
     `the folder ${given} has been moved or replaced while its log was open. This process goes on with the log that it opened, ` +
-    `${where}. ${others}. Move the folder back, or restart this process`
+    `${where}. ${others}, and if this process does, the first one stops. Move the folder back, or restart this process`
   );
 }
 
@@ -208,10 +208,16 @@ export class HeldFolder {
     }
   }
 
+  /** Looks whether another process has taken the folder, or somebody has deleted or overwritten it. */
+  findLoss(): FolderLost | undefined {
+    const fault = this.#tenure.checkNames();
+    return fault instanceof FolderLost && fault.kind !== 'moved' ? fault : undefined;
+  }
+
   #watch(): void {
     const look = (): void => {
-      const fault = this.#tenure.checkNames();
-      if (fault instanceof FolderLost && fault.kind !== 'moved') return this.#options.onLost?.(fault);
+      const loss = this.findLoss();
+      if (loss) return this.#options.onLost?.(loss);
       this.#reportMove();
       void this.#stayVisible().catch(() => {}); // The next look tries again.
       this.#watch();

@@ -1,6 +1,16 @@
 /** Two programs want one folder, and the lock alone cannot keep them apart (R106). */
 import { once } from 'node:events';
-import { chmodSync, chownSync, cpSync, lstatSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  copyFileSync,
+  cpSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -129,6 +139,20 @@ test('an opening does not join a node whose folder has been swapped', async ({ d
   const { id } = await second.append('first in the restored one');
   await Promise.all([first.close(), second.close()]);
   assert.is(id, 1);
+});
+
+test('an opening does not join a node whose files have just been overwritten', async ({ dir, parent }) => {
+  const saved = join(parent, 'saved');
+  await (await openLog({ dir })).close();
+  cpSync(dir, saved, { recursive: true });
+  const first = await openLog({ dir, notice: () => {} });
+  await first.append('not in the copy');
+  for (const name of readdirSync(saved)) copyFileSync(join(saved, name), join(dir, name));
+  const second = await openLog({ dir });
+  const values = [];
+  for await (const { value } of second.read()) values.push(value);
+  await Promise.all([first.close(), second.close()]);
+  assert.equal(values, []);
 });
 
 overlayTest('without room for the copies, only the folder of an earlier release opens', async (rivals) => {
