@@ -39,7 +39,7 @@ const readFrom =
   };
 
 Reading('starts without compaction if COMPACTION has been set for another program', () => {
-  const compacts = (COMPACTION: string): boolean => configOf({ COMPACTION }).compaction;
+  const compacts = (COMPACTION: string): unknown => configOf({ COMPACTION }).compaction;
   assert.equal(['', 'On', '0', 'leveled'].map(compacts), [true, true, false, false]);
 });
 
