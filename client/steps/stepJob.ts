@@ -102,7 +102,7 @@ async function perform(
       return stepKeyOf(queueNameOf(run.record) as string, job.id, run.addedAtMs, name);
     },
     get signal() {
-      return job.signal;
+      return run.signal;
     },
     attach(...more) {
       if (hasReturned)

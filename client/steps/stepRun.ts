@@ -14,7 +14,7 @@ import type { RunningJob } from '../queues/types.ts';
 import type { RunParts } from '../queues/working/run.ts';
 import { bindContext } from '../runtime/asyncContext.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { onAbort } from '../runtime/waiting.ts';
+import { onAbort, StopWithSignal, whenAborted } from '../runtime/waiting.ts';
 import type { Append } from '../types.ts';
 import type { LeaseControl, Return } from '../workers/plan.ts';
 import { readable, reasonOf, storedErrorOf } from '../workers/reasons.ts';
@@ -58,6 +58,7 @@ export class StepRun {
   readonly record: string;
   readonly sequence: string | undefined;
   readonly addedAtMs: number;
+  readonly #job: RunningJob<unknown>;
   readonly #parts: RunParts;
   readonly #lease: LeaseControl;
   readonly #runtime: Runtime;
@@ -69,14 +70,18 @@ export class StepRun {
   readonly #failures = new Map<string, Failure>();
   /** The final failures that the handler has got. They are stored if it goes on. */
   readonly #unstored: EndEntry[] = [];
-  /** The functions that wait for those to be stored, or that will not start because the worker stops. */
+  /** The steps that had ended before this run, and whose outcome the handler has yet to get. */
+  readonly #toReplay = new Set<string>();
+  /** The functions that wait until those are stored and replayed, or that will not start because the worker stops. */
   readonly #unstarted: (() => void)[] = [];
   /** New waits that may be renamed ones. If those were stored, they would go on taking events after their names are restored. */
   readonly #doubtful: (OpenWait & { readonly write: StepWrite })[] = [];
   readonly #lostRaces = new LostRaces();
 
-  /** The number of running functions. */
-  #running = 0;
+  /** The steps whose functions are running. */
+  readonly #running = new Set<string>();
+  readonly #stopOfFunctions = new StopWithSignal();
+  #followsJobSignal = false;
   /** The number of unfinished calls of `progress`. */
   #reporting = 0;
   #isWriting = false;
@@ -95,6 +100,7 @@ export class StepRun {
     this.record = context.layout.streamOf(facts.recordId);
     this.sequence = facts.stored.sequence;
     this.addedAtMs = job.addedAt.getTime();
+    this.#job = job;
     this.#parts = parts;
     this.#lease = lease;
     this.#runtime = context.source().runtime;
@@ -110,6 +116,15 @@ export class StepRun {
     return this.#stream.name;
   }
 
+  /** The signal of the steps' functions. It aborts with the job's, and if the handler returns while one is running. */
+  get signal(): AbortSignal {
+    // Asking for the job's signal makes the worker watch for a cancellation, so that is put off until now.
+    const { signal } = this.#job;
+    if (!this.#followsJobSignal) whenAborted(signal, () => this.#stopOfFunctions.abort(signal.reason));
+    this.#followsJobSignal = true;
+    return this.#stopOfFunctions.signal;
+  }
+
   /** Settles as the job's try is to end. If the run has released the lease, the worker ignores its result. */
   async run(handle: () => unknown): Promise<unknown> {
     const lease = this.#lease;
@@ -118,10 +133,11 @@ export class StepRun {
       lease.clearDeadline();
       await this.#stream.catchUp();
       lease.restartDeadline();
+      for (const { name, order } of this.#stream.fold.steps.values()) if (order !== undefined) this.#toReplay.add(name);
     }
     await new Promise<void>((resolve) => {
       this.#resolveEnd = resolve;
-      onAbort(lease.interruption, () => this.#schedule());
+      onAbort(lease.interruption, () => this.#noteInterruption());
       (async () => await handle())().then(
         (result) => this.#noteHandlerEnd({ result }),
         (error) => this.#noteHandlerEnd({ error: readable(error), thrownBy: 'handler' }),
@@ -130,6 +146,16 @@ export class StepRun {
     const ending = this.#ending;
     if (!ending || 'result' in ending) return ending?.result;
     throw ending.thrownBy === 'handler' ? this.#fatalIfFinal(ending.error) : ending.error;
+  }
+
+  #noteInterruption(): void {
+    const { reason } = this.#lease.interruption;
+    const [name] = this.#running;
+    if (name !== undefined && (reason as LogError | undefined)?.code === 'TIMEOUT')
+      this.#lease.warn(
+        `has exceeded handlerMs in its step ${quoted(name)}, which the next try runs again even if it has lost a race. Give that step's work a timeout`,
+      );
+    this.#schedule();
   }
 
   #noteHandlerEnd(ending: Ending): void {
@@ -178,7 +204,7 @@ export class StepRun {
   /** Checks a call of the handler, and lets `act` start or store what is missing of it. A mistake makes the job dead (R172). */
   begin(name: string, kind: StepKind, act: (stored: Step | undefined) => unknown): void {
     this.#warnIfParked(`has reached the step ${quoted(name)}`);
-    if (this.#running > 0 && isInStepFunction()) {
+    if (this.#running.size > 0 && isInStepFunction()) {
       const error = new PermanentFailure(
         `${kind} ${quoted(name)} was called inside the function of another step, which later runs skip. Call it from the handler`,
       );
@@ -220,9 +246,10 @@ export class StepRun {
     else this.store(write);
   }
 
+  /** During a replay, the function waits for the stored outcomes, because one of them may have won a race against it. */
   start(name: string, tries: number | undefined, perform: () => Promise<Performed>): void {
     const start = (): void => void this.#perform(name, tries, perform);
-    if (this.#mayStart) start();
+    if (this.#mayStart && this.#toReplay.size === 0 && this.#unstarted.length === 0) start();
     else this.#unstarted.push(bindContext(this.#runtime, start));
   }
 
@@ -262,7 +289,7 @@ export class StepRun {
   async #perform(name: string, tries: number | undefined, perform: () => Promise<Performed>): Promise<void> {
     const startedAt = this.#runtime.monotonicNow();
     const elapsedMs = (): number => Math.round(this.#runtime.monotonicNow() - startedAt);
-    this.#running++;
+    this.#running.add(name);
     try {
       const { result, appends } = await perform();
       if (appends.length > 0) this.#warnIfReturned(name);
@@ -270,9 +297,9 @@ export class StepRun {
     } catch (error) {
       this.#noteThrow({ step: name, ms: elapsedMs() }, readable(error), tries);
     }
-    this.#running--;
+    this.#running.delete(name);
     // Functions that end in the same turn share a write.
-    if (this.#running === 0) this.#advance();
+    if (this.#running.size === 0) this.#advance();
     else this.#schedule();
   }
 
@@ -320,22 +347,23 @@ export class StepRun {
     if (this.#state !== 'running') return;
     if (this.#isInterrupted) {
       // As in any job, code that still runs keeps its slot.
-      if (this.#running > 0 || !(this.#ending || this.#awaited.size > 0)) return;
+      if (this.#running.size > 0 || !(this.#ending || this.#awaited.size > 0)) return;
       // A cancelled job still holds the lease of its sequence.
       return this.#lease.interruption.aborted ? this.#end('ended') : this.#release('back');
     }
     if (!this.#isWriting && this.#stream.unwritten.length > 0) void this.#write();
-    while (this.#mayStart && this.#unstarted.length > 0) this.#unstarted.shift()?.();
     if (this.#ending) {
       // After an error, the other steps may finish, so that the next try need not repeat them.
-      if (this.#isWriting || (this.#running > 0 && 'error' in this.#ending)) return;
+      if (this.#isWriting || (this.#running.size > 0 && 'error' in this.#ending)) return;
       return this.#thrownBy === 'step' ? this.#failTry() : this.#end('ended');
     }
-    if (this.#isScheduled || this.#deliverNext() || this.#isWriting) return;
+    if (this.#isScheduled || this.#deliverNext()) return;
+    while (this.#mayStart && this.#unstarted.length > 0) this.#unstarted.shift()?.();
+    if (this.#isWriting) return;
 
     const { steps } = this.#stream.fold;
     const waits = [...this.#awaited.keys()].flatMap((name) => steps.get(name) ?? []);
-    if (this.#running > 0) {
+    if (this.#running.size > 0) {
       if (waits.length > 0) this.#follow();
     } else if (this.#unstarted.length > 0) this.#release('place');
     else if (this.#reporting > 0) return;
@@ -371,6 +399,7 @@ export class StepRun {
       if (this.#called.size > subscriber.calledBefore) this.#lostRaces.suspect(step);
     }
     this.#awaited.delete(name);
+    this.#toReplay.delete(name);
     subscriber.deliver(next);
     this.#schedule();
     return true;
@@ -413,6 +442,7 @@ export class StepRun {
   #end(state: 'parked' | 'ended'): void {
     this.#state = state;
     this.#following?.abort();
+    if (this.#running.size > 0) this.#stopOfFunctions.abort(new Error('the handler has returned without this step'));
     this.#resolveEnd();
   }
 
@@ -421,7 +451,7 @@ export class StepRun {
   async #write(): Promise<void> {
     const lease = this.#lease;
     this.#isWriting = true;
-    if (this.#running === 0) lease.clearDeadline();
+    if (this.#running.size === 0) lease.clearDeadline();
     try {
       const refused = await this.#stream.writeNext();
       if (refused) this.#noteRefusal(refused);

@@ -101,7 +101,7 @@ export interface StepOptions {
 export interface RunningStep {
   /** An idempotency key of 32 hex digits. It is the same whenever this step of this job runs, and differs from that of any other. */
   readonly key: string;
-  /** The job's signal. */
+  /** It aborts with the job's signal, and if the handler returns before this step has ended. */
   readonly signal: AbortSignal;
   /** Adds up to 99 appends, such as prepared jobs, to the write that stores the step's result. So they happen exactly once. */
   readonly attach: (...appends: Append[]) => void;

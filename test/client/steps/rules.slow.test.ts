@@ -176,6 +176,31 @@ test('an event can win a race against a function that is still running', async (
   assert.equal(winners, ['stop', 'stop']);
 });
 
+test('a failing step is not tried again once it has lost the race that ends its handler', async (log) => {
+  const effects = new Effects();
+  const { job } = await start(
+    log,
+    ({ step, sleep }) =>
+      Promise.race([step('pay', effects.of('pay', 'paid', 1)), sleep('limit', { afterMs: minute }).then(() => 'late')]),
+    { backoffMs: 5 * minute },
+  );
+  await log.advance(hour);
+  assert.equal([await resultOf(job), effects.names], ['late', ['pay']]);
+});
+
+test("a step's signal aborts if the handler returns without it", async (log) => {
+  const aborted: string[] = [];
+  await start(log, ({ step }) => {
+    const racer = (name: string, work: unknown) =>
+      step(name, ({ signal }) => {
+        if (name === 'slow') signal.addEventListener('abort', () => aborted.push(signal.reason.message));
+        return work;
+      });
+    return Promise.race([racer('slow', gate().opened), racer('fast', 1)]);
+  });
+  assert.equal(aborted, ['the handler has returned without this step']);
+});
+
 test('a final failure that has won a race wins it again, although an event was stored before it', async (log) => {
   const winners: unknown[] = [];
   let sending: Promise<void> | undefined;
@@ -275,7 +300,9 @@ test("each step has the queue's tries, also a compensation after the last try of
 test('each step has the whole of handlerMs', async ({ url }) => {
   let skippedMs = 0;
   const monotonicNow = (): number => nodeRuntime.monotonicNow() + skippedMs;
-  const log = connectIn({ ...nodeRuntime, monotonicNow, warn: () => {} }, () => 'worker')(url);
+  const notices: string[] = [];
+  const connect = connectIn({ ...nodeRuntime, monotonicNow, warn: () => {} }, () => 'worker');
+  const log = connect(url, { notice: (text) => notices.push(text) });
   const queue = stepQueue(log, 'q');
   queue.work(
     async ({ step }) => {
@@ -298,6 +325,7 @@ test('each step has the whole of handlerMs', async ({ url }) => {
   } finally {
     await log.close({ timeoutMs: 0 });
   }
+  assert.match(notices.join('\n'), 'has exceeded handlerMs in its step "endless"');
 });
 
 test('a step beside one that throws may finish, and is not repeated', async (log) => {
