@@ -78,6 +78,14 @@ const endings: Record<string, Ending> = {
       return world.ask(step({ kind: 'truncate', id, name, cut: { offset: tail, count } }));
     },
   },
+  'loses its steps to a truncation': {
+    outcome: cancelled,
+    async end(world) {
+      await world.store(await world.lease('c'), step(keptAppend('jobs/c/steps/a'), { step: 's' }));
+      const { id, name, tail, count } = world.table.named('jobs/c/steps/a')!;
+      return world.ask(step({ kind: 'truncate', id, name, cut: { offset: tail, count } }));
+    },
+  },
   'loses its sequence': {
     options: { sequence: 's' },
     outcome: cancelled,

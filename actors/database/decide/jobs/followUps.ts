@@ -296,10 +296,15 @@ function forgetSteps(journal: Journal, record: JobRow): void {
   if (keepsJobs(group)) lifecycle.restate(record.id);
 }
 
-/** To remove the message of an open job is to cancel it. An ordered stream can hold any number of those, so the sweep does that there. */
+/**
+ * To remove the message of an open job is to cancel it. An ordered stream can hold any number of those, so the sweep does that there.
+ * A job whose first steps are removed is cancelled too, because no worker could tell where it stands.
+ */
 function ofTruncation(table: StreamTable, row: StreamRow | undefined, cut: Point): FollowUp | undefined {
   const group = row && queueOf(table, row.name);
   if (!group) return ofLostLetters(table, row, cut);
+  const owner = cut.count > row.cut.count ? asOpenJob(ownerOfSteps(table, row.name)) : undefined;
+  if (owner) return (journal) => new JobLifecycle(journal, group).cancel(owner);
   if (cut.count <= group.positionIn(row.id).count) return undefined;
   if (isOrderedFolder(folderOf(row.name))) return (journal) => sweepAgain(journal, group);
   const record = asOpenJob(row);
