@@ -1,5 +1,5 @@
 /** `distributed-log upgrade`: switches the cluster to the newest log format. */
-import { formatOfCompaction } from '../../actors/protocol/formats/logFormats.ts';
+import { formatOfCompaction, newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, unchanged } from '../shared/clusterCalls.ts';
@@ -7,6 +7,8 @@ import { confirm } from '../shared/question.ts';
 import { meaningOfUpgrade } from './electorate.ts';
 
 const meaningOfCompaction = `Format ${formatOfCompaction} begins compaction: each node rewrites its files without the deleted data, and keeps all that can still be read. An archive that you turn on later cannot restore what is gone by then. To prevent compaction, first restart the nodes with COMPACTION=0, or give openLog() the option compaction: false.`;
+
+const restartFirst = `To get format ${newestFormat}, first restart the nodes with this release. With openLog(), restart every program that has the folder open.`;
 
 export const upgrade = clientCommand({
   word: 'upgrade',
@@ -24,6 +26,7 @@ export const upgrade = clientCommand({
     // The node that answered may run an older release than the others. Then the upgrade is blocked, rather than already done.
     const known = Math.max(view.format.known, ...view.nodes.map(({ is_up, format }) => (is_up && format) || 0));
     const tell = (words: string): Promise<void> => context.report({ format: Math.max(agreed, known) }, words);
+    if (agreed >= known && known < newestFormat) context.warn(`${restartFirst}\n`);
     if (agreed >= known) return tell(`The log already has format ${agreed}, the newest that these nodes support.`);
     checkReleases(view, known);
     const down = view.nodes.filter(({ role, is_up }) => role === 'votes' && !is_up).map(({ id }) => id);
