@@ -216,7 +216,7 @@ export class StepFold {
     if (!found || found.step.isFinal) return;
     const { step, call, child } = found;
     const before = outcomeOfChild(child);
-    const outcome = outcomeIn(Object(reported));
+    const outcome = outcomeIn(Object(reported), call.queue, child.id);
     // Only a replay changes an outcome, so discarding a dead child does not.
     if (before && (outcome || !before.error)) return;
     child.reports.push({ number: this.count, outcome });
@@ -251,11 +251,15 @@ function rewind(call: Call, number: number): void {
   call.missing = call.size - call.children.filter(outcomeOfChild).length;
 }
 
-function outcomeIn({ state, result, error }: ChildEntry['outcome']): StepOutcome | undefined {
+function outcomeIn(
+  { state, result, error }: ChildEntry['outcome'],
+  queue: string,
+  id: string,
+): StepOutcome | undefined {
   if (state === 'waiting') return undefined;
   if (state === 'done') return { result };
   if (state === 'dead') return { error: { name: 'JobDead', message: textIn(error) ?? 'the job has died' } };
-  return { error: { name: 'JobCancelled', message: 'the job was cancelled' } };
+  return { error: { name: 'JobCancelled', message: `the job ${id} of the queue ${queue} was cancelled or deleted` } };
 }
 
 // Any worker may have written a message, so nothing relies on the types of its members.

@@ -80,6 +80,12 @@ Fold('lets the replay of a child undo its failure, unless the handler has gone o
   );
 });
 
+Fold('names a child that was cancelled', () => {
+  const fold = foldOf({ call: 'one', queue: 'q', jobs: ['a'] }, report('a', { state: 'cancelled' }));
+  const message = 'the job a of the queue q was cancelled or deleted';
+  assert.equal(stepIn(fold, 'one').error, { name: 'JobCancelled', message });
+});
+
 Fold('counts what makes no sense, and takes no event for a step', () => {
   const fold = foldOf(null, 7, [], { step: 1 }, { call: 'a' }, done('unknown'), {
     event: 'x',
