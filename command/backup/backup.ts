@@ -15,6 +15,7 @@ import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { clientFor } from '../shared/clientFor.ts';
 import { clusterSeenBy } from '../shared/clusterCalls.ts';
+import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { fileError } from '../shared/inputs.ts';
 import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing } from '../shared/missing.ts';
@@ -49,7 +50,7 @@ FILE.streams, which every run writes anew. restore reads both files.
       await checkStreamsFile(job);
       const { file, added } = await saveLog(job);
       const { count, bytes } = file;
-      const plainLine = `${count} messages, ${sizeOf(bytes)}: ${added} new\n`;
+      const plainLine = `${counted(count, 'message')}, ${sizeOf(bytes)}: ${added} new\n`;
       if (!isJson && count > 0) await out.say(plainLine);
       const saved = await saveStreams({ ...job, plain: { fingerprint: fingerprintOf(file), last_id: file.lastId } });
       await saveBookmark(file, log.bookmark, await checksumsOf(path, count, job)).catch((error: Error) =>
@@ -152,7 +153,7 @@ async function copyMessages(file: BackupFile, job: BackupJob): Promise<number> {
   for await (const message of readAcrossGaps(log.read.bind(log), { ...options, after: knownUpTo }, missed)) {
     await file.add(message);
     knownUpTo = message.id;
-    progress.tell(() => `${file.count} messages`);
+    progress.tell(() => counted(file.count, 'message'));
   }
   if (!file.isConfirmed && isStale) throw file.refusal('it has messages that this node does not have');
   // A list does not show a gap that follows its last message.

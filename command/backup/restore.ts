@@ -13,6 +13,7 @@ import { LogError, type Message } from '../../client/node.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { changeCluster, clusterNow } from '../shared/clusterCalls.ts';
+import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { isPipe, linesOf, nameOf } from '../shared/inputs.ts';
 import { idAfter, lastIdIn, readAcrossGaps } from '../shared/missing.ts';
@@ -50,7 +51,7 @@ streams get new, higher offsets. The groups are paused until all is restored, an
       warn(
         `No named streams were restored from ${nameOf(path)}. If the backup has FILE.streams, run: ${called} restore FILE\n`,
       );
-    const plainLine = count === 0 && streams?.streams ? '' : `${count} messages restored\n`;
+    const plainLine = count === 0 && streams?.streams ? '' : `${counted(count, 'message')} restored\n`;
     const words = `${plainLine}${streams ? `${wordsOfTotals(streams)} restored\n` : ''}`;
     await out.say(isJson ? `${JSON.stringify({ count, streams })}\n` : words);
   },
