@@ -1,6 +1,6 @@
 /** `distributed-log status`: shows the state of each node, and what to do about problems. */
 import type { ArchiveProgressView, ArchiveView, RescueView } from '../../diagnosis/cluster/clusterView.ts';
-import { deletedLines, keptLines } from '../../diagnosis/cluster/space/words.ts';
+import { deletedLines, keptLines, letterLines } from '../../diagnosis/cluster/space/words.ts';
 import { visible } from '../../server/program/visible.ts';
 import { stalledGroups } from '../groups/groups.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
@@ -39,9 +39,12 @@ for example without the right token.
     const formed = cluster?.nodes.some(({ role }) => role !== 'copies') ? seen : undefined;
     const stalls = formed && hasLeader(nodes) ? await stalledGroups(formed, context) : [];
     const space = formed && (await spaceAt(formed, target));
+    // /health was asked without the token, so its hints may lack the names.
+    const hints = adviceFor(nodes, formed?.view, space?.kept ? ['KEPT_DATA_TOO_LARGE'] : []);
+    const letters = space?.finished_letters;
     const advice = [
-      // /health was asked without the token, so its hint may lack the names.
-      ...adviceFor(nodes, formed?.view, space?.kept ? ['KEPT_DATA_TOO_LARGE'] : []),
+      ...hints,
+      ...(letters && !hints.some((hint) => hint.includes(letters.command)) ? [textOf(letterLines(letters))] : []),
       ...(await nameBlockingStream(nodes, context)),
       ...(space?.kept ? [`KEPT_DATA_TOO_LARGE: ${textOf(keptLines(space.kept))}`] : []),
       ...(space?.deleted ? [textOf(deletedLines(space.deleted))] : []),

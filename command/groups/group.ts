@@ -41,7 +41,8 @@ An ACTION applies to the whole group, unless you choose a stream or a letter:
   --pause, --resume     stop or start granting leases; resuming the group also ends its holds
   --retry               end back-offs now
   --replay              deliver dead letters again, to this group only
-  --discard             permanently give up on dead letters
+  --discard             permanently give up on dead letters; they keep their disk space until --clean
+  --clean               delete the discarded and replayed letters, up to the oldest letter that a group still needs
   --stream STREAM       only this stream
   --letter OFFSET       only this dead letter`,
   flags: ['delete', ...actions],

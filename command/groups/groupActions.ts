@@ -1,7 +1,6 @@
-/** The part of `distributed-log group NAME` that pauses and resumes, ends back-offs, and replays or discards dead letters. */
+/** The part of `distributed-log group NAME` that pauses and resumes, ends back-offs, and replays, discards or deletes dead letters. */
 
 import { parseOffset } from '../../actors/database/schema/envelopes.ts';
-import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import { nameError } from '../../actors/database/schema/limits.ts';
 import { groupPathOf, objectIn, tooOld } from '../../client/raw.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
@@ -10,8 +9,9 @@ import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { hasCode, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { cleanLetters, findLetterStream, warnOfFinishedLetters } from './cleanLetters.ts';
 
-export const actions = ['pause', 'resume', 'retry', 'replay', 'discard'] as const;
+export const actions = ['pause', 'resume', 'retry', 'replay', 'discard', 'clean'] as const;
 type Action = (typeof actions)[number];
 const slowReadBytesPerMs = 2_000;
 
@@ -23,6 +23,10 @@ export function planAction(name: string, action: Action, given: Arguments): (con
   const letter = given.matching('letter', 'a letter, as groups NAME --dead prints it', isOffset);
   const choice = { ...(stream !== undefined && { stream }), ...(letter !== undefined && { letter }) };
   if (action !== 'replay' && action !== 'discard') given.exclude(action, 'letter');
+  if (action === 'clean') {
+    given.exclude(action, 'stream');
+    return (context) => cleanLetters(name, context);
+  }
   if (action === 'retry' && stream === undefined) return (context) => retryAll(name, context);
 
   return async (context) => {
@@ -45,15 +49,15 @@ export function planAction(name: string, action: Action, given: Arguments): (con
         'failed',
         `${letter} is not a dead letter that can be ${action}ed. See: ${called} groups ${name} --dead`,
       );
-    return say({ letters }, `${action === 'replay' ? 'Replaying' : 'Discarded'} ${counted(letters, 'dead letter')}.`);
+    await say({ letters }, `${action === 'replay' ? 'Replaying' : 'Discarded'} ${counted(letters, 'dead letter')}.`);
+    if (action === 'discard') await warnOfFinishedLetters(name, context);
   };
 }
 
 /** A node reads the letters that it takes, and a gigabyte of them needs longer than the usual timeout. */
 async function timeForLetters(group: string, context: CommandContext): Promise<number> {
-  const prefix = deadLettersOf(group);
-  const [dead] = await new StreamCalls(context).listPage({ prefix, limit: 1 }).catch(() => []); // The token may not allow this.
-  const bytes = dead?.stream === prefix ? dead.bytes : 0;
+  const dead = await findLetterStream(group, new StreamCalls(context)).catch(() => undefined); // The token may not allow this.
+  const bytes = dead?.bytes ?? 0;
   context.progress.tell(() => `reading ${Math.ceil(bytes / 1e6)} MB of dead letters`);
   return context.target.timeoutMs + Math.floor(bytes / slowReadBytesPerMs);
 }

@@ -2,6 +2,7 @@
 import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import { objectIn } from '../../client/raw.ts';
 import type { DeletionBody, DeletionStep } from '../../client/wire.ts';
+import { warnOfFinishedLetters } from '../groups/cleanLetters.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
@@ -23,6 +24,7 @@ export async function clean(queue: string, context: CommandContext): Promise<voi
   }
   context.progress.clear();
   await context.report({ queue, deleted: count }, `Deleted ${counted(count, 'record')} of finished jobs.`);
+  await warnOfFinishedLetters(queue, context);
 }
 
 function deleteFinished(calls: StreamCalls, queue: string, from: string): Promise<DeletionStep> {

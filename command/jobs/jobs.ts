@@ -39,7 +39,7 @@ export const jobs = clientCommand({
 
   --wait                wait without a timeout, and print the result as JSON; fails if the job is dead or cancelled
   --pause, --resume     stop or start giving the queue's jobs to workers
-  --clean               delete the finished and cancelled jobs now, with their results; dead letters stay
+  --clean               delete the finished and cancelled jobs now, with their results; for dead letters, see group --clean
   --delete              delete the queue with all its jobs, dead letters, schedules and settings; its workers stop
   --yes                 with --delete, do not ask for confirmation
   --json                print lines of JSON

@@ -8,6 +8,7 @@ import { choicesFor, prefixOf } from '../../actors/database/schema/jobNames.ts';
 import { LogError } from '../../client/node.ts';
 import type { JobFilterBody } from '../../client/wire.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
+import { warnOfFinishedLetters } from '../groups/cleanLetters.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, type Work, wordsOf } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
@@ -56,6 +57,7 @@ export function planForMany(queue: string, action: Action, named: readonly strin
       throw new ExitError('partly', `${isUnsure ? error.message : wordsOf(error)}\n${advice}`);
     }
     await report(true);
+    if (action === 'cancel' && filter.state === 'dead') await warnOfFinishedLetters(queue, context);
     const isComplete = ids.length > 0 && count >= ids.length;
     if (action === 'retry' && !isComplete && (filter.state ?? 'delayed') === 'delayed')
       await warnOfParked(queue, context);

@@ -32,6 +32,7 @@ import {
   type StreamSource,
   truncateStream,
 } from '../../client/raw.ts';
+import type { GroupJson } from '../../client/wire.ts';
 import type { LineOf, SentBodyOf } from '../../http/api/call.ts';
 import type { restoreGroups } from '../../http/api/restore.ts';
 import type { listTimers, newTimer } from '../../http/api/timers.ts';
@@ -228,6 +229,11 @@ export class StreamCalls {
   }
   listGroups(): Promise<GroupSummary[]> {
     return this.#explained(listings.listGroups(this.source, { signal: this.#caller.signal }));
+  }
+  /** Lists the groups that read this stream, each with its position there. */
+  listReaders(stream: string): Promise<GroupJson[]> {
+    const path = `/v1/groups?${new URLSearchParams({ stream })}`;
+    return this.#explained(askLines<GroupJson>(this.source, path, { signal: this.#caller.signal }, 'group'));
   }
   describeGroup(name: string, timeoutMs = this.source.timeoutMs): Promise<GroupStatus> {
     return this.#explained(listings.describeGroup(this.source, name, { signal: this.#caller.signal, timeoutMs }));

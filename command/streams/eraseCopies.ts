@@ -8,8 +8,7 @@
 import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import { lastPartOf, placeOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import type { ListedStream } from '../../client/node.ts';
-import { askLines, objectIn, readStream } from '../../client/raw.ts';
-import type { GroupJson } from '../../client/wire.ts';
+import { objectIn, readStream } from '../../client/raw.ts';
 import type { Stored } from '../shared/storedLines.ts';
 import { hasCode, isMissing, parallelStreams, type StreamCalls } from '../shared/streamCalls.ts';
 
@@ -58,12 +57,7 @@ async function eraseIn(
   for await (const { offset, value } of readStream<Stored>(calls.source, stream, { after: 'first', signal }, false))
     if (typeof value === 'string' && objectIn(value).id === job.id) last = offset;
   if (last === undefined) return true;
-  const readers = await askLines<GroupJson>(
-    calls.source,
-    `/v1/groups?${new URLSearchParams({ stream })}`,
-    { signal },
-    'group',
-  );
+  const readers = await calls.listReaders(stream);
   const passed = readers.find(({ group }) => group === job.queue)?.position?.acknowledged_to ?? '';
   if (passed < last) return false;
   await calls.truncate(stream, offsetText(Number.parseInt(last, 10) + 1));

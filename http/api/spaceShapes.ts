@@ -73,6 +73,12 @@ const deleted = view<space.DeletedAdvice>()(
   },
 );
 
+const finishedLetters = view<space.FinishedLetters>()('Discarded and replayed dead letters take much of the log.', {
+  stream: text('The stream that has the most, of those that the caller may read.'),
+  bytes: integer('Their estimated size.'),
+  command,
+});
+
 export const spaceAdvice = named(
   'SpaceAdvice',
   view<space.SpaceView>()('What to do about disk space. Advice that does not apply is null.', {
@@ -83,6 +89,7 @@ export const spaceAdvice = named(
     ),
     kept: nullable(kept),
     deleted: nullable(deleted),
+    finished_letters: optional(finishedLetters),
     compaction: optional(compaction),
     instead_of_trim: nullable(about('What frees space in a log without plain messages.', limit)),
     start_index: integer('The index of the first entry on the disks. It grows while a trim makes progress.'),

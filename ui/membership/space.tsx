@@ -1,6 +1,13 @@
 /** How much of the serving node's log is live, and its advice about disk space. */
 import type { SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
-import { deletedLines, holdLine, keptLines, type Line, roomLines } from '../../diagnosis/cluster/space/words.ts';
+import {
+  deletedLines,
+  holdLine,
+  keptLines,
+  type Line,
+  letterLines,
+  roomLines,
+} from '../../diagnosis/cluster/space/words.ts';
 import { call } from '../api.ts';
 import { isLive, members, state } from '../live.ts';
 import { wordsOf } from '../preferences.ts';
@@ -34,6 +41,7 @@ export function SpaceAdvice({ value: space, error }: Polled<SpaceView>) {
   const { full_nodes: full, room, kept, deleted, compaction } = space;
   const notices = [
     room && [{ text: full.length > 0 ? w.full(full.join(', ')) : w.nearlyFull }, ...roomLines(room, w)],
+    space.finished_letters ? letterLines(space.finished_letters, w) : null,
     kept && keptLines(kept, w),
     deleted && deletedLines(deleted, w),
   ].filter((lines) => lines !== null);

@@ -76,6 +76,8 @@ export const spaceWords = dictionary(
       truncate: 'Para borrar sus mensajes',
       delete: 'Para borrarlo todo',
     },
+    finishedLetters: (stream, bytes) =>
+      `${stream} ocupa unos ${size(bytes)} con mensajes ya descartados o reenviados. Para liberar ese espacio`,
     deleted: (bytes, logBytes) =>
       `Cerca del ${Math.floor((100 * bytes) / logBytes)} % de los ${size(logBytes)} del registro son datos borrados, que siguen en los discos sin compactación ni límite de retención.`,
   },

@@ -10,9 +10,18 @@ import { formatOfTrims } from '../../../actors/protocol/formats/logFormats.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
 import type { ClusterView, MemberView } from '../clusterView.ts';
 import { compactionViewOf, goesOnByItself, isTurnedOff, settledBytesOf } from './compaction.ts';
+import { largestFinishedLetters } from './finishedLetters.ts';
 import { largestPrefixes, type MayRead } from './keptPrefixes.ts';
 import { advisedLimitOf, isVoter, keepCommand, maxLimitOf, minLimitOf, rounded, voterDisksOf } from './sizeLimit.ts';
-import type { CompactionView, DeletedAdvice, KeptAdvice, LimitStep, RoomAdvice, SpaceAdvice } from './spaceView.ts';
+import type {
+  CompactionView,
+  DeletedAdvice,
+  FinishedLetters,
+  KeptAdvice,
+  LimitStep,
+  RoomAdvice,
+  SpaceAdvice,
+} from './spaceView.ts';
 import type { Survey } from './survey.ts';
 
 export interface SpaceFacts {
@@ -33,6 +42,8 @@ export const nearlyFullShare = 0.9;
 const largeLogBytes = 1024 ** 3;
 /** Less garbage than this share of the log is not worth a mention. */
 const notableShare = 0.1;
+/** While the disks have room, fewer finished dead letters than this are not worth a mention either. */
+const notableLetterBytes = 64 * 1024 ** 2;
 /** The limit that we suggest for a log of which little is in use. */
 const modestLimitBytes = 5e8;
 /** Where the disks allow it, a suggested limit lets the kept data grow by this factor. */
@@ -47,14 +58,28 @@ export function spaceAdviceOf(facts: SpaceFacts): SpaceAdvice {
   const stalled = compaction && !isTurnedOff(compaction.held_back) ? stalledNodesOf(facts.cluster, full) : [];
   // The table of a stalled node may have streams that were deleted long ago.
   const kept = stalled.includes(nodeId) ? null : keptAdviceOf(facts, isShort);
+  const letters = stalled.includes(nodeId) ? undefined : finishedLettersOf(facts, isShort, compaction);
   return {
     full_nodes: full,
     room: isShort ? roomAdviceOf(facts, { full, stalled }, kept, compaction) : null,
     needed_bytes: blockedTrim?.neededBytes ?? 0,
     kept,
     deleted: isShort ? null : deletedAdviceOf(facts),
+    ...(letters && { finished_letters: letters }),
     ...(compaction && { compaction }),
   };
+}
+
+/** A limit frees finished letters by itself (R78). Without a limit or compaction, deleting them would free nothing. */
+function finishedLettersOf(
+  { status, cluster: { keep }, streams, mayRead }: SpaceFacts,
+  isShort: boolean,
+  compaction: CompactionView | null,
+): FinishedLetters | undefined {
+  if (!streams || !compaction || isTurnedOff(compaction.held_back) || keep.bytes + keep.seconds > 0) return undefined;
+  const letters = largestFinishedLetters(streams.table, mayRead);
+  const minBytes = Math.max(notableShare * (status.logBytes ?? 0), isShort ? 0 : notableLetterBytes);
+  return letters && letters.bytes > minBytes ? letters : undefined;
 }
 
 function roomAdviceOf(

@@ -8,6 +8,7 @@ import { prefixOf, queueNameOf, queueNamePattern } from '../../../actors/databas
 import type { Timer } from '../../../actors/database/schema/timers.ts';
 import { copyOverheadOf } from '../../../actors/database/table/space.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
+import { cleanCommandOf } from './finishedLetters.ts';
 import type { KeptPrefix, Removal } from './spaceView.ts';
 
 type Table = StreamsView['table'];
@@ -91,11 +92,13 @@ function removalsOf(table: Table, prefix: string): readonly Removal[] {
     return [
       { kind: 'see', command: `jobs ${group.row.name} --list --state dead` },
       { kind: 'discard', command: `jobs ${group.row.name} --cancel --state dead` },
+      { kind: 'truncate', command: cleanCommandOf(group.row.name) },
     ];
   if (group)
     return [
       { kind: 'see', command: `read --stream ${name}` },
       { kind: 'discard', command: `group ${group.row.name} --discard` },
+      { kind: 'truncate', command: cleanCommandOf(group.row.name) },
     ];
   const row = table.named(prefix);
   // Neither a fork nor its source can be truncated, and truncation leaves the timers.

@@ -7,7 +7,7 @@ import { viewOf } from '../clusterView.ts';
 import { nearlyFullShare } from './advice.ts';
 import { shrinksToFit } from './compaction.ts';
 import type { SpaceAdvice } from './spaceView.ts';
-import { english, forPeople, holdLine, keptLines, type Line, roomLines } from './words.ts';
+import { english, forPeople, holdLine, keptLines, type Line, letterLines, roomLines } from './words.ts';
 
 export interface SpaceProblem {
   readonly code: 'DISK_FULL' | 'DISK_NEARLY_FULL' | 'DISK_TOO_SMALL' | 'TRIM_BLOCKED' | 'KEPT_DATA_TOO_LARGE';
@@ -25,10 +25,12 @@ export interface Situation {
 const hintOf = (lines: readonly Line[]): string =>
   lines.map(({ text, command }) => (command ? `${text}: distributed-log ${command}.` : text)).join(' ');
 
-function wayOut({ status, cluster, advice: { room, kept, compaction } }: Situation): string {
+function wayOut({ status, cluster, advice }: Situation): string {
+  const { room, kept, compaction } = advice;
+  const letters = advice.finished_letters ? letterLines(advice.finished_letters) : [];
   const hold = compaction?.held_back ? [holdLine(compaction.held_back)] : [];
   const cause = kept?.fills_disks ? 'Some kept data must go too: see KEPT_DATA_TOO_LARGE. ' : '';
-  return heldBackByArchive(status, cluster) + cause + hintOf([...hold, ...(room ? roomLines(room) : [])]);
+  return heldBackByArchive(status, cluster) + cause + hintOf([...hold, ...letters, ...(room ? roomLines(room) : [])]);
 }
 
 /** Includes the peers' disks, because no node accepts writes while a majority is out of space. */

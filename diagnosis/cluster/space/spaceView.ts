@@ -84,6 +84,14 @@ export interface DeletedAdvice {
   readonly limit: LimitStep;
 }
 
+/** Dead letters that were discarded or replayed take much of a log that has no limit. */
+export interface FinishedLetters {
+  readonly stream: string;
+  readonly bytes: number;
+  /** The command that deletes them. */
+  readonly command: string;
+}
+
 export interface SpaceAdvice {
   readonly full_nodes: readonly number[];
   readonly room: RoomAdvice | null;
@@ -91,6 +99,8 @@ export interface SpaceAdvice {
   readonly needed_bytes: number;
   readonly kept: KeptAdvice | null;
   readonly deleted: DeletedAdvice | null;
+  /** Absent if it does not apply, and before 0.13.0. */
+  readonly finished_letters?: FinishedLetters;
   /** Absent while the node starts, and before 0.13.0. */
   readonly compaction?: CompactionView;
 }

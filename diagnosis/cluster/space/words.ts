@@ -1,6 +1,6 @@
 /** Puts the advice about disk space into sentences. Pure. The dashboard has the same ones in Spanish. */
 import { sizeOf } from './size.ts';
-import type { CompactionHold, DeletedAdvice, KeptAdvice, LimitStep, RoomAdvice } from './spaceView.ts';
+import type { CompactionHold, DeletedAdvice, FinishedLetters, KeptAdvice, LimitStep, RoomAdvice } from './spaceView.ts';
 
 /** If there is a command, the text leads up to it. Otherwise the text is whole sentences. */
 export interface Line {
@@ -70,6 +70,8 @@ export const english = {
     truncate: 'To delete its messages',
     delete: 'To delete all of it',
   },
+  finishedLetters: (stream: string, bytes: number) =>
+    `${stream} holds about ${sizeOf(bytes)} of letters that were discarded or replayed. To free their space`,
   deleted: (bytes: number, logBytes: number) =>
     `About ${Math.floor((100 * bytes) / logBytes)} % of the log's ${sizeOf(logBytes)} is deleted data, which stays on the disks without compaction or a retention limit.`,
 };
@@ -108,6 +110,10 @@ export const keptLines = (kept: KeptAdvice, words = english): Line[] => [
     { text: words.prefix(prefix, bytes, queue) },
     ...steps.map(({ kind, command }) => ({ text: words.removals[kind], command })),
   ]),
+];
+
+export const letterLines = ({ stream, bytes, command }: FinishedLetters, words = english): Line[] => [
+  { text: words.finishedLetters(stream, bytes), command },
 ];
 
 export const deletedLines = (deleted: DeletedAdvice, words = english): Line[] => [

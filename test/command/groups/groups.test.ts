@@ -125,6 +125,46 @@ Groups('group pauses, ends a back-off, and replays or discards the letters that 
   await user.fails('group other --pause', /^There is no group other/);
 });
 
+Groups('group --clean deletes finished letters, up to the oldest that any group needs', async (user) => {
+  const outOf = async (line: string) => (await user.succeeds(line)).out;
+  const clean = async () => JSON.parse(await outOf('group jobs --clean --json'));
+  const heldBy = (needed_by: string, left: number, truncated: boolean) => ({
+    group: 'jobs',
+    truncated,
+    left,
+    needed_by,
+  });
+  await aGroup(user, ['a', 'b', 'c', 'd']);
+  assert.is(await outOf('group jobs --clean'), 'dead/jobs has no letters.\n');
+  for (let i = 0; i < 4; i++) {
+    const { messages } = await user.node.json<Lease>('POST', '/v1/groups/jobs/claim', { worker: 'w1' });
+    await user.node.call('POST', '/v1/groups/jobs/fail', {
+      receipt: messages[0]?.receipt,
+      error: 'no',
+      permanent: true,
+    });
+  }
+  const [a, b, c, d] = (await outOf('groups jobs --dead')).match(/^\d\w+/gm) ?? [];
+  await user.succeeds('group watcher --streams dead/jobs');
+  const { err } = await user.succeeds(`group jobs --discard --letter ${a}`);
+  assert.match(err, /^dead\/jobs still holds 1 discarded or replayed letter\..* group jobs --clean\n$/);
+  await user.succeeds(`group jobs --replay --letter ${b}`);
+  await user.succeeds(`group jobs --discard --letter ${d}`);
+
+  assert.equal(await clean(), heldBy('watcher', 4, false));
+  await user.succeeds('read --group watcher');
+  assert.equal(await clean(), heldBy('jobs', 3, true));
+  assert.is(await outOf('read --group jobs'), 'b\n');
+  assert.match(
+    await outOf('group jobs --clean'),
+    /^Truncated dead\/jobs, which has 2 letters left.\nThe oldest is open/,
+  );
+  await user.succeeds(`group jobs --discard --letter ${c}`);
+  assert.equal(await clean(), { group: 'jobs', truncated: true, left: 0 });
+  await user.fails('group other --clean', /^There is no group other/);
+  await user.exits(2, 'group jobs --clean --stream jobs');
+});
+
 Groups('invalid arguments are reported together', async (user) => {
   const faultsOf = async (line: string) => (await user.exits(2, line)).err.match(/(?<=^ {2})[^\s:]+/gm);
   assert.equal(await faultsOf('group a/b c --streams * --from end --lease-ms 999 --tries 101'), [

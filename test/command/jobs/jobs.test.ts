@@ -46,6 +46,20 @@ test('--clean deletes finished and cancelled jobs, and spares open ones and dead
   assert.equal(left.map((line) => JSON.parse(line).id).sort(), ['dead', 'delayed', 'inLine', 'waiting']);
 });
 
+test('the letter of a discarded job stays until group --clean, and the commands say so', async (user, log) => {
+  const reported: string[] = [];
+  const onDead = ({ id }: { id: string }) => void reported.push(id);
+  log.queue('mail').work(() => Promise.reject(new PermanentFailure('no')), { onDead });
+  for (const id of ['old', 'new']) await user.exits(1, `jobs mail --add 1 --id ${id} --wait`);
+  await untilTrue('both deaths are reported', () => reported.length === 2);
+  await log.close();
+  for (const line of ['jobs mail old --cancel --state dead', 'jobs mail --clean'])
+    assert.match((await user.succeeds(line)).err, /dead\/mail still holds 1 discarded .* group mail --clean\n$/);
+  assert.match(await printed(user, 'group mail --clean'), /^Truncated dead\/mail, which has 1 letter left/);
+  assert.is((await user.succeeds('jobs mail --clean')).err, '');
+  assert.is(await printed(user, 'jobs mail --retry --state dead'), 'Retried 1 job.\n');
+});
+
 test('--delete says how much will go, asks first, and needs --yes without a terminal', async (user, log) => {
   await log.queue('mail').addAll([1, 2]);
   await log.queue('mail').schedule('daily', 1, { everyMs: 86_400_000 });

@@ -10,6 +10,7 @@ import { adviceFor } from '../../../ui/membership/parts.ts';
 import { clusterWords } from '../../../ui/membership/words.ts';
 import { asJson, type HttpWorld, httpSuite } from '../../support/httpWorld.ts';
 import { slow } from '../../support/seeds.ts';
+import { untilTrue } from '../../support/waiting.ts';
 
 const Space = httpSuite('advice about disk space');
 
@@ -162,6 +163,24 @@ Space(
     assert.equal(await namesFor({}), []);
     assert.equal(await namesFor({ Authorization: `Bearer ${chat.token}` }), ['chat']);
     assert.equal(await namesFor(owner), ['secret', 'chat']);
+  },
+);
+
+Space(
+  'names discarded letters on a full disk, until they are deleted',
+  { apiToken: owner.Authorization.slice('Bearer '.length), tokens: tokensIn(chat.line), tokenFor: 'all' },
+  async (world) => {
+    await write(world, ['mails'], 1);
+    await fetch(`${world.url}/v1/groups/g`, { ...asJson({ streams: 'mails' }, owner), method: 'PUT' });
+    await write(world, ['dead/g'], 300_000);
+    await post(world, '/v1/groups/g/discard', {});
+    fillDisks(world, 4e5);
+    world.node.statusPatch = { diskFull: true, logBytes: 4e5, compaction: reportOf({ liveBytes: 4e5 }) };
+    await untilTrue('the letters are measured', async () => !!(await adviceAt(world)).finished_letters);
+    assert.match(await healthAt(world, owner), /DISK_FULL.*dead\/g holds about 300 KB .* group g --clean/);
+    assert.not.match(await healthAt(world, { Authorization: `Bearer ${chat.token}` }), 'dead/g');
+    await post(world, '/v1/truncate', { stream: 'dead/g', before: 'now' });
+    assert.is((await adviceAt(world)).finished_letters, undefined);
   },
 );
 
