@@ -67,7 +67,7 @@ export class Customers {
     }
   }
 
-  /** The manual leaves two things to the application: to truncate its own streams, and to retry or discard its dead jobs. */
+  /** The manual leaves it to the application to truncate its own streams, and to retry or discard its dead jobs. */
   async cleanUp(): Promise<void> {
     if (this.#checkedOffset) await this.#log.stream(receiptStream).truncate({ before: this.#checkedOffset });
     if (this.finished.dead > 0) await this.#orders.cancel({ state: 'dead' });

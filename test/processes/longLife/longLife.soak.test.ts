@@ -90,10 +90,15 @@ class Life {
     for (let round = 0; !this.#hasEnded && this.#elapsedMs + faultGapMs < lifeMs; round++) {
       if (this.#fleet.version === 2 && this.#elapsedMs > lifeMs / 4) await this.#deploy(3);
       await Promise.all([this.#injectFault(round), pause(faultGapMs)]);
-      await this.#customers.cleanUp().catch((error) => this.#report(`the cleanup has failed: ${error}`));
+      await this.#cleanUp().catch((error) => this.#report(`the cleanup has failed: ${error}`));
     }
     await pause(lifeMs - this.#elapsedMs);
     await this.#finish();
+  }
+
+  async #cleanUp(): Promise<void> {
+    await this.#customers.cleanUp();
+    await succeeds(this.#fleet.cluster.nodes, ['group', 'orders', '--clean']);
   }
 
   async #upgrade(): Promise<void> {
