@@ -1,6 +1,7 @@
 /** The jobs that embeddedProgram.ts leaves in the folder of `openLog`, how to run that program, and how the jobs must continue. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import type { Log } from '../../client/node.ts';
@@ -25,17 +26,28 @@ export const leftJobs = {
 export const todaysPackage = new URL('../../library/index.mjs', import.meta.url);
 const program = fileURLToPath(new URL('embeddedProgram.js', import.meta.url));
 
-/** Resolves once the program is ready, with a function that kills it. */
-export async function startProgram(url: URL, dir: string, mode: 'leave' | 'share'): Promise<() => Promise<unknown>> {
+export interface Program {
+  readonly pid: number | undefined;
+  /** The lines that it has printed since it became ready. */
+  readonly lines: readonly string[];
+  readonly ended: Promise<unknown>;
+  kill(signal?: NodeJS.Signals): Promise<unknown>;
+}
+
+/** Resolves once the program is ready. */
+export async function startProgram(url: URL, dir: string, mode: 'leave' | 'share' | 'load'): Promise<Program> {
   const child = spawn(process.execPath, [program, url.href, dir, mode], { stdio: ['ignore', 'pipe', 'inherit'] });
   everyChild.add(child);
   const ended = once(child, 'close');
-  const isReady = await Promise.race([once(child.stdout, 'data').then(() => true), ended.then(() => false)]);
+  const lines: string[] = [];
+  const output = createInterface(child.stdout).on('line', (line) => line === 'ready' || lines.push(line));
+  const isReady = await Promise.race([once(output, 'line').then(() => true), ended.then(() => false)]);
   assert.ok(isReady, 'the program has ended before it was ready');
-  return () => {
-    child.kill('SIGKILL');
+  const kill = (signal: NodeJS.Signals = 'SIGKILL'): Promise<unknown> => {
+    child.kill(signal);
     return ended;
   };
+  return { pid: child.pid, lines, ended, kill };
 }
 
 /** Asserts that the killed program's lease has ended as a crash, long before its time. */

@@ -1,11 +1,11 @@
 /**
  * A program that leaves jobs in every state in the folder of `openLog`, and then waits to be killed while one of them runs. With `share`,
- * it is one of several that run the remaining jobs instead.
+ * it is one of several that run the remaining jobs instead. With `load`, it is one of several that keep adding and running other jobs.
  *
- *   node embeddedProgram.js PACKAGE DIR leave|share        PACKAGE is the URL of the module that exports `openLog`
+ *   node embeddedProgram.js PACKAGE DIR leave|share|load   PACKAGE is the URL of the module that exports `openLog`
  */
 import type { JobOptions, RunningJob } from '../../client/node.ts';
-import { untilTrue } from '../support/waiting.ts';
+import { pause, untilTrue } from '../support/waiting.ts';
 import { leftJobs } from './embeddedJobs.ts';
 
 const [url = '', dir = '', mode] = process.argv.slice(2);
@@ -17,7 +17,7 @@ const { PermanentFailure, RetryLater }: typeof import('../../client/node.ts') = 
 Error.stackTraceLimit = 0;
 
 const hourMs = 3_600_000;
-const log = await openLog({ dir, ...(mode === 'share' && { shared: true }) });
+const log = await openLog({ dir, ...(mode !== 'leave' && { shared: true }) });
 const queue = log.queue<string, string>('mails', { keepFinished: { seconds: 3650 * 86_400 } });
 // No test waits this long, so a job that runs again has not waited for its lease.
 const settings = { worker: 'w1', leaseMs: 600_000, concurrency: 1, onFailed: () => {} };
@@ -54,6 +54,43 @@ async function leave(): Promise<void> {
   await untilTrue('the run of the schedule', async () => (await queue.counts()).waiting === 5);
 }
 
+const print = (word: string, text: string): boolean => process.stdout.write(`${word} ${text}\n`);
+
+/** The first job of each sequence fails once. */
+const loadKinds = (round: string): Record<string, JobOptions> => ({
+  plain: {},
+  delayed: { afterMs: 50 },
+  unique: { unique: round },
+  first: { sequence: round },
+  second: { sequence: round },
+});
+
+/** Prints `added VALUE` for each acknowledged job and `ran VALUE` for each run. It ends with `failed MESSAGE` if its log fails. */
+async function load(): Promise<void> {
+  const orders = log.queue<string>('orders');
+  const worker = orders.work(
+    async ({ value, failures, attach }) => {
+      print('ran', value);
+      await pause(20);
+      if (value.endsWith('first') && failures === 0) throw new RetryLater({ afterMs: 20 });
+      attach({ stream: 'shipped', values: [value] });
+    },
+    { concurrency: 2 },
+  );
+  const addRounds = async (): Promise<never> => {
+    for (let n = 0; ; n++) {
+      const round = `${process.pid}-${n}`;
+      for (const [kind, options] of Object.entries(loadKinds(round))) {
+        await orders.add(`${round}-${kind}`, options);
+        print('added', `${round}-${kind}`);
+      }
+      await pause(50);
+    }
+  };
+  await Promise.all([worker.done, addRounds()]).catch((error: Error) => print('failed', error.message));
+}
+
 if (mode === 'share') queue.work(succeed, settings);
-else await leave();
+if (mode === 'leave') await leave();
 process.stdout.write('ready\n');
+if (mode === 'load') await load();

@@ -417,8 +417,8 @@ function assertUses(dataDir: string, expected: readonly string[]): void {
 }
 
 async function saveEmbedded(dir: string): Promise<void> {
-  const kill = await startProgram(todaysPackage, dir, 'leave');
-  await kill();
+  const program = await startProgram(todaysPackage, dir, 'leave');
+  await program.kill();
   assertUses(dir, ['opening']);
   assert.ok(statSync(join(dir, segmentName(1))).size < 1024 * 1024);
   // This file names a process of this machine.

@@ -2,26 +2,10 @@
  * Tells from a node's files which features of log format 9 were really used. No response of a node shows that, because
  * they only save work.
  */
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { isBulkOperation } from '../../actors/database/schema/bulkOperations.ts';
 import { openingOf } from '../../actors/database/schema/holders.ts';
-import { type LoggedWrite, writesIn } from '../../actors/database/schema/loggedWrites.ts';
-import { decodeFrameBatch, findFrames } from '../../actors/protocol/formats/record.ts';
-import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
-
-function* writesInFolder(dataDir: string): Iterable<LoggedWrite> {
-  for (const segment of segmentsAmong(readdirSync(dataDir))) {
-    const bytes = readFileSync(join(dataDir, segmentName(segment)));
-    for (const frame of findFrames(bytes, { segment, offset: 0 })) {
-      const batch = decodeFrameBatch(bytes, frame.offset, frame);
-      if (!batch || typeof batch === 'string' || batch.type !== 'streams') continue;
-      const writes = writesIn(batch);
-      if (writes === 'malformed') throw new Error(`segment ${segment} in ${dataDir} has a malformed write`);
-      yield* writes;
-    }
-  }
-}
+import type { LoggedWrite } from '../../actors/database/schema/loggedWrites.ts';
+import { writesInFolder } from './storedLog.ts';
 
 function* usesOf({ storedSteps, steps, firstAt }: LoggedWrite): Iterable<string> {
   for (const { head } of storedSteps) if (isBulkOperation(head)) yield head.kind;
