@@ -1,6 +1,7 @@
 /**
  * A cluster moves between releases while clients write and read at every node. From 0.8.0 on, an application runs too, with the
- * library of that release beside the current one. From 0.9.0 on, the release also leaves jobs in every state.
+ * library of that release beside the current one. From 0.9.0 on, the release also leaves jobs in every state. In the soak, 0.12.0 also
+ * leaves deleted jobs, which must be gone from every disk before the others finish.
  */
 
 import { readFileSync } from 'node:fs';
@@ -13,8 +14,16 @@ import { connect } from '../../client/node.ts';
 import { run } from '../command/running.ts';
 import { isDone } from '../history/facts.ts';
 import { hearsAll, succeeds } from '../support/operator.ts';
-import { printNote, type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
-import { keptReleases, lastRelease } from '../support/releases.ts';
+import {
+  printNote,
+  productionDefaults,
+  type RealCluster,
+  type RealNode,
+  until,
+  untilTrue,
+  withCluster,
+} from '../support/realCluster.ts';
+import { keptReleases, lastRelease, libraryOf } from '../support/releases.ts';
 import { heavy, isSoak } from '../support/seeds.ts';
 import { createGroup } from '../support/shopLoad.ts';
 import {
@@ -31,6 +40,7 @@ import {
 } from '../support/upgrade.ts';
 import { Application } from '../support/upgradeApplication.ts';
 import { type Backlog, backlogOf } from '../support/upgradeBacklog.ts';
+import { folderMib, leaveGarbage, shrinks } from '../support/upgradeGarbage.ts';
 import { automaticUses, usesOfFormat9 } from '../support/usesOfFormat9.ts';
 import { drain, ok } from '../support/wholeReads.ts';
 
@@ -45,6 +55,10 @@ const hasJobState = (release: string): boolean => (newestFormatOf[release] as nu
 
 /** How often each library must do each kind of work in a mixture of releases. Only the soak dwells in each. */
 const workPerMixture = isSoak ? 5 : 1;
+
+/** This is more than lies between two checkpoints, so the old release writes some of those too. */
+const garbageMib = 96;
+const leavesGarbage = (release: string): boolean => isSoak && release === '0.12.0';
 
 const urlOf = ({ port }: RealNode): string => `http://127.0.0.1:${port}`;
 const upgrade = ({ nodes }: RealCluster) => run(nodes.map(urlOf), ['upgrade', '--yes']);
@@ -120,6 +134,8 @@ async function upgradesFormat(
   const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
   const { breaks } = application;
   if (!hasStreams(release)) await refusesStreams(cluster);
+  if (leavesGarbage(release))
+    for (const { dataDir } of cluster.nodes) assert.ok(folderMib(dataDir) > garbageMib, 'compacted too early');
   assert.is(await cluster.violations(), 0);
   await first.kill();
   const { code, out, err } = await application.across(() => upgrade(cluster));
@@ -136,6 +152,8 @@ async function upgradesFormat(
   first.release = undefined;
   await breaks.start(first);
   await cluster.ready();
+  // An old node has no route for events, so steps begin only now that none is left.
+  if (hasJobState(release)) await application.startSteps(release);
   await clients.served(20);
 
   // The way back is closed as soon as the format is agreed, even before anything uses it.
@@ -144,6 +162,7 @@ async function upgradesFormat(
   await breaks.during(refusesFolder(second, release));
   await breaks.start(second);
   await cluster.ready();
+  if (leavesGarbage(release)) await freesGarbage(cluster, application);
 }
 
 /** The release has the newest format already, so an upgrade changes nothing, and a node can still go back. */
@@ -162,6 +181,25 @@ async function keepsFormat(
   await application.breaks.start(first);
   await cluster.ready();
   await clients.served(20);
+}
+
+async function leaveWork({ nodes }: RealCluster, release: string, backlog: Backlog | undefined): Promise<void> {
+  await backlog?.create();
+  if (!leavesGarbage(release)) return;
+  const log = (await libraryOf(release)).connect(nodes.map(urlOf), { timeoutMs: 120_000 });
+  await leaveGarbage(log, garbageMib).finally(() => log.close());
+}
+
+/** Waits until every disk has shrunk, and restarts each node, so that it has to read what it has compacted. */
+async function freesGarbage(cluster: RealCluster, { breaks }: Application): Promise<void> {
+  // Under load, compaction would wait for the next two checkpoints, which is 128 MiB of writes.
+  await breaks.during(Promise.all(cluster.nodes.map(({ dataDir }) => shrinks(dataDir, garbageMib))));
+  for (const node of cluster.nodes) {
+    assert.is(await cluster.violations(node.id), 0);
+    await node.kill();
+    await breaks.start(node);
+    await cluster.ready();
+  }
 }
 
 async function refusesFolder(node: RealNode, release: string): Promise<void> {
@@ -198,7 +236,7 @@ const withApplication = (
   release: string,
   use: (cluster: RealCluster, application: Application, backlog?: Backlog) => Promise<void>,
 ) =>
-  withCluster({ release }, async (cluster) => {
+  withCluster({ release, env: leavesGarbage(release) ? productionDefaults : {} }, async (cluster) => {
     const application = new Application(cluster.nodes);
     const backlog = await backlogOf(release, cluster.nodes.map(urlOf));
     await use(cluster, application, backlog).finally(() => Promise.all([application.close(), backlog?.close()]));
@@ -207,6 +245,8 @@ const withApplication = (
 for (const release of isSoak ? keptReleases : [lastRelease]) {
   // Each pass restarts all nodes with a release, or with this build.
   const passes = [undefined, release, undefined];
+  // All nodes start at first, in each pass, and after they have freed the garbage.
+  const rounds = 1 + passes.length + (leavesGarbage(release) ? 1 : 0);
   Upgrade(
     `from ${release}, back to it, forward again and on to the newest format loses and duplicates nothing`,
     async () => {
@@ -220,7 +260,7 @@ for (const release of isSoak ? keptReleases : [lastRelease]) {
         const backup = join(cluster.folder, 'messages.ndjson');
         await succeeds(cluster.nodes, ['backup', backup]);
         if (release !== '0.1.0') await administer(cluster);
-        if (backlog) await breaks.during(backlog.create());
+        await breaks.during(leaveWork(cluster, release, backlog));
         // The starts that each node's incident history should have. 0.1.0 records none.
         const starts = new Map(cluster.ids.map((id) => [id, release === '0.1.0' ? 0 : 1]));
         for (const [pass, next] of passes.entries()) {
@@ -262,7 +302,7 @@ for (const release of isSoak ? keptReleases : [lastRelease]) {
         ]);
         // The clients have run since before the upgrade, so they must have noticed it by themselves.
         if (hasJobState(release)) await application.uses(automaticUses);
-        await allIsWell(cluster, await clients.stop(), 3 * (1 + passes.length) + (isUpgraded ? 3 : 1));
+        await allIsWell(cluster, await clients.stop(), 3 * rounds + (isUpgraded ? 3 : 1));
         await succeeds(cluster.nodes, ['backup', backup]);
         assert.ok(
           readFileSync(backup).equals(Buffer.concat([cluster.trimmed, await first.messages()])),

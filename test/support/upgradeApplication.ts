@@ -2,12 +2,13 @@
  * An application that is half way through a deploy: one process has the library of an earlier release, and another has the current one.
  *
  * Each process places orders, bills the orders of both in one consumer group, and counts in a replica that both share. Once the log
- * format allows it, both also start, pay and run workflows, and share two job queues. The libraries hide every outage, so any call that
- * fails is a fault.
+ * format allows it, both also start, pay and run workflows, and share several job queues. The libraries hide every outage, so any call
+ * that fails is a fault.
  */
 import * as assert from 'uvu/assert';
 import { assign, createMachine, fromPromise, type SnapshotFrom, setup } from 'xstate';
 import { connect, PermanentFailure, type Queue, type Replica, RetryLater, type RunningJob } from '../../client/node.ts';
+import { stepQueue } from '../../client/steps/index.ts';
 import * as xstate from '../../client/xstate.ts';
 import { all, failureOf } from '../client/outcomes.ts';
 import { aGate } from '../client/workers/workers.ts';
@@ -215,6 +216,45 @@ export class Application {
       });
     }
     this.#checks.push(() => this.#checkPlainJobs(ids));
+  }
+
+  /**
+   * Call this in the newest format. The current build runs jobs with steps. Both libraries add those and wait for their results, and
+   * each has a queue in which it runs their children.
+   */
+  async startSteps(oldRelease: string): Promise<void> {
+    const log = this.#connect(todaysLibrary);
+    const trips = stepQueue<string, string[], { paid: string }>(log, 'trips');
+    const ids: string[] = [];
+    const childQueueOf = (release: string): string => `tickets-${release === today ? 'new' : 'old'}`;
+    const worker = trips.work(
+      async ({ id, value: release, step, sleep, waitFor, callAll }) => {
+        await step('book', ({ attach }) => attach({ stream: 'booked', values: [id] }));
+        await sleep('pause', { afterMs: 100 });
+        const { data } = await waitFor('payment', 'paid');
+        return [data, ...(await callAll('print', log.queue<string, string>(childQueueOf(release)), ['out', 'back']))];
+      },
+      { leaseMs },
+    );
+    void this.#watch(worker.done);
+
+    for (const release of [oldRelease, today]) {
+      const ownLog = this.#connect(await load(release));
+      const tickets = ownLog.queue<string, string>(childQueueOf(release));
+      void this.#watch(tickets.work(({ value }) => `${value} by ${release}`, { leaseMs }).done);
+      const count = this.#counter(`jobs with steps of ${release} end`);
+      this.#repeat(jobsEveryMs, async () => {
+        const job = await ownLog.queue('trips').add(release);
+        ids.push(job.id);
+        await trips.send(job.id, 'paid', 'cash');
+        assert.equal(await job.result(patience), ['cash', `out by ${release}`, `back by ${release}`]);
+        count();
+      });
+    }
+    this.#checks.push(async () => {
+      for (const node of this.#nodes)
+        assert.equal((await valuesOf(node, 'booked')).sort(), ids.sort(), `the steps at node ${node.id}`);
+    });
   }
 
   /** Waits until every node has stored writes with all of these features of log format 9. */

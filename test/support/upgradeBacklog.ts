@@ -8,6 +8,7 @@ import { all } from '../client/outcomes.ts';
 import { aGate } from '../client/workers/workers.ts';
 import { libraryOf } from './releases.ts';
 import { newestFormatOf } from './upgrade.ts';
+import { finishPausedQueue, leavePausedQueue } from './upgradePausedQueue.ts';
 import { untilTrue } from './waiting.ts';
 
 const hourMs = 3_600_000;
@@ -207,6 +208,7 @@ class QueueBacklog extends Backlog {
       await this.#addJob(`waiting-behind-${fate}`, { sequence: `${fate}-sequence` });
     for (const id of this.#uniqueJobs)
       await this.#addJob(id, { unique: id, ...(fateOf(id) === 'delayed' && { afterMs: hourMs }) });
+    if (this.oldFormat >= 8) await leavePausedQueue(this.oldLog);
 
     const before = await this.#look(this.#oldQueue);
     for (const { id, state } of before) assert.is(state, stateByFate[fateOf(id)], id);
@@ -258,6 +260,7 @@ class QueueBacklog extends Backlog {
       const job = await queue.add('again', { unique, afterMs: hourMs });
       assert.ok(job.isNew && (await job.cancel()), `the key ${unique} is still held`);
     }
+    if (this.oldFormat >= 8) await finishPausedQueue(this.log, this.oldLog);
   }
 
   async #add(fate: Fate): Promise<void> {
