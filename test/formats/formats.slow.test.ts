@@ -23,12 +23,14 @@
  * `9` was written by version 0.12.0. It adds packed jobs in the log, in a checkpoint and in the image, batches with their
  * replies, raised limits, runs that are counted apart, and streams and workflows that have used `take` and `handled`.
  * `9/embedded` is a folder of `openLog`, with a small first segment and a lease that names its embedded instance.
+ *
+ * `10` was written by version 0.13.0. It adds compacted and merged segments, short-lived keys, and jobs with steps that are parked. Its
+ * archive begins with compacted batches. usesOfFormat10.ts lists all that is new in it.
  */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
@@ -38,17 +40,20 @@ import { openLog } from '../../server/index.ts';
 import { run } from '../command/running.ts';
 import { withInProcessCluster, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
-import { type RealCluster, type RealNode, untilTrue } from '../support/realCluster.ts';
-import { endsOf, heavy } from '../support/seeds.ts';
+import { type RealNode, untilTrue } from '../support/realCluster.ts';
+import { endsOf, heavy, isSoak } from '../support/seeds.ts';
 import { type Lease, postJson } from '../support/shopLoad.ts';
 import { agreedFormat } from '../support/upgrade.ts';
 import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
 import { finishesQueue, finishesWorkflow, hasQueue, hasWorkflow } from './applicationOfFormat7.ts';
 import { finishesRefund, finishesReports, hasReports } from './applicationOfFormat8.ts';
 import { finishesFormat9, hasFormat9 } from './applicationOfFormat9.ts';
+import { finishesFormat10, regainsKey } from './applicationOfFormat10.ts';
 import { finishesJobs, hasEndedLease } from './embeddedJobs.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
+import { readRecording, resetClock, setClockAfter, withSavedArchive } from './opening.ts';
 import { dueAfterMs, exchange, historyOf, parts, type Recording, settingsOf, withFieldsOf } from './recording.ts';
+import { missingUses, usesOfBatches, usesOfFiles } from './usesOfFormat10.ts';
 
 const Formats = suite('stored data of earlier releases');
 
@@ -103,23 +108,16 @@ for (const version of [2, 3, 4])
 const mustMatch = (actual: unknown, recorded: unknown, what: string): void =>
   assert.equal(withFieldsOf(recorded, actual), recorded, what);
 
-const { now } = Date;
-Formats.after.each(() => {
-  Date.now = now;
-});
+Formats.after.each(resetClock);
 
-/** Sets the clock to a time after the recording, so that today's date fires no timer and expires no history. */
-function setClockAfter({ period }: Recording, ms = dueAfterMs / 2): void {
-  const offsetMs = period.to + ms - now();
-  Date.now = () => now() + offsetMs;
-}
-
-function withSavedArchive(cluster: RealCluster, version: number): RealNode {
-  const node = cluster.node(1);
-  const archive = join(cluster.folder, 'archive');
-  unpackFolder(join(folderOf(version), 'archive'), archive);
-  node.env.ARCHIVE_URL = pathToFileURL(archive).href;
-  return node;
+/** The archive's compacted batches precede a trim, so only a restore to an earlier point loads them. */
+async function restoresCompactedPart(node: RealNode, { exchanges }: Recording, folder: string): Promise<void> {
+  const messages = exchanges.find(({ path }) => path === '/messages')?.answer.body as { id: number; content: string }[];
+  const before = `${messages.find(({ content }) => content === 'the new start')?.id}`;
+  const words = ['archive', 'restore', node.env.ARCHIVE_URL as string, folder, '--before', before];
+  const { code, err } = await run(urlsOf([node]), words, { env: { NODE_ID: '1' } });
+  assert.is(code, 0, err);
+  assert.equal(missingUses(folder, missingUses(node.dataDir, usesOfBatches)), []);
 }
 
 const restOf = async (node: RealNode, group: string): Promise<unknown[]> =>
@@ -241,12 +239,14 @@ async function continuesFormat7(node: RealNode, recording: Recording): Promise<v
   }
 }
 
-/** Adds the checks of formats 8 and 9, if the recording has their queues, around those of format 7, which let the time pass. */
+/** Adds the checks of formats 8 to 10, if the recording has their queues, around those of format 7, which let the time pass. */
 async function continuesApplications(node: RealNode, recording: Recording, { isBackup = false } = {}): Promise<void> {
   const log = connect(urlsOf([node]));
   const reports = Object.entries(recording.reports ?? {});
   const parcels = Object.entries(recording.parcels ?? {});
+  const unstarted = Object.entries(recording.unstartedReceipts ?? {});
   try {
+    if (!isBackup) for (const [name, receipt] of unstarted) await regainsKey(node, log, name, receipt);
     for (const [name, saved] of parcels) await hasFormat9(node, log, name, isBackup ? undefined : saved);
     for (const [name, saved] of reports) await hasReports(node, log, name, saved, isBackup);
     await continuesFormat7(node, recording);
@@ -255,6 +255,7 @@ async function continuesApplications(node: RealNode, recording: Recording, { isB
       await finishesRefund(log, name);
     }
     await Promise.all(parcels.map(([name]) => finishesFormat9(log, name, isBackup)));
+    await Promise.all(unstarted.map(([name]) => finishesFormat10(log, name)));
   } finally {
     await log.close({ timeoutMs: 0 });
   }
@@ -307,9 +308,9 @@ function preservedIn(path: string): unknown[] {
   });
 }
 
-const recordedVersions = [5, 6, 7, 8, 9];
+const recordedVersions = [5, 6, 7, 8, 9, 10];
 for (const version of recordedVersions) {
-  const recording: Recording = JSON.parse(String(unpacked(join(folderOf(version), 'recording.json'))));
+  const recording = readRecording(version);
   // CI checks all of the oldest and the newest format, and opens the data folder of the one before the newest.
   const atEnds = endsOf(recordedVersions).includes(version) ? Formats : heavy(Formats);
   const withFolder = version === recordedVersions.at(-2) ? Formats : atEnds;
@@ -321,12 +322,13 @@ for (const version of recordedVersions) {
       await withInProcessCluster({ nodes: 1 }, async (cluster) => {
         const node = withSavedArchive(cluster, version);
         unpackFolder(join(folderOf(version), '1'), node.dataDir);
+        if (version >= 10) assert.equal(missingUses(node.dataDir, [...usesOfFiles, ...usesOfBatches]), []);
         cluster.start();
         await cluster.ready();
         mustMatch(await settingsOf(node), recording.settings, 'the settings');
         mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
         // The image's layout has changed since version 9, so the node must notice that and read its log.
-        if (version >= 7) await node.logged('image_dropped');
+        if (version >= 7) await node.logged(version <= 9 ? 'image_dropped' : 'image_loaded');
         await continuesAll(node, recording, version);
 
         // Without the archive, only its copy in the log can supply the kept stream.
@@ -374,6 +376,7 @@ for (const version of recordedVersions) {
           const { code, err } = await run(urlsOf([node]), ['archive', ...words], { env: { NODE_ID: '1' } });
           assert.is(code, 0, err);
         }
+        if (version >= 10) await restoresCompactedPart(node, recording, join(cluster.folder, 'earlier'));
         cluster.start();
         await cluster.ready();
         assert.is(await agreedFormat(node), version, 'the restore has closed the way back');
@@ -407,18 +410,22 @@ for (const version of recordedVersions) {
   });
 }
 
-Formats('version 9 of openLog ends the lease of the opening that is gone, and runs each job once', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'embedded-'));
-  unpackFolder(join(folderOf(9), 'embedded'), dir);
-  const log = await openLog({ dir });
-  try {
-    await hasEndedLease(log);
-    log.queue<string>('mails').work(({ value, attach }) => attach({ stream: 'sent', values: [value] }));
-    await finishesJobs(log);
-  } finally {
-    await log.close();
-    rmSync(dir, { recursive: true });
-  }
-});
+for (const version of isSoak ? [9, 10] : [10])
+  Formats(
+    `version ${version} of openLog ends the lease of the opening that is gone, and runs each job once`,
+    async () => {
+      const dir = mkdtempSync(join(tmpdir(), 'embedded-'));
+      unpackFolder(join(folderOf(version), 'embedded'), dir);
+      const log = await openLog({ dir });
+      try {
+        await hasEndedLease(log);
+        log.queue<string>('mails').work(({ value, attach }) => attach({ stream: 'sent', values: [value] }));
+        await finishesJobs(log);
+      } finally {
+        await log.close();
+        rmSync(dir, { recursive: true });
+      }
+    },
+  );
 
 Formats.run();

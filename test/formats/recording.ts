@@ -33,6 +33,8 @@ export interface Recording {
   readonly reports?: Readonly<Record<string, SavedReports>>;
   /** From format 9 on, the open leases on a plain job and on a taken stream in each part. */
   readonly parcels?: Readonly<Record<string, SavedParcels>>;
+  /** From format 10 on, the receipt of the lease that has freed a unique key in each part. */
+  readonly unstartedReceipts?: Readonly<Record<string, string>>;
 }
 
 export interface SavedParcels {

@@ -2,9 +2,9 @@
  * `node dist/test/formats/save.js` saves a data folder of the newest log format for the tests, with its archive, a backup and the
  * responses of the node that wrote it. It replaces the saved folder, unless a kept release has that format.
  *
- *   the first segments: trimmed and deleted, so only the archive has them
- *   the next ones: closed, with a summary and a stream index; they hold the checkpoint that the trim wrote, and the copies of the
- *                  kept streams. Some are shortened, because they hold an erasure
+ *   the first segments: compacted before the archive was turned on, and then trimmed and deleted, so only the archive has them
+ *   the next ones: compacted and merged, with a summary and a stream index; they hold the copies of the kept streams
+ *   the ones after the horizon: they hold two checkpoints, and padding that is not compacted yet
  *   the image of the stream table: it ends where the writes of the last part begin
  *   the last segment: open when the node is killed with -9; the archive has its newest writes in deltas
  *
@@ -16,12 +16,14 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import * as assert from 'uvu/assert';
+import { keyMemory } from '../../actors/node.ts';
 import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 import { connect } from '../../client/node.ts';
 import { entriesIn } from '../../diagnosis/incidents/historyFormat.ts';
+import { inProcess } from '../support/inProcessCluster.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
 import {
   longTimeouts,
@@ -32,13 +34,15 @@ import {
   withCluster,
 } from '../support/realCluster.ts';
 import type { Envelope, Lease } from '../support/shopLoad.ts';
+import { segmentsIn } from '../support/storedLog.ts';
 import { newestFormatOf } from '../support/upgrade.ts';
 import { automaticUses, usesOfFormat9 } from '../support/usesOfFormat9.ts';
 import { until } from '../support/waiting.ts';
-import { forwards } from '../support/wholeReads.ts';
+import { forwards, ok } from '../support/wholeReads.ts';
 import { saveQueue, saveWorkflow } from './applicationOfFormat7.ts';
 import { saveRefund, saveReports } from './applicationOfFormat8.ts';
 import { saveFormat9 } from './applicationOfFormat9.ts';
+import { savedTrips, saveFormat10 } from './applicationOfFormat10.ts';
 import { startProgram, todaysPackage } from './embeddedJobs.ts';
 import { filesIn, folderOf, packFolder } from './folders.ts';
 import {
@@ -52,8 +56,13 @@ import {
   type SavedReports,
   settingsOf,
 } from './recording.ts';
+import { missingUses, usesOfBatches, usesOfFiles } from './usesOfFormat10.ts';
 
 type Headers = Readonly<Record<string, string>>;
+
+const paddingStart = 'This is only padding';
+const shortLivedWrite = (name: string): object => ({ appends: [{ stream: `${name}/short`, values: ['short-lived'] }] });
+const expiredKey: Headers = { 'Idempotency-Key': '~1~expired:1' };
 
 class Writer {
   readonly #node: RealNode;
@@ -62,6 +71,7 @@ class Writer {
   readonly taskKeys: Record<string, Record<string, string>> = {};
   readonly reports: Record<string, SavedReports> = {};
   readonly parcels: Record<string, SavedParcels> = {};
+  readonly unstartedReceipts: Record<string, string> = {};
 
   constructor(node: RealNode) {
     this.#node = node;
@@ -90,10 +100,18 @@ class Writer {
   }
 
   /** Fills the current segment with a stream that compresses well, and deletes that stream. */
-  async endSegment(): Promise<void> {
+  async writePadding(): Promise<void> {
     await this.stream('PUT', 'padding', []);
-    for (let i = 0; i < 5; i++) await this.stream('POST', 'padding', ['.'.repeat(3_400_000)]);
+    for (let i = 0; i < 5; i++) await this.stream('POST', 'padding', [paddingStart.padEnd(3_400_000, '.')]);
     await this.stream('DELETE', 'padding');
+  }
+
+  /** Ends the current segment, and waits until it is compacted. */
+  async endSegment(): Promise<void> {
+    await this.writePadding();
+    const isCompacted = (): true | undefined =>
+      [...segmentsIn(this.#node.dataDir)].every(({ bytes }) => !bytes.includes(paddingStart)) || undefined;
+    await until('the padding to be compacted', isCompacted, 120_000, 1000);
   }
 
   /** Leaves one timer pending. Others have fired, or were replaced or cancelled. */
@@ -226,6 +244,7 @@ class Writer {
       const key = `${name}-${path.split('/').at(-1)}-9`;
       return (await this.send('POST', path, body, { 'Idempotency-Key': key })).answer.body;
     });
+    this.unstartedReceipts[name] = await saveFormat10(this.#node, log, name);
     await log.close();
   }
 
@@ -256,6 +275,7 @@ class Writer {
     await this.stream('PUT', `${name}/kept`, ['kept 1', 'kept 2'], { 'Stream-Keep': 'true' });
     const appends = ['json', 'kept'].map((to) => ({ stream: `${name}/${to}`, values: ['atomic'] }));
     await this.send('POST', '/v1/append', { appends }, key('atomic'));
+    await this.send('POST', '/v1/append', shortLivedWrite(name), { 'Idempotency-Key': `~1~${name}:1` });
     await this.writeTimers(name);
     await this.changeStreams(name);
     await this.controlGroups(name);
@@ -286,7 +306,7 @@ class Writer {
 const streams = [
   ...['json', 'binary', 'closed', 'fork', 'produced', 'ttl', 'expiring', 'kept', 'results'],
   ...['timed', 'changed', 'cleared', 'promoted', 'jobs'],
-  ...['scheduled', 'limited', 'risky', 'passes'],
+  ...['scheduled', 'limited', 'risky', 'passes', 'short'],
 ];
 const idleGroups = [
   'leased',
@@ -304,8 +324,9 @@ const otherGroups = [
   ...['acked', 'failed', 'deleted', 'letters', 'finishing', 'turns', 'released', 'crashed'],
   ...['mails', 'mails.dead', 'reports', 'deliveries', 'deliveries.tasks'],
   ...['parcels', 'ticks', 'shortcuts', 'returns', 'returns.tasks'],
+  ...['trips', 'legs', 'indexes'],
 ];
-const queues = ['mails', 'reports', 'parcels', 'ticks'];
+const queues = ['mails', 'reports', 'parcels', 'ticks', 'trips', 'legs', 'indexes'];
 const prefixes = ['dead/*', 'jobs/*', 'sent/*', 'tasks/*', 'snapshots/*'];
 const prefixesOf = (name: string): string[] => [
   `${name}/finished/*`,
@@ -325,6 +346,7 @@ function questionsAbout(name: string): (readonly [string, Exchange['request']?])
     ...idleGroups.map((to) => [`/v1/groups/${name}-${to}/claim?timeout=0`, { body: '{}' }] as const),
     [`/v1/groups/${name}-letters/dead`],
     ...queues.flatMap((queue) => ['', '/jobs'].map((path) => [`/v1/queues/${name}-${queue}${path}`] as const)),
+    ...Object.keys(savedTrips).map((id) => [`/v1/queues/${name}-trips/steps?id=${id}`] as const),
     [`/v1/timers/${name}/timed`],
     [`/v1/timers/${name}/scheduled`],
     [`/v1/timers/${name}-deliveries/waiting`],
@@ -340,33 +362,64 @@ function questionsAbout(name: string): (readonly [string, Exchange['request']?])
   ];
 }
 
-async function record(cluster: RealCluster, backup: string): Promise<Recording> {
+/** Lets a short-lived key expire, which takes over ten minutes. So the node runs in this process, where its clock can skip them. */
+async function expireKey(cluster: RealCluster): Promise<void> {
+  const realNode = cluster.node(1);
+  const node = inProcess(cluster, realNode);
+  node.start();
+  await cluster.ready();
+  await ok(node.call('/v1/append', { body: JSON.stringify(shortLivedWrite('expired')), headers: expiredKey }));
+  await node.clock?.skip(1.1 * keyMemory.lastMs);
+  // The key is forgotten when the horizon moves.
+  await new Writer(node).writePadding();
+  const hasExpired = async (): Promise<boolean> => {
+    await node.clock?.skip(5000);
+    return missingUses(node.dataDir, ['shortKeyFloor']).length === 0;
+  };
+  await untilTrue('the key to expire', hasExpired, 120_000);
+  await node.kill();
+  cluster.nodes[0] = realNode;
+}
+
+async function record(cluster: RealCluster, archive: string, backup: string): Promise<Recording> {
   const node = cluster.node(1);
   const writer = new Writer(node);
   const from = Date.now();
+  await expireKey(cluster);
   cluster.start();
   await cluster.ready();
   await writer.writeEverything('trimmed');
   await writer.endSegment();
+  await node.kill('SIGTERM');
+  node.env.ARCHIVE_URL = pathToFileURL(archive).href;
+  cluster.start();
+  await cluster.ready();
   await writer.send('POST', '/', { message: 'the last trimmed one' });
   const { id } = (await node.post('the new start')).json;
   await writer.send('PATCH', '/cluster', { first_id: id });
-  await writer.send('PATCH', '/cluster', { keep: { seconds: 30 * 86_400, bytes: 1e9 } });
   await writer.send('PATCH', '/cluster', { archive: { seconds: 90 * 86_400 } });
   await writer.writeEverything('indexed');
   await writer.endSegment();
+  // Files are merged only while there is no age limit.
+  await untilTrue('a merged file', () => missingUses(node.dataDir, usesOfFiles).length === 0, 120_000);
+  await writer.send('PATCH', '/cluster', { keep: { seconds: 30 * 86_400, bytes: 1e9 } });
   const isSettled = (): boolean => {
     const names = filesIn(node.dataDir);
     const [lowest = 1] = segmentsAmong(names);
     return lowest > 1 && names.includes(segmentName(lowest).replace('segment', 'index'));
   };
   await untilTrue('the files to settle', isSettled, 120_000);
-  await untilTrue('an image', () => filesIn(node.dataDir).some(isImageName), 120_000);
 
   // The incident history gets an absence from the restart, and a delay from the pause.
   await node.kill('SIGTERM');
+  // The writes that make an image due would also move the horizon past that image.
+  node.env.COMPACTION = '0';
   node.start();
   await cluster.ready();
+  // The node has started from a checkpoint, so only new jobs are packed.
+  await writer.send('POST', '/v1/queues/indexed-indexes/add-many', { jobs: [{ id: 'packed', value: 'packed' }] });
+  await writer.writePadding();
+  await untilTrue('an image', () => filesIn(node.dataDir).some(isImageName), 120_000);
   cluster.pause(1);
   setTimeout(() => cluster.resume(1), 1500);
   await writer.send('POST', '/', { message: 'delayed' });
@@ -378,6 +431,10 @@ async function record(cluster: RealCluster, backup: string): Promise<Recording> 
   const questions = [
     ...['/messages', '/v1/streams', '/v1/groups', '/v1/schedules'].map((path) => [path] as const),
     ...parts.flatMap(questionsAbout),
+    [
+      '/v1/append',
+      { body: JSON.stringify(shortLivedWrite('expired')), headers: { ...expiredKey, 'Key-Since': '1' } },
+    ] as const,
     ...writer.repeatable.map(({ path, request }) => [path, request] as const),
   ];
   const exchanges: Exchange[] = [];
@@ -408,6 +465,7 @@ async function record(cluster: RealCluster, backup: string): Promise<Recording> 
     taskKeys: writer.taskKeys,
     reports: writer.reports,
     parcels: writer.parcels,
+    unstartedReceipts: writer.unstartedReceipts,
   };
 }
 
@@ -431,11 +489,10 @@ if (existsSync(folder) && Object.values(newestFormatOf).includes(newestFormat))
 // Attempts store their stacks, which would put this machine's paths into the saved data.
 Error.stackTraceLimit = 0;
 await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
-  const { dataDir, env } = cluster.node(1);
+  const { dataDir } = cluster.node(1);
   const [archive, backup] = [join(cluster.folder, 'archive'), join(cluster.folder, 'backup')];
   for (const path of [archive, backup]) mkdirSync(path);
-  env.ARCHIVE_URL = pathToFileURL(archive).href;
-  const recording = await record(cluster, backup);
+  const recording = await record(cluster, archive, backup);
   await cluster.kill(1);
 
   const kinds = new Set(entriesIn(readFileSync(join(dataDir, 'diary'), 'utf8')).map(({ kind }) => kind));
@@ -443,9 +500,10 @@ await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
   for (const kind of ['chunks', 'deltas']) assert.match(filesIn(archive).join(), kind);
   assert.is(filesIn(dataDir).filter(isImageName).length, 1);
   assertUses(dataDir, [...automaticUses, 'dropSlots', 'raise', 'run']);
+  assert.equal(missingUses(dataDir, [...usesOfFiles, ...usesOfBatches]), []);
   // Only the packed jobs of an image store a queue's prefix as a text of its own.
   const image = readFileSync(join(dataDir, filesIn(dataDir).find(isImageName) as string));
-  assert.ok(image.includes(new ByteWriter().text('jobs/indexed-parcels/').finish()), 'the image has no slots');
+  assert.ok(image.includes(new ByteWriter().text('jobs/indexed-indexes/').finish()), 'the image has no slots');
   const embedded = join(cluster.folder, 'embedded');
   await saveEmbedded(embedded);
 

@@ -13,6 +13,8 @@ import { TestClock } from '../../testing/testClock.ts';
 import { type ClusterOptions, type NodeEnd, type RealCluster, RealNode, withCluster } from './realCluster.ts';
 
 class InProcessNode extends RealNode {
+  /** The clock of the newest start. */
+  clock: TestClock | undefined;
   #stop: (() => Promise<void>) | undefined;
 
   override get running(): boolean {
@@ -29,6 +31,7 @@ class InProcessNode extends RealNode {
       throw new Error(`node ${nodeId} failed: ${reason}`);
     };
     const clock = new TestClock();
+    this.clock = clock;
     const serving = serve(outcome.ok, logger, { made: () => {}, failed }, clock);
     this.#stop = async () => {
       await (await serving).stop();
@@ -46,7 +49,7 @@ class InProcessNode extends RealNode {
 }
 
 /** Makes a node of this cluster run in this process. It must not have been started. */
-export function inProcess({ nodes }: RealCluster, node: RealNode): RealNode {
+export function inProcess({ nodes }: RealCluster, node: RealNode): InProcessNode {
   const replacement = new InProcessNode(node, dirname(node.logFile), node.env, []);
   nodes[nodes.indexOf(node)] = replacement;
   return replacement;
