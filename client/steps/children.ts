@@ -4,8 +4,9 @@ import { type Step, stepLimits } from '../../actors/database/schema/stepEntries.
 import { sha256 } from '../../actors/protocol/formats/sha256.ts';
 import { byteLength } from '../messages/write.ts';
 import { checkWithHints } from '../queues/optionHints.ts';
-import type { PreparedJob } from '../queues/types.ts';
+import type { JobOptions, PreparedJob } from '../queues/types.ts';
 import { noOffset } from '../streams/calls.ts';
+import { reasonOf } from '../workers/reasons.ts';
 import { maxStreams } from '../workers/results.ts';
 import type { StepWrite } from './stepStream.ts';
 import type { CallChildOptions, ChildQueue } from './types.ts';
@@ -27,6 +28,13 @@ export interface Children {
   readonly options: CallChildOptions;
 }
 
+/** The child's queue has refused its value or its options. That can depend on data, so the handler may catch it like any final failure. */
+export class InvalidChild extends Error {
+  constructor(cause: unknown) {
+    super(reasonOf(cause), { cause });
+  }
+}
+
 export function writeOfCall(name: string, children: Children, value: unknown): StepWrite {
   checkWithHints('call', children.options, ['id', ...commonOptions]);
   const child = childOf(children, value);
@@ -41,6 +49,7 @@ export function writesOfCallAll(
   stored: Step | undefined,
 ): StepWrite[] {
   checkWithHints('callAll', children.options, [...commonOptions, 'settled']);
+  if (stored?.isFinal && !stored.call) return [];
   if (values.length >= stepLimits.messages)
     throw new TypeError(
       `a job can have fewer than ${stepLimits.messages} children; let each child call a part of them`,
@@ -74,7 +83,7 @@ function childOf({ parent, queue, options }: Children, value: unknown): Prepared
   if (typeof queue?.prepare !== 'function')
     throw new TypeError('a child needs a queue, as queue() and stepQueue() return');
   const { detached, settled: _, ...jobOptions }: CallChildOptions & { readonly settled?: boolean } = options;
-  const job = queue.prepare(value, jobOptions);
+  const job = prepareChild(queue, value, jobOptions);
   if (
     options.sequence !== undefined &&
     options.sequence === parent.sequence &&
@@ -84,6 +93,14 @@ function childOf({ parent, queue, options }: Children, value: unknown): Prepared
   const message = { ...Object(job.values?.[0]), parent: parent.record, detached: detached ? true : undefined };
   // A job that has this id already would never report to this parent, so the write must fail.
   return { ...job, values: [message], ifNew: false, expected: noOffset };
+}
+
+function prepareChild(queue: Children['queue'], value: unknown, options: JobOptions): PreparedJob {
+  try {
+    return queue.prepare(value, options);
+  } catch (error) {
+    throw new InvalidChild(error);
+  }
 }
 
 function partsOf(jobs: readonly PreparedJob[]): PreparedJob[][] {

@@ -20,6 +20,7 @@ import type { LeaseControl, Return } from '../workers/plan.ts';
 import { readable, reasonOf, storedErrorOf } from '../workers/reasons.ts';
 import { refusalOf } from '../workers/refusals.ts';
 import { checkName, quoted } from './checks.ts';
+import { InvalidChild } from './children.ts';
 import { findRenamedWait, isInStepFunction, LostRaces, type OpenWait } from './mistakes.ts';
 import { StepFailed } from './stepFailed.ts';
 import { type RefusedWrite, StepStream, type StepWrite } from './stepStream.ts';
@@ -68,6 +69,8 @@ export class StepRun {
   readonly #called = new Set<string>();
   readonly #awaited = new Map<string, Subscriber>();
   readonly #failures = new Map<string, Failure>();
+  /** The errors of the calls that could not add their children, until the handler gets them. */
+  readonly #unseenRefusals = new Map<string, unknown>();
   /** The final failures that the handler has got. They are stored if it goes on. */
   readonly #unstored: EndEntry[] = [];
   /** The steps that had ended before this run, and whose outcome the handler has yet to get. */
@@ -163,6 +166,7 @@ export class StepRun {
     if ('result' in ending) this.#storeFailures();
     const isFatal = 'error' in ending && this.#thrownBy === 'step' && this.#hasUnstoredFailure;
     if (!this.#ending || isFatal) this.#ending = ending;
+    this.#failIfRefusalIsMissed();
     this.#advance();
   }
 
@@ -227,6 +231,8 @@ export class StepRun {
       this.#storeFailures();
       act(stored);
     } catch (error) {
+      if (error instanceof InvalidChild && !this.#stream.fold.steps.has(name))
+        return this.#noteRefusedCall({ step: name, kind }, error.cause);
       this.#ending ??= {
         error: new PermanentFailure(`${kind} ${quoted(name)} is invalid: ${reasonOf(error)}`, { cause: error }),
       };
@@ -400,6 +406,7 @@ export class StepRun {
     }
     this.#awaited.delete(name);
     this.#toReplay.delete(name);
+    this.#unseenRefusals.delete(name);
     subscriber.deliver(next);
     this.#schedule();
     return true;
@@ -468,11 +475,21 @@ export class StepRun {
     const error = asJobError(this.#parts.context.layout.name, refusal);
     if ('call' in entry) {
       const thrown = error.code === 'OFFSET_CONFLICT' ? idTaken(error.stream) : error;
-      // A handler that has returned without awaiting the call can no longer get its failure.
-      if (this.#ending && 'result' in this.#ending) this.#abandon(asPermanent(thrown));
-      this.#noteFinalFailure({ step: name, kind: entry.of === undefined ? 'call' : 'callAll' }, thrown);
+      this.#noteRefusedCall({ step: name, kind: entry.of === undefined ? 'call' : 'callAll' }, thrown);
     } else if ('result' in entry) this.#noteThrow({ step: name }, isConflict ? error : asPermanent(error), tries);
     else this.#abandon(new PermanentFailure(`the step ${quoted(name)} cannot be stored`, { cause: refusal }));
+  }
+
+  #noteRefusedCall(entry: EndEntry, thrown: unknown): void {
+    this.#unseenRefusals.set(entry.step, thrown);
+    this.#noteFinalFailure(entry, thrown);
+    this.#failIfRefusalIsMissed();
+  }
+
+  /** A handler that has returned without awaiting a call can no longer learn that its child was not added. */
+  #failIfRefusalIsMissed(): void {
+    const [thrown] = this.#unseenRefusals.values();
+    if (thrown && this.#ending && 'result' in this.#ending) this.#abandon(asPermanent(thrown));
   }
 
   #noteWriteError(error: LogError): void {

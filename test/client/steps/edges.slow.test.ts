@@ -37,7 +37,6 @@ test('a bad argument makes the job dead at once, and names its step', (log) => {
     [({ sleep }) => sleep('a', { at: 'tomorrow' }), /the step "a" cannot be stored.*with its zone/],
     [({ waitFor }) => waitFor('a', []), /waitFor takes the name of an event/],
     [({ call }) => call('a', 'other' as never, 1), /a child needs a queue/],
-    [({ call }) => call('a', other, new Map()), /value is of the type Map/],
     [({ call }) => call('a', other, 1, { unique: 'k' } as never), /call has no option "unique"/],
     [({ callAll }) => callAll('a', other, [1], { id: 'x' } as never), /callAll has no option "id"/],
     [({ callAll }) => callAll('a', other, Array(25_000).fill(1)), /fewer than 25000 children/],
@@ -56,6 +55,8 @@ test('a step that can never be stored fails for good', (log) => {
     [attaching({ stream: 'a//b', values: [1] }), /the step "a" has failed.*stream name/],
     [attaching({ stream: 'a', values: 1 }), /the values of an append must be an array/],
     [attaching({ stream: 'a', values: Array(5).fill(large) }), /does not fit in one write/],
+    [({ call }) => call('a', log.queue('other'), new Map()), /value is of the type Map/],
+    [({ call }) => void call('a', log.queue('other'), new Map()), /value is of the type Map/],
     [({ id, call }) => void call('a', log.queue('q'), 0, { id }), /exists already, so the child was not added/],
     [
       async ({ step }) => {

@@ -435,6 +435,20 @@ test('cancelling a parent cancels its children and theirs, except for a detached
   assert.equal([await countsOf(children), await stateOf(children.job('free'))], [{ done: 1, cancelled: 4 }, 'done']);
 });
 
+test('a handler can catch the invalid value of a child, and does so again in each later run', async (log) => {
+  const children = log.queue('children');
+  const { job } = await start(log, async ({ call, callAll, sleep }) => {
+    const reasons = [
+      await call('one', children, Number.NaN).catch(reasonOf),
+      await callAll('all', children, [1n, 2]).catch(reasonOf),
+    ];
+    await sleep('pause', { afterMs: hour });
+    return reasons;
+  });
+  await log.advance(hour);
+  assert.equal([await resultOf(job), await countsOf(children)], [['TypeError', 'TypeError'], {}]);
+});
+
 test('a child that has lost a race against a sleep goes on after its parent is done', async (log) => {
   const children = log.queue('children');
   children.work(() => 'late');
