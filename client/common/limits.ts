@@ -114,6 +114,8 @@ export const worstPriority = 5;
 export const continuesAddMs = 100;
 /** After a failure, a producer declares its queue again this much later. The cluster may have been upgraded by then. */
 export const redeclareAfterMs = 10_000;
+/** After a success, it does so this much later. Somebody may have deleted the queue by then, which would hide the newer jobs. */
+export const declarationLastsMs = 300_000;
 /** A client remembers this many declarations. Applications can make up any number of names, but a cluster has fewer queues. */
 export const maxDeclaredQueues = 1_000;
 

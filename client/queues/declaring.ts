@@ -1,6 +1,6 @@
 /** Declares a queue, which tells the nodes that its streams hold jobs. */
 
-import { firstTryMs, maxDeclaredQueues, redeclareAfterMs } from '../common/limits.ts';
+import { declarationLastsMs, firstTryMs, maxDeclaredQueues, redeclareAfterMs } from '../common/limits.ts';
 import type { Nodes } from '../connection/nodes.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';
 import { askLines } from '../streams/lines.ts';
@@ -33,8 +33,9 @@ export async function declareIfUsed(context: QueueContext, options: CallOptions)
 }
 
 /**
- * Runs a producer's write. A client's first one declares the queue at the same time. The write neither waits for that nor depends on
- * it, because the nodes also take over the jobs that were added earlier. If `declare` resolves with false, a later write repeats this.
+ * Runs a producer's write. A client's first one declares the queue at the same time, and so does one every few minutes. The write
+ * neither waits for that nor depends on it, because the nodes also take over the jobs that were added earlier. If `declare`
+ * resolves with false, a later write repeats this.
  */
 export function whileDeclaring<R>(
   context: WorkerContext,
@@ -48,14 +49,14 @@ export function whileDeclaring<R>(
   const times = nextTimes.get(nodes) ?? new Map<string, number>();
   const now = runtime.monotonicNow();
   if (now < (times.get(name) ?? now)) return write();
-  if (times.size === maxDeclaredQueues) times.clear();
+  if (times.size > maxDeclaredQueues) times.clear();
   nextTimes.set(nodes, times.set(name, now + redeclareAfterMs));
   const bounds = withOneDeadline(source, {
     signal: options.signal,
     timeoutMs: Math.min(options.timeoutMs ?? timeoutMs, firstTryMs),
   });
   const declaring = declare(context, bounds).then(
-    (isSettled) => isSettled && times.set(name, Infinity),
+    (isSettled) => isSettled && times.set(name, now + declarationLastsMs),
     (error) => {
       // The write goes ahead, because its jobs can still run once the name or a group is free.
       if (error.code !== 'GROUP_DIFFERS' && error.code !== 'GROUP_LIMIT') return;

@@ -1,12 +1,13 @@
 /** `distributed-log jobs`: its help, and which of its forms the arguments ask for. */
-import { jobStates, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
+import { jobStates, prefixOf, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
 import { worstPriority } from '../../actors/database/schema/rows.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
 import { called } from '../shared/called.ts';
+import type { CommandContext } from '../shared/clientCommand.ts';
 import { clientCommand, type Work } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { hasCode } from '../shared/streamCalls.ts';
+import { hasCode, StreamCalls } from '../shared/streamCalls.ts';
 import { clean } from './clean.ts';
 import { askAndDelete } from './deleteQueue.ts';
 import { checkLength, jobOptionNames } from './jobInput.ts';
@@ -90,12 +91,22 @@ To list, retry or cancel jobs:
     checkIds(name, ids, action, given);
     const work = planFor(name, ids, action, given);
     return (context) =>
-      work(context).catch((error: unknown) => {
-        if (!hasCode(error, 'QUEUE_NOT_FOUND')) throw error;
-        throw new ExitError('failed', `There is no queue ${name}. To see the queues: ${called} jobs`);
+      work(context).catch(async (error: unknown) => {
+        throw hasCode(error, 'QUEUE_NOT_FOUND') ? await explainMissingQueue(name, context) : error;
       });
   },
 });
+
+/** A producer can add jobs without declaring their queue, as when it has not noticed the queue's deletion. */
+async function explainMissingQueue(name: string, context: CommandContext): Promise<ExitError> {
+  const prefix = prefixOf(name);
+  const streams = await new StreamCalls(context).listPage({ prefix, limit: 1 }).catch(() => []);
+  const advice =
+    streams.length > 0
+      ? `But there are streams below ${prefix}, which a worker for that queue would take as its jobs. To see them: ${called} streams ${prefix}`
+      : `To see the queues: ${called} jobs`;
+  return new ExitError('failed', `There is no queue ${name}. ${advice}`);
+}
 
 /** Also reports the options that do not go with the action. */
 function actionIn(given: Arguments): Action | undefined {
