@@ -44,16 +44,17 @@ export function whileDeclaring<R>(
   declare: (context: WorkerContext, bounds: CallOptions) => Promise<unknown> = declareQueue,
 ): Promise<R> {
   const source = context.source();
-  const { nodes, runtime, timeoutMs } = source;
+  const { nodes } = source;
   const { name } = context.layout;
   const times = nextTimes.get(nodes) ?? new Map<string, number>();
-  const now = runtime.monotonicNow();
-  if (now < (times.get(name) ?? now)) return write();
+  const now = source.runtime.monotonicNow();
+  // The comparison is false for a queue that has no time yet.
+  if (now < (times.get(name) as number)) return write();
   if (times.size > maxDeclaredQueues) times.clear();
   nextTimes.set(nodes, times.set(name, now + redeclareAfterMs));
   const bounds = withOneDeadline(source, {
     signal: options.signal,
-    timeoutMs: Math.min(options.timeoutMs ?? timeoutMs, firstTryMs),
+    timeoutMs: Math.min(options.timeoutMs ?? source.timeoutMs, firstTryMs),
   });
   const declaring = declare(context, bounds).then(
     (isSettled) => isSettled && times.set(name, now + declarationLastsMs),
