@@ -91,7 +91,7 @@ const secrets: readonly { readonly of: string; readonly knownTo: readonly string
   },
   {
     of: 'actors/database/schema/folding.ts',
-    knownTo: [...packedJobs, ...inDatabase('schema/loggedWrites', 'table/table'), followUps],
+    knownTo: [...packedJobs, ...inDatabase('schema/loggedWrites', 'compaction/judge', 'table/table'), followUps],
   },
   ...packedJobs.map((of) => ({
     of,
