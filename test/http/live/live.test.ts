@@ -240,7 +240,8 @@ slow(Door)('closes with 1001 when the node stops, and records chart points even 
   const client = await new LiveClient(world.port).opened();
   await new Promise((resolve) => setTimeout(resolve, 1200));
   const later = await new LiveClient(world.port).opened();
-  const [point] = later.hello?.history.points ?? [];
+  // The node may have recorded a point while it started, before the metrics were set.
+  const point = later.hello?.history.points.at(-1);
   assert.equal(point?.slice(1), [10, 1.5, 2.5, null, null, 0]);
   const stopped = world.stop();
   assert.equal(await client.ends(), { code: 1001, reason: 'the node is stopping' });
