@@ -91,11 +91,11 @@ const smallStreamSizes = {
 };
 
 /** A segment must hold the largest batch, and only full ones are compacted. */
-function fileSizesFor({ faults, arrivals }: Plan): { readonly segmentBytes: number; readonly tailBytes: number } {
-  const areSmall = faults.includes('compaction') && !arrivals.includes('bulky');
-  return areSmall
-    ? { segmentBytes: 128 * 1024, tailBytes: 16 * 1024 }
-    : { segmentBytes: 8 * 1024 * 1024, tailBytes: 2 * 1024 * 1024 };
+function fileSizesFor(plan: Plan): { readonly segmentBytes: number; readonly tailBytes: number } {
+  const areSmall = plan.faults.includes('compaction') && !plan.arrivals.includes('bulky');
+  if (!areSmall) return { segmentBytes: 8 * 1024 * 1024, tailBytes: 2 * 1024 * 1024 };
+  // One transition of a generated machine can start so many tasks that its write has 200 KB.
+  return { segmentBytes: (plan.hasGeneratedWorkflows ? 512 : 128) * 1024, tailBytes: 16 * 1024 };
 }
 
 export function runLibrary(options: LibraryOptions): Promise<LibraryResult> {
