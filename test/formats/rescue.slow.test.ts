@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
 import { run } from '../command/running.ts';
 import { withInProcessCluster } from '../support/inProcessCluster.ts';
-import { succeeds, urlsOf } from '../support/operator.ts';
+import { hearsAll, succeeds, urlsOf } from '../support/operator.ts';
 import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import { heavy } from '../support/seeds.ts';
 import { segmentsIn } from '../support/storedLog.ts';
@@ -96,6 +96,7 @@ heavy(Rescue)('at a node that has copied the compacted log lets all of them fini
     const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
     cluster.start();
     await cluster.ready(1);
+    await hearsAll(first);
     await succeeds(cluster.nodes, ['voters', '1,2,3', '--yes']);
     await cluster.ready();
     for (const node of cluster.nodes) await node.kill();

@@ -6,7 +6,7 @@ import { connect, PermanentFailure } from '../../../client/node.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { openLog } from '../../../server/index.ts';
 import { failureOf } from '../../client/outcomes.ts';
-import { succeeds, urlsOf } from '../../support/operator.ts';
+import { hearsAll, succeeds, urlsOf } from '../../support/operator.ts';
 import { withCluster, withRunningCluster } from '../../support/realCluster.ts';
 
 const order = createMachine({
@@ -41,6 +41,7 @@ Growing('becomes a cluster of three with its jobs and workflows, which outlives 
       await fill(dir);
       cluster.start();
       await cluster.ready(1);
+      await hearsAll(cluster.node(1));
       await succeeds(cluster.nodes, ['voters', '1,2,3', '--yes']);
       await cluster.ready();
       await cluster.kill(1, 'SIGTERM');
