@@ -10,7 +10,8 @@ import {
   formatOfTimers,
 } from '../../protocol/formats/logFormats.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
-import { formatForGroup, type GroupRequest, groupRequestCodecs, isGroupRequest } from './groupRequests.ts';
+import { groupRequestCodecs, isGroupRequest } from './groupRequestCodecs.ts';
+import { formatForGroup, type GroupRequest } from './groupRequests.ts';
 import { readPoint, writePoint } from './groupRows.ts';
 import { isBatchRequest, isJobRequest, type JobRequest, jobRequestCodecs } from './jobRequests.ts';
 import {

@@ -5,7 +5,7 @@
  * - A write applies whole or not at all. If one request fails, the result is a single refusal.
  */
 
-import { isGroupRequest } from '../../schema/groupRequests.ts';
+import { isGroupRequest } from '../../schema/groupRequestCodecs.ts';
 import { isJobRequest } from '../../schema/jobRequests.ts';
 import { type StreamLimits, streamLimits } from '../../schema/limits.ts';
 import type { AppendOperation, Operation, Refusal, RefusalReason } from '../../schema/operations.ts';
