@@ -6,8 +6,7 @@
  * that fails is a fault.
  */
 import * as assert from 'uvu/assert';
-import { assign, createMachine, fromPromise, type SnapshotFrom, setup } from 'xstate';
-import { connect, PermanentFailure, type Queue, type Replica, RetryLater, type RunningJob } from '../../client/node.ts';
+import { connect, PermanentFailure, type Queue, RetryLater, type RunningJob } from '../../client/node.ts';
 import { stepQueue } from '../../client/steps/index.ts';
 import * as xstate from '../../client/xstate.ts';
 import { all, failureOf } from '../client/outcomes.ts';
@@ -16,6 +15,7 @@ import { urlsOf } from './operator.ts';
 import { pause, type RealNode, untilTrue } from './realCluster.ts';
 import { libraryOf } from './releases.ts';
 import { Breaks } from './upgrade.ts';
+import { type Counter, checkoutMachine, counter, tasks } from './upgradeMachines.ts';
 import { usesOfFormat9 } from './usesOfFormat9.ts';
 import { forwards, valuesOf } from './wholeReads.ts';
 
@@ -46,52 +46,6 @@ const burst = { jobs: 8, everyMs: 1_000 };
  * two seconds, and a lease that is not renewed in time counts as a crash.
  */
 const leaseMs = 6_000;
-
-const counter = createMachine({
-  context: { count: 0 },
-  on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
-});
-
-type Counter = Replica<SnapshotFrom<typeof counter>, { type: 'add' }>;
-
-const tasks = ['reserve', 'charge', 'mail'];
-
-/** It takes an event, a timer, two promises and an action. Its output lists the outcomes that have reached it. */
-function checkoutMachine(run: (task: string, id: string, args: { readonly self: object }) => Promise<string>) {
-  const task = (name: string) => fromPromise<string, string>((args) => run(name, args.input, args));
-  const machine = setup({
-    types: { input: {} as string, context: {} as { id: string; done: string[] }, events: {} as { type: 'pay' } },
-    actors: { reserve: task('reserve'), charge: task('charge') },
-    actions: {
-      note: assign({ done: ({ context }, outcome: string) => [...context.done, outcome] }),
-      mail: (args) => run('mail', args.context.id, args),
-    },
-  });
-  return machine.createMachine({
-    context: ({ input }) => ({ id: input, done: [] }),
-    initial: 'unpaid',
-    states: {
-      unpaid: { on: { pay: 'reserving' } },
-      reserving: {
-        invoke: {
-          src: 'reserve',
-          input: ({ context }) => context.id,
-          onDone: { target: 'waiting', actions: { type: 'note', params: ({ event }) => event.output } },
-        },
-      },
-      waiting: { after: { 100: { target: 'charging', actions: { type: 'note', params: 'wait' } } } },
-      charging: {
-        invoke: {
-          src: 'charge',
-          input: ({ context }) => context.id,
-          onDone: { target: 'paid', actions: { type: 'note', params: ({ event }) => event.output } },
-        },
-      },
-      paid: { type: 'final', entry: 'mail' },
-    },
-    output: ({ context }) => context.done,
-  });
-}
 
 type Checkouts = xstate.Workflows<ReturnType<typeof checkoutMachine>>;
 
