@@ -47,7 +47,9 @@ export function stepsFor(view: ClusterView, shrinksToFit = false): readonly Step
       ...limits,
     ];
   const knows = (node: MemberView): boolean => (node.format ?? 1) >= format.known;
-  const canUpgrade = format.agreed < format.known && down.length === 0 && voters.every(knows);
+  // A new cluster gets its format from its first leader.
+  const isLed = nodes.some(({ is_leader }) => is_leader);
+  const canUpgrade = isLed && format.agreed < format.known && down.length === 0 && voters.every(knows);
   return [...(canUpgrade ? [{ kind: 'upgrade', ...upgrade } as const] : []), ...limits];
 }
 

@@ -5,7 +5,7 @@ import { faultOfVoters, idsIn, planOf } from '../../../command/cluster/electorat
 import { keepLess, stepsFor } from '../../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView, MemberView } from '../../../diagnosis/cluster/clusterView.ts';
 
-/** Builds a view from entries such as `8001 votes`, `8003 votes down` and `8003 copies`. Each gets its own disk. */
+/** Builds a view from entries such as `8001 votes`, `8003 votes down` and `8003 copies`. Each gets its own disk, and 8002 leads. */
 function clusterOf(words: string, more: Partial<ClusterView> = {}): ClusterView {
   const nodes = words.split(', ').map((text, i): MemberView => {
     const [id, role, down] = text.split(' ');
@@ -18,7 +18,7 @@ function clusterOf(words: string, more: Partial<ClusterView> = {}): ClusterView 
       format: is_up ? 3 : null,
       address: null,
       missing: is_up ? 0 : null,
-      is_leader: false,
+      is_leader: is_up && id === '8002',
       is_up,
       log_bytes: is_up ? 10e9 : null,
       free_bytes: is_up ? 40e9 : null,
@@ -101,6 +101,7 @@ Next('replaces a voter that is down with a learner', () => {
 });
 Next('upgrades the log when all voters support it, or when a replacement needs it', () => {
   assert.equal(next(three, { format }), ['upgrade']);
+  assert.equal(next('8001 votes', { format }), [], 'a new cluster without a leader has yet to get its format');
   assert.equal(next('8001 votes, 8002 votes, 8003 votes down', { format }), []);
   assert.equal(next('8001 votes down, 8002 votes, 8003 votes, 8004 copies', { format }), [
     'upgrade',
