@@ -80,6 +80,7 @@ import { pipeline } from './replication/pipeline.ts';
 import { replicator } from './replication/replicator.ts';
 import { AgreedClock } from './runtime/agreedClock.ts';
 import type { ConnectionKey, NodeEvent, Recovered } from './runtime/events.ts';
+import { describeFailure, NodeFailure } from './runtime/nodeFailure.ts';
 import { deliverInOrder, tell, tellLink } from './runtime/system.ts';
 import { TimedDisk } from './runtime/timedDisk.ts';
 import { store } from './store/store.ts';
@@ -179,7 +180,7 @@ export const nodeMachine = setup({
       }),
     tellStopped: ({ context }) => context.stopped?.(),
     fail: (_, reason: string) => {
-      throw new Error(reason);
+      throw new NodeFailure(reason);
     },
     passCall: ({ self, system }, { key, connection }: { key: ConnectionKey; connection: Connection }) =>
       tellLink({ self, system }, connection.peer, { type: 'dial.accepted', key, connection }),
@@ -265,7 +266,7 @@ export const nodeMachine = setup({
   on: {
     'store.failed': { actions: { type: 'fail', params: ({ event }) => event.reason } },
     'xstate.error.actor.*': {
-      actions: { type: 'fail', params: ({ event }) => `${event.actorId}: ${describeError(event.error)}` },
+      actions: { type: 'fail', params: ({ event }) => `${event.actorId}: ${describeFailure(event.error)}` },
     },
   },
   states: {
@@ -365,9 +366,6 @@ export const nodeMachine = setup({
   },
 });
 
-const describeError = (error: unknown): string =>
-  error instanceof Error ? (error.stack ?? error.message) : String(error);
-
 export function createNode(options: NodeOptions): Node {
   const agreedClock = new AgreedClock(options.ports.clock, options.ports.wallClock);
   const timedDisk = new TimedDisk(options.ports.disk, options.ports.clock);
@@ -406,7 +404,7 @@ export function createNode(options: NodeOptions): Node {
   const look = new StateReader(root.system, settings);
   root.subscribe({
     error: (error) => {
-      const reason = describeError(error);
+      const reason = describeFailure(error);
       settings.ports.log.write('error', 'node_failed', reason);
       if (options.failed) options.failed(reason);
       else throw error;

@@ -17,6 +17,7 @@ import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { Index } from '../protocol/epoch.ts';
 import { msUntilPulse } from '../protocol/pulse.ts';
 import type { NodeEvent, Recovered, StoreEvent } from '../runtime/events.ts';
+import { NodeFailure } from '../runtime/nodeFailure.ts';
 import { tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
 import { Compactor } from './compaction/compactor.ts';
@@ -174,7 +175,7 @@ export const store = setup({
       context.closing?.();
     },
     fail: (_, reason: string) => {
-      throw new Error(reason); // The node's parent exits the process.
+      throw new NodeFailure(reason); // The node's parent exits the process.
     },
   },
 }).createMachine({

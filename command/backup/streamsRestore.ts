@@ -19,6 +19,9 @@ import type { StreamsPlan } from './streamsPlan.ts';
 import { type LateLimits, verifyAndPlace } from './streamsVerify.ts';
 import { writeStreams } from './streamsWrite.ts';
 
+const conflictHint =
+  'Another restore or a program is writing to this cluster. Stop it, or let the other restore finish.';
+
 export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
   const { signal, warn } = job;
   const { groups, queues, checkpoint } = plan;
@@ -46,7 +49,8 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
     return { ...totals, groups: groups.count || undefined };
   } catch (error) {
     if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
-    throw new ExitError('partly', `${wordsOf(error)}\n${resumeHint}`);
+    const words = error.code === 'OFFSET_CONFLICT' ? `${error.message}\n${conflictHint}` : wordsOf(error);
+    throw new ExitError('partly', `${words}\n${resumeHint}`);
   }
 }
 

@@ -59,10 +59,13 @@ const inUse = (message: string, rest: Omit<Obstacle, 'code' | 'message'>): Obsta
 });
 
 export const silentOwner = (dir: string, who: string): Obstacle =>
-  inUse(`the process that has the log in ${dir} (${who}) does not answer, because it is stopped or hangs`, {
-    hint: 'Resume that process, or end it. Another one then takes the log over.',
-    patienceMs: silenceMs,
-  });
+  inUse(
+    `the process that has the log in ${dir} (${who}) does not answer, because it is stopped, hangs or gets no CPU time`,
+    {
+      hint: 'If the machine is overloaded, try again later. Otherwise resume that process, or end it so that another one takes over.',
+      patienceMs: silenceMs,
+    },
+  );
 
 export const unreachableOwner = (dir: string, who: string): Obstacle =>
   inUse(

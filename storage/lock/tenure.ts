@@ -49,7 +49,7 @@ export interface NamedAnchor {
 const explanations = {
   deleted: (folder: string) =>
     `the log cannot be written: its folder has been deleted while it was open (${folder}), or at least its file \`identity\` has. ` +
-    'A new start there has no data: let the node copy the log from its peers, or restore a backup',
+    'A new start there has no data. A node of a cluster can copy the log from its peers, and any other needs a backup',
   taken: (folder: string) =>
     `another process has taken over the folder ${folder} while this one was paused or out of its sight, or its files have been replaced. ` +
     'Let only one process use a folder, and stop it before you restore files there',

@@ -175,6 +175,7 @@ heavy(test)(
     rmSync(dir, { recursive: true });
     const { code, message } = await failureOf(second.append('lost'));
     assert.equal([code, message.includes('has been deleted')], ['NODE_FAILED', true]);
+    assert.not.match(message, 'Error:');
   },
 );
 
