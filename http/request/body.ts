@@ -152,7 +152,8 @@ function readBytes(
       if (isTooSlow()) return finish(tooSlow());
       if (length > body.length) body = grown(body, Math.min(maxBytes, Math.max(length, 2 * at, growthBytesMin)));
       chunk.copy(body, at);
-      if (length > largeBodyBytes && length !== Number(declared)) giveWay(req, length, room.turns);
+      const goesOn = length !== Number(declared);
+      if (goesOn && length > largeBodyBytes && chunk.length > tinyChunkBytes) giveWay(req, length, room.turns);
     };
     /** Waits for the part of the body that did not arrive with the headers. */
     const waitOn = (): void => {
@@ -176,6 +177,8 @@ function readBytes(
 }
 
 const copiedBytesPerMs = 1024 * 1024;
+/** A paused request buffers each chunk as an object, and counts only its bytes. So a body of tiny chunks is never paused. */
+const tinyChunkBytes = 64;
 
 /** If this turn is used up, stops reading until a later one. Only a few bodies resume together, because all may double at once. */
 function giveWay(req: IncomingMessage, length: number, turns: Turns): void {
