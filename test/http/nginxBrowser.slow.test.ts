@@ -118,7 +118,7 @@ for (const prefix of isSoak ? ['/', '/log/'] : ['/log/']) {
 
         await page.goto(`${url}dashboard/#cluster`);
         await page.locator('.connection.live').waitFor();
-        await page.locator('section.membership').waitFor();
+        await page.locator('section[aria-labelledby=membership]').waitFor();
 
         await Promise.all([page.waitForEvent('load'), page.getByRole('button', { name: 'Sign out' }).click()]);
         await page.goto(`${url}docs?lang=en`);
