@@ -12,7 +12,8 @@ const { openLog }: typeof import('../../../server/index.ts') = await import(PACK
 
 try {
   const log = await openLog({ dir, shared: SHARED === '1', timeoutMs: 120_000, notice: (text) => say(text) });
-  process.once('SIGTERM', () => log.close().then(() => process.exit()));
+  // An append may be waiting for a folder that its owner does not share, and `close` would wait for that append.
+  process.once('SIGTERM', () => log.close({ timeoutMs: 10_000 }).then(() => process.exit()));
   say('open');
   let count = 0;
   const append = async (): Promise<void> => {
