@@ -186,7 +186,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['tableSurvivesCompaction', 'R134', 'database/table/committed', 'missedDeletion', 1, /^I26/]),
   bug(['overlapTakenAsHeld', 'R136', 'protocol/logicalLog', 'missedDeletion', 1, /R8: cannot advance/]),
   bug(['keysCompactedAway', 'R138', 'database/compaction/judge', 'missedDeletion', 1, /^I43/]),
-  bug(['renamedBeforeDurable', 'R139', 'store/segments/rewriting', 'interruptedRewrites', 1, /^I45/]),
+  bug(['renamedBeforeDurable', 'R139', 'store/segments/rewriting', 'interruptedRewrites', 2, /^I45/]),
   bug(['snapshotsIgnored', 'R141', 'database/compaction/openSnapshots', 'slowBackup', 1, /^I44/]),
   bug(['garbageCountsAsLive', 'R143', 'database/compaction/compaction', 'slowBackup', 1, /^I46/]),
   // A sick node

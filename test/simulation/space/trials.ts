@@ -86,6 +86,8 @@ async function recover(world: World, terminal: Terminal): Promise<void> {
     await followHints(terminal, { receipts });
     assert.ok(await acceptsWrites(world), 'writes have not resumed');
   }
+  // The last of those writes may have filled the disks again.
+  await followHints(terminal, { receipts });
   await checkEverything(world);
 }
 
