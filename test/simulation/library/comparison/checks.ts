@@ -118,6 +118,13 @@ function* stopping(workload: Workload, seen: Observations): Iterable<Finding> {
       yield finding(run, `${run.item.name} ran after ${run.worker.name} had stopped`);
 }
 
+/**
+ * The responses to two claims that were granted together can overtake each other, and so can two slots that let the event loop run.
+ * The older job then begins together with the other one, or right after it.
+ */
+const isMerelySwapped = (older: Run, newer: Run): boolean =>
+  [newer.beganAt, newer.endedAt].some((at) => Math.abs(older.beganAt - at) <= 1);
+
 /** A sequence runs in order, one item at a time. A queue's only worker begins a tenant's other jobs in the order of their calls. */
 function* order(workload: Workload, seen: Observations): Iterable<Finding> {
   const runs = runsOf(workload, seen);
@@ -137,7 +144,7 @@ function* order(workload: Workload, seen: Observations): Iterable<Finding> {
     if (seen.additions.get(run.item.name)?.call === 'attach') continue;
     const isLater = ({ item }: Run): boolean =>
       item.tenant === run.item.tenant && !item.sequence && (seen.additions.get(item.name)?.calledAt ?? 0) > from;
-    const early = runs.slice(0, runs.indexOf(run)).find(isLater);
+    const early = runs.slice(0, runs.indexOf(run)).find((other) => isLater(other) && !isMerelySwapped(run, other));
     if (early) yield finding(run, `${early.item.name} overtook ${run.item.name}`, early.item.name);
   }
 }

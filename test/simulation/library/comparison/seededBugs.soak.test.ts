@@ -68,6 +68,17 @@ const bugs: readonly SeededBug[] = [
       }),
   },
   {
+    name: 'a job that is released unstarted loses its place',
+    breaks: 'order',
+    workload: 'mixed',
+    plant: () =>
+      replace(GroupCalls.prototype, {
+        release(lease, to, ...rest) {
+          return release.call(this, lease, to === 'place' ? 'back' : to, ...rest);
+        },
+      }),
+  },
+  {
     name: 'a worker keeps what it has claimed too far ahead',
     breaks: 'uniqueKeys',
     workload: 'unique',
