@@ -206,16 +206,18 @@ function judge(story: Story, frames: readonly Kept[], headers: ReadonlyMap<numbe
   if (firstBad < 0) return { items: replayed(frames), isProven: hasGap };
   const bad = frames[firstBad] as Kept;
   const place = isHeaderWhole(bad.segment) ? bad.offset : 0;
-  // Suppose that one fault leaves only zeros, as at the end of a segment, and another destroys the header and first frame of the
-  // next segment. The rest of that segment's first write is then indistinguishable from a torn write.
+  // Suppose that one fault leaves only zeros, as at the end of a segment, and another destroys the headers of the next segment
+  // and of its first frame. The rest of that segment's first write is then indistinguishable from a torn write.
   const isErased =
     now
       .get(bad.segment)
       ?.subarray(place)
       .every((byte) => byte === 0) ?? true;
+  const isFrameHeaderWhole = (frame: Kept): boolean =>
+    isWhole({ ...frame, bytes: frame.bytes.subarray(0, frameHeaderBytes) });
   const hasBeginning = (segment: number): boolean =>
     isHeaderWhole(segment) ||
-    frames.some((frame) => frame.segment === segment && frame.offset === 64 && isWhole(frame));
+    frames.some((frame) => frame.segment === segment && frame.offset === 64 && isFrameHeaderWhole(frame));
   const looksTorn = (frame: Kept): boolean =>
     place > 0 &&
     isErased &&
