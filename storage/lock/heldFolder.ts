@@ -227,19 +227,21 @@ export class HeldFolder {
 
   /** The lock comes first, so that a process that gets our answer also finds out who we are. */
   async #stayVisible(): Promise<void> {
+    // A knock that comes after this line waits for the next look.
+    const isKnocked = this.#tenure.anchor?.file.isKnocked;
     try {
       if (this.#hasMoved) return;
       const isLockGone = this.#lock.state(this.#place.path) === 'removed';
       const isAnyGone = isLockGone || this.#options.companion?.isMissing() === true;
       // A new file would make `rm -r` fail, so we wait for the next look, unless somebody is knocking.
-      const isDue = this.#wasAnyGone || this.#tenure.anchor?.file.isKnocked;
+      const isDue = this.#wasAnyGone || isKnocked;
       this.#wasAnyGone = isAnyGone;
       if (!isAnyGone || !isDue) return;
       this.#options.companion?.write();
       if (isLockGone) await this.#lock.renew();
       this.#tenure.mark();
     } finally {
-      if (!this.#released) this.#tenure.anchor?.file.answerKnock();
+      if (isKnocked && !this.#released) this.#tenure.anchor?.file.answerKnock();
     }
   }
 

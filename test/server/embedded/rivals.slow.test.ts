@@ -111,7 +111,8 @@ test('a second program still shares a folder whose lock and `access` were delete
   await owner.append();
   rivals.deleteLock();
   rmSync(join(rivals.dir, 'access'));
-  assert.match(await rivals.start(shared).append(), /^ack 2 /);
+  const outcome = await rivals.start(shared).append();
+  assert.match(outcome, /^ack 2 /, outcome);
   assert.match(await owner.append(), /^ack 3 /);
 });
 
