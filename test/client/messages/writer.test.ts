@@ -145,10 +145,12 @@ Writes('can be withdrawn until they are sent, without affecting the others', asy
 });
 
 Writes('are rejected with BUFFER_FULL instead of piling up when the log is too slow', async () => {
-  const log = connect(a, { fetch: fakeNodes(never).fetch, bufferBytes: 100, timeoutMs: 50 });
+  const { fetch, asked } = fakeNodes(never);
+  const log = connect(a, { fetch, bufferBytes: 100, timeoutMs: 50 });
   const waiting = failureOf(log.append('x'.repeat(90)));
   is(await failureOf(log.append('x'.repeat(90))), 'BUFFER_FULL', 'not_done');
-  is(await waiting, 'TIMEOUT', 'unknown');
+  // On a busy machine, the time can run out before the request is sent.
+  is(await waiting, 'TIMEOUT', asked.length > 0 ? 'unknown' : 'not_done');
   assert.is((await failureOf(log.append('x'.repeat(200)))).code, 'TIMEOUT', 'a single one always fits');
 });
 
