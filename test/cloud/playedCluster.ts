@@ -186,12 +186,12 @@ export class FakeCloudCluster {
   #words({ id, boot, votes }: Vm): string {
     const leader = [...this.vms.values()].find((vm) => this.#isUp(vm))?.id ?? 0;
     const health = votes ? 'healthy' : 'unhealthy';
-    return wordsOf(id, { boot: `b${boot}`, leader, health, cluster: this.#cluster() });
+    return wordsOf(id, { boot: `b${boot}`, leader, health, cluster: this.#cluster(leader) });
   }
-  #cluster(): ClusterView {
+  #cluster(leader: number): ClusterView {
     const member = (id: number, role: 'votes' | 'copies', disk: string, isUp: boolean): MemberView => ({
       ...{ id, role, disk, release: '0.4.0', format: 3, address: null, missing: 0 },
-      ...{ is_leader: false, is_up: isUp },
+      ...{ is_leader: isUp && id === leader, is_up: isUp },
     });
     const nodes = [...this.vms.values()].flatMap((vm) => [
       member(vm.id, 'votes', 'first', vm.votes && this.#isUp(vm)),
