@@ -30,4 +30,12 @@ export const corrections: readonly Correction[] = [
     is: /JOB_NOT_FOUND.*A dead job outlasts its cleanup/s,
     was: /JOB_NOT_FOUND/,
   },
+  {
+    reason: 'A batch left out a valid job with a null field, which the caller then had to add alone.',
+    operations: ['addJobs'],
+    label: /body\.jobs\.0\.(?:headers|tenant|priority) = null/,
+    is: /^200\n.*"known":\[1\],"left_out":\[\]/s,
+    was: /^200\n.*"known":\[1\],"left_out":\[0\]/s,
+    onlyInSoak: true,
+  },
 ];
