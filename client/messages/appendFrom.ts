@@ -183,8 +183,10 @@ export class Stream<T> implements Busy {
   }
   async #takeOne(): Promise<void> {
     const { done, value } = await this.#values.next();
-    this.#isExhausted = done === true;
-    if (done === true) return;
+    if (done) {
+      this.#isExhausted = true;
+      return;
+    }
     const text = this.#parts.codec.encode(value);
     const refusal = refusalOf(text);
     if (refusal) throw refusal;

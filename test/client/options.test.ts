@@ -1,6 +1,7 @@
 /** Options that are not plain data, such as the instances of a class. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { connect as connectInBrowser } from '../../client/browser.ts';
 import { connect, json } from '../../client/node.ts';
 import { fakeNodes, hasNoStreams, refuses, says, takes } from './falseNodes.ts';
 
@@ -14,6 +15,17 @@ Options('the codec and the bookmark can be inherited', async () => {
   assert.is(log.bookmark, defaults.bookmark);
   await log.append({ a: 1 }).finally(() => log.close());
   assert.equal(JSON.parse(asked[0]?.body ?? ''), ['{"a":1}']);
+});
+
+Options("an append's key can be inherited", async () => {
+  const offsets = ['0000000000000001_0000000000000001'];
+  for (const open of [connect, connectInBrowser]) {
+    const { fetch, asked } = fakeNodes(() => says(200, { offsets }));
+    const log = open(url, { fetch });
+    const appending = log.stream('orders').append([1], Object.create({ key: 'order-1' }));
+    await appending.finally(() => log.close());
+    assert.is(asked[0]?.headers.get('Idempotency-Key'), 'order-1');
+  }
 });
 
 Options('notice can be a method that uses the other options', async () => {

@@ -58,7 +58,8 @@ export const directAdder: Adder<PreparedJob> = {
 
   appendAll(source, appends, options) {
     const frozen = freeze(appends);
-    const bounds = { ...options, ...withOneDeadline(source, options) };
+    // The key may be inherited, so a spread of the options would lose it.
+    const bounds = { ...withOneDeadline(source, options), key: options.key } as AppendOptions;
     return inOrder(source, appends, bounds, () => appendPrepared(source, frozen, bounds));
   },
 };

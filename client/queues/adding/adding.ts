@@ -37,8 +37,14 @@ export async function appendPrepared(
   return appends.map(({ stream }) => tails.get(stream) as string);
 }
 
+/** A spread loses inherited fields, so the two that are needed after the encoding are copied by name. */
 export const freeze = (appends: readonly Append[]): (Append & { readonly encoded: EncodedAppend })[] =>
-  appends.map((append) => ({ ...append, encoded: encodeAppend(append) }));
+  appends.map((append) => ({
+    ...append,
+    encoded: encodeAppend(append),
+    stream: append.stream,
+    expected: append.expected,
+  }));
 
 /** Of two jobs with the same id, the first counts. */
 export function distinctOf<Job extends Pick<Append, 'stream'>>(jobs: readonly Job[]): Job[] {

@@ -30,6 +30,16 @@ test('an append that was not done stays so after its stream is deleted', async (
   assert.is(await deliver(), 'KEY_REUSED');
 });
 
+test('so does an append whose condition is inherited', async (world) => {
+  const { log, deliver } = delayed(world);
+  const stream = world.log.stream('inherited');
+  await stream.append(['old']);
+  const append = Object.assign(Object.create(ifEmpty), { stream: 'inherited', values: ['new'] });
+  assert.is(await refusalOf(log.appendAll([append])), 'OFFSET_CONFLICT not_done');
+  await stream.delete();
+  assert.is(await deliver(), 'KEY_REUSED');
+});
+
 test('an append succeeds if its lost attempt is committed before the fence', async (world) => {
   const stream = world.log.stream('raced');
   const { log, deliver } = delayed(world, (attempt): unknown => attempt === 3 && stream.delete().then(deliver));
