@@ -163,18 +163,22 @@ export class AppProcess {
     this.machine.world.nodes.cluster.clock.setTimeout(() => process.resume(), ms);
   }
 
-  /** Makes a call, and resolves with its result or its error. With an ample timeout, the call must be a small one. */
+  /**
+   * Makes a call, and resolves with its result or its error. With an ample timeout, the call must be a small one. It may go on for
+   * `graceMs` after it has noticed its timeout.
+   */
   async call<T>(
     what: string,
     timeoutMs: number,
     call: (options: { timeoutMs: number }) => Promise<T>,
+    graceMs = 0,
   ): Promise<T | LogError> {
     const journal = this.#journal;
     const beganAt = journal.now;
     const pausedBefore = this.#pausedMs;
     journal.counts.calls++;
-    const cancelCheck = this.#whenLate(timeoutMs, () =>
-      journal.report('L7', `${what} of ${this.name} has not ended after its ${timeoutMs} ms`),
+    const cancelCheck = this.#whenLate(timeoutMs, graceMs, () =>
+      journal.report('L7', `${what} of ${this.name} has not ended after its ${timeoutMs + graceMs} ms`),
     );
     try {
       return await call({ timeoutMs });
@@ -196,16 +200,16 @@ export class AppProcess {
     }
   }
 
-  /** The time for which the process is paused does not count. */
-  #whenLate(ms: number, late: () => void): () => void {
+  /** A paused process notices its timeout only when it resumes, so a pause can delay the start of the grace period. */
+  #whenLate(timeoutMs: number, graceMs: number, late: () => void): () => void {
     const { clock } = this.host.process;
     let pausedBefore = this.#pausedMs;
     const check = (): void => {
       if (this.#pausedMs === pausedBefore) return late();
+      timer = clock.setTimeout(check, Math.min(this.#pausedMs - pausedBefore, graceMs) + deadlineSlackMs);
       pausedBefore = this.#pausedMs;
-      timer = clock.setTimeout(check, deadlineSlackMs);
     };
-    let timer = clock.setTimeout(check, ms + deadlineSlackMs);
+    let timer = clock.setTimeout(check, timeoutMs + graceMs + deadlineSlackMs);
     return () => clock.clearTimeout(timer);
   }
 
@@ -217,7 +221,7 @@ export class AppProcess {
     this.isClosing = true;
     life.abortsAt = journal.now + timeoutMs;
     journal.tell(`${this.name} closes its client within ${timeoutMs} ms`);
-    await this.call('close()', timeoutMs + (hasWorked ? giveBackMs : 0), () => this.log.close({ timeoutMs }));
+    await this.call('close()', timeoutMs, (options) => this.log.close(options), hasWorked ? giveBackMs : 0);
     life.closedAt = journal.now;
     journal.tell(`${this.name} has closed its client`);
     await this.host.sleep(deadlineSlackMs);
