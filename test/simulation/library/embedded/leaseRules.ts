@@ -178,8 +178,9 @@ export class LeaseRules {
     const after = lease.end?.position;
     const isGone = holder?.isAlive === false;
     const mustBeCrash = isGone && !holder.isStopping && !wasRevoked;
-    // Only a lease that is released keeps its place.
-    const isCrash = !!after?.hasCrashed && after.place === 0;
+    // Only a lease that is released keeps its place. A revoked one has none, and may bear the mark of an earlier crash.
+    const wasMarked = wasRevoked && !!lease.position.hasCrashed;
+    const isCrash = !!after?.hasCrashed && after.place === 0 && !wasMarked;
     const isFree =
       after?.failures === lease.position.failures && after.unchargedCrashes === lease.position.unchargedCrashes;
     this.#journal.tell(`the keeper ends lease ${numberOf(lease)} of ${holder?.id}${isCrash ? ' as a crash' : ''}`);
