@@ -5,7 +5,7 @@
 #
 # Any image with node, npm and a shell can be the base. If npm needs custom settings to reach its registry, pass an .npmrc
 # as a build secret, which is stored in no layer: --secret=id=npmrc,src=FILE
-ARG BASE_IMAGE=docker.io/library/node:24-bookworm-slim
+ARG BASE_IMAGE=docker.io/library/node:26-bookworm-slim
 
 # The build output is platform-independent, so only the last stage uses the target platform. That stage runs no command.
 FROM --platform=$BUILDPLATFORM ${BASE_IMAGE} AS packages

@@ -61,8 +61,7 @@ export type DiskError = {
   readonly message: string;
 };
 export type DiskOutcome<T = void> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: DiskError };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: DiskError };
 export type DiskCallback<T = void> = (outcome: DiskOutcome<T>) => void;
 
 /** A data directory without subdirectories. */
@@ -169,8 +168,7 @@ export type StoreError = {
   readonly message: string;
 };
 export type StoreOutcome<T = void> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: StoreError };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: StoreError };
 export type StoreCallback<T = void> = (outcome: StoreOutcome<T>) => void;
 
 /**

@@ -6,14 +6,7 @@ import type { DiskSpace } from './protocol/formats/frames.ts';
 import type { HorizonHold } from './protocol/membership/compactionState.ts';
 
 export type Role =
-  | 'starting'
-  | 'follower'
-  | 'probing'
-  | 'candidate'
-  | 'adopting'
-  | 'establishing'
-  | 'leading'
-  | 'draining';
+  'starting' | 'follower' | 'probing' | 'candidate' | 'adopting' | 'establishing' | 'leading' | 'draining';
 
 export interface PeerStatus {
   readonly id: NodeId;

@@ -246,7 +246,7 @@ const sleep = (delayMs) => new Promise((resolve) => setTimeout(resolve, delayMs)
 
 /** Runs `work` under a lock. The holder keeps touching the file, so a stale lock is detected by its age, even in containers. */
 async function locked(work) {
-  for (let hasReported = false; ; ) {
+  for (let hasReported = false; ;) {
     try {
       closeSync(openSync(lockFile, 'wx'));
       break;

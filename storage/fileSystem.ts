@@ -44,7 +44,7 @@ interface BlockCounts {
   readonly bavail: number;
   readonly blocks: number;
   readonly bsize: number;
-  /** Node 20 and 22 do not report it. */
+  /** Not every runtime reports it. */
   readonly frsize?: number;
 }
 

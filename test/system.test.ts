@@ -241,13 +241,14 @@ Queue('reports every delivery to an observer', () => {
   assert.equal(seen, ['a:go', 'b:x']);
 });
 
-Queue('runs on exactly the pinned version of XState', () => {
+Queue('runs on exactly the pinned versions of XState and ws, whose private fields we use', () => {
   let root = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(root, 'package.json'))) root = dirname(root);
   const read = (path: string): { version?: string; dependencies?: Record<string, string> } =>
     JSON.parse(readFileSync(join(root, path), 'utf8'));
   const { version } = read('node_modules/xstate-pinned/package.json');
   assert.is(read('package.json').dependencies?.['xstate-pinned'], `npm:xstate@${version}`);
+  assert.is(read('package.json').dependencies?.ws, read('node_modules/ws/package.json').version);
 });
 
 Queue.run();

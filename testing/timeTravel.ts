@@ -121,7 +121,7 @@ export class TimeTravel {
     this.#skipped.clear();
     this.#waitedForOthersMs = 0;
     await this.#started;
-    for (let leftMs = Math.ceil(ms); leftMs > 0; ) leftMs -= await this.#settleAndJump(leftMs, handlerWaitMs);
+    for (let leftMs = Math.ceil(ms); leftMs > 0;) leftMs -= await this.#settleAndJump(leftMs, handlerWaitMs);
     await this.#settleAndJump(0, handlerWaitMs);
   }
 

@@ -17,14 +17,14 @@ jobs:
     runs-on: ubuntu-latest
     # .ci/run installs Debian's packages by name, and some tests mount disks.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     timeout-minutes: 50
     steps:
       - uses: actions/checkout@v4
       - name: Let git read the checkout, which belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # Helm, SeaweedFS and the image's version of Node come from conda-forge.
+      # Helm and SeaweedFS come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -60,7 +60,7 @@ export class Bucket {
   }
   *#list<T>(prefix: string, after: string, parse: (name: string) => T | null): Task<T[]> {
     const found: T[] = [];
-    for (let from = after; ; ) {
+    for (let from = after; ;) {
       const { names, isLast } = yield* this.page(prefix, from);
       found.push(...names.map(parse).filter((one) => one !== null));
       from = names.at(-1) ?? from;

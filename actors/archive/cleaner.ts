@@ -36,7 +36,7 @@ export class Cleaner {
   /** Never returns. */
   *run(): Task {
     const { local, sizes } = this.parts;
-    for (let reported = ''; ; ) {
+    for (let reported = ''; ;) {
       const error = yield* attempt(this.#clean());
       const message = error instanceof ArchiveError ? error.message : '';
       if (message !== '' && message !== reported)
@@ -90,7 +90,7 @@ export class Cleaner {
   /** Deletes the chunks that lie wholly before `start`, oldest first, so that those which remain still join. */
   protected *deleteChunks(timeline: string, start: Index): Task {
     const { bucket } = this.parts;
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const { names, isLast } = yield* bucket.page(chunksOf(timeline));
       const chunks = names.map((name) => parseChunkName(timeline, name)).filter((chunk) => chunk !== null);
       const old = chunks.filter((_, i) => (chunks[i + 1]?.firstIndex ?? Number.POSITIVE_INFINITY) <= start);
@@ -106,7 +106,7 @@ export class Cleaner {
     const all = yield* catalog.refresh(this.timeline);
     const chunks = all.filter((_, i) => (all[i + 1]?.firstIndex ?? Number.POSITIVE_INFINITY) > start.index);
     let found: Configuration | null = null;
-    for (let [low, high] = [0, chunks.length]; low < high; ) {
+    for (let [low, high] = [0, chunks.length]; low < high;) {
       const middle = (low + high) >>> 1;
       const { configuration } = (yield* bucket.headOfChunk(chunks[middle] as ChunkName)).end;
       if (configuration && configuration.time > time - seconds) high = middle;

@@ -95,7 +95,7 @@ export class History {
     newest: readonly StreamChunk[],
   ): Task<readonly StreamChunk[]> {
     const { last } = range.backFrom;
-    for (let [found, tail] = [newest, range.tail]; ; ) {
+    for (let [found, tail] = [newest, range.tail]; ;) {
       const wanted = found.flatMap(({ at, messages }) => messages.slice(0, Math.max(0, last - at)));
       const count = range.backFrom.count - wanted.length;
       if (count <= 0 || bytesOf(wanted) >= range.maxBytes) return found;

@@ -71,7 +71,7 @@ export class StreamReader {
    */
   *#firstAfter(archive: ArchiveState, id: StreamId, after: Lamport, tail: Lamport): Task<Found> {
     let next = Math.max(after + 1, id);
-    for (let last = tail; ; ) {
+    for (let last = tail; ;) {
       const chunk = yield* this.#chunks.find(archive, 'lamport', next);
       const entries = yield* this.#entries(chunk, id);
       const position = entries ? positionAfter(entries, after) : 0;
@@ -80,7 +80,7 @@ export class StreamReader {
         throw new ArchiveError('corrupt', `the chunk ${chunk.name} lacks the message at offset ${last}`);
       next = lastTimeIn(chunk) + 1;
       const { cache } = this.#chunks;
-      for (let isKnown = true; isKnown && next < last; ) {
+      for (let isKnown = true; isKnown && next < last;) {
         const key = `stream ${id} before ${last}`;
         isKnown = cache.has(key);
         const from = last;

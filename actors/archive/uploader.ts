@@ -152,7 +152,7 @@ export class Uploader {
     let ours: readonly Batch[] = [];
     let at = 0;
     for (const theirs of batches) {
-      for (let index = Math.max(from, theirs.baseIndex); index <= theirs.endIndex; ) {
+      for (let index = Math.max(from, theirs.baseIndex); index <= theirs.endIndex;) {
         if (at === ours.length) [ours, at] = [yield* this.#readWhole(index - 1), 0];
         const own = ours[at] as Batch;
         if (!areAlike(own, theirs)) return false;
@@ -168,7 +168,7 @@ export class Uploader {
     const { local, sizes } = this.parts;
     const chunk = new ObjectBuilder('chunk', before, sizes.blockBytes);
     let delta = new ObjectBuilder('delta', before, sizes.blockBytes);
-    for (let deltas = 0; ; ) {
+    for (let deltas = 0; ;) {
       const isFull = yield* this.#gather(chunk, delta);
       const isWanted = [...this.wanted.values()].some((target) => !covers(before, target));
       // Deltas join by checksums, which differ between leaders wherever the log may have been compacted.

@@ -192,7 +192,7 @@ export class TimelineReader {
   *seek(holds: (boundary: Boundary) => boolean): Task<Found> {
     const { chunks } = this;
     let from = yield* orDamage(this.#source.bucket.headOfChunk(this.oldest));
-    for (let [low, high] = [1, chunks.length]; low < high; ) {
+    for (let [low, high] = [1, chunks.length]; low < high;) {
       const middle = (low + high) >>> 1;
       const head = yield* readableHead(this.#source, chunks, middle);
       if (!(head instanceof ArchiveError) && holds(head.before)) high = middle;

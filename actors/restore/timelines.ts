@@ -28,7 +28,7 @@ export function* orDamage<T>(task: Task<T>): Task<T | ArchiveError> {
 
 export function* timelinesIn({ bucket }: Source): Task<string[]> {
   const folders = new Set<string>();
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const { names, isLast } = yield* bucket.page('', after);
     for (const name of names) folders.add(name.slice(0, name.indexOf('/') + 1));
     if (isLast) return [...folders].map((name) => name.slice(0, -1)).filter((name) => clusterOfTimeline(name) !== null);

@@ -60,7 +60,7 @@ function* check(source: Source, reader: TimelineReader, onProgress: OnProgress):
 
 /** Throws an `ArchiveError` that names the first bad object. */
 export function* verify(source: Source, timeline: string, onProgress: OnProgress = () => {}): Task<Verified> {
-  for (let reader = yield* TimelineReader.open(source, timeline); ; ) {
+  for (let reader = yield* TimelineReader.open(source, timeline); ;) {
     const outcome = yield* orDamage(check(source, reader, onProgress));
     if (!(outcome instanceof ArchiveError)) return outcome;
     // A running cluster may have expired the oldest chunks in the meantime (R68).

@@ -139,11 +139,7 @@ export type FormationEvent =
 // -------------------------------------------------------------------------------------------------------- directory
 
 export type DirectoryEvent =
-  | PeerConnected
-  | PeerDisconnected
-  | ConfigurationChanged
-  | NodeBound
-  | FrameReceived<'voters'>;
+  PeerConnected | PeerDisconnected | ConfigurationChanged | NodeBound | FrameReceived<'voters'>;
 
 // -------------------------------------------------------------------------------------------------- duplicate nodes
 

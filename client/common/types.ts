@@ -59,8 +59,7 @@ export type Schedule = { readonly at?: Date | string; readonly afterMs?: never }
 
 /** When a timer fires: at a time on the leader's clock, or up to ten years after the write. A time in the past means at once. */
 export type Due =
-  | { readonly at: Date | string; readonly afterMs?: never }
-  | { readonly afterMs: number; readonly at?: never };
+  { readonly at: Date | string; readonly afterMs?: never } | { readonly afterMs: number; readonly at?: never };
 
 /** A message of a named stream. */
 export interface Envelope<V> {

@@ -33,7 +33,7 @@ async function askPatiently<Body>(
   const bounds = withOneDeadline(source, options);
   const tries = new Attempts(request.body ? 'write' : 'read');
   const key = keyFor(source);
-  for (let hasDeclared = false; ; ) {
+  for (let hasDeclared = false; ;) {
     try {
       return await askQueue<Body>(context, { ...request, key, tries }, bounds);
     } catch (error) {

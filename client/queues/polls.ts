@@ -104,7 +104,7 @@ export class Polls {
 
   async #run(poll: Poll): Promise<void> {
     const { waits, stop } = poll;
-    for (let refusals = 0; waits.size > 0; ) {
+    for (let refusals = 0; waits.size > 0;) {
       const asked = waits.size;
       try {
         settle(waits, await this.#ask(poll));

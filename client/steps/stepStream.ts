@@ -132,7 +132,7 @@ export class StepStream {
     const lease = this.#lease;
     const { runtime } = this.#context.source();
     let results = all;
-    for (let pauses = 0; !lease.interruption.aborted; ) {
+    for (let pauses = 0; !lease.interruption.aborted;) {
       try {
         return await lease.storeSteps(results.joined());
       } catch (thrown) {

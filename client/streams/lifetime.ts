@@ -56,7 +56,7 @@ async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptio
       },
     });
   let count = 0;
-  for (let from: string | null = ''; from !== null; ) {
+  for (let from: string | null = ''; from !== null;) {
     const { streams, next }: DeletionStep = await step(from).catch((error: LogError) => {
       if (!dryRun && count === 0) throw error;
       throw new LogError(error.code, error.message, {

@@ -52,7 +52,7 @@ export class Operator {
     for (const text of unknownOptionsIn(options, ['status', 'signal', 'timeoutMs']))
       warnUser(instances.source, `workflow ${instances.name}: list: ${text}`);
     const prefix = `${instances.name}/`;
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await listings.listStreams(instances.source, { ...instances.boundsOf(options)(), prefix, after });
       // Only a finished instance has a time to live.
       const streams = page.flatMap((entry) =>
@@ -228,7 +228,7 @@ export class Operator {
     );
     // A task whose stream is gone cannot store its outcome, which would create the instance's stream again.
     const prefix = taskStreamOf(stream, '');
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await listings.listStreams(source, { ...bounds(), prefix, after });
       const names = page.flatMap((entry) => ('stream' in entry ? entry.stream : []));
       await Promise.all(names.filter((name) => instanceStreamOf(name) === stream).map(remove));

@@ -53,7 +53,7 @@ export async function patrol(instances: Instances, program: Program, signal: Abo
   }
 
   let waitingCount = 0;
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page = await listings.listStreams(source, { ...options, prefix: `${name}/`, after }).catch(report);
     if (!page?.length) return;
     for (const entry of page) {

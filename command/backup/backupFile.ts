@@ -195,7 +195,7 @@ export class BackupFile {
     [this.#trailer, this.#trailerBytes] = [trailer, bytes.length];
   }
   #write(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; )
+    for (let at = 0; at < bytes.length;)
       at += writeSync(this.#handle.fd, bytes, at, bytes.length - at, this.#offset + at);
   }
 

@@ -89,7 +89,7 @@ async function waitForSpace(first: Disks, context: CommandContext): Promise<Disk
   // Beyond the log's present end, retention would only be copying its own copies.
   const startOf = ({ space }: Disks): number => Math.min(space?.start_index ?? 0, first.space?.commit_index ?? 0);
   let best = { logBytes: first.logBytes, start: startOf(first), at: performance.now() };
-  for (let goodAnswers = 0; ; ) {
+  for (let goodAnswers = 0; ;) {
     await pause(askAgainMs, undefined, { signal });
     const disks = await disksAt(await clusterNow(context), target);
     goodAnswers = disks.full?.length === 0 ? goodAnswers + 1 : 0;

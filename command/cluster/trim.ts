@@ -106,7 +106,7 @@ const lostAnswersMax = 3;
 async function trimTo(id: number, before: Before, context: CommandContext): Promise<void> {
   let unknown: OutcomeUnknown | undefined;
   let refused: ExitError | undefined;
-  for (let lostAnswers = 0; !refused; ) {
+  for (let lostAnswers = 0; !refused;) {
     try {
       const { url, view } = await clusterNow(context);
       if (view.first_id >= id) return;

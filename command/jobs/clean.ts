@@ -11,7 +11,7 @@ import { orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 export async function clean(queue: string, context: CommandContext): Promise<void> {
   const calls = new StreamCalls(context);
   let count = 0;
-  for (let from: string | null = ''; from !== null; ) {
+  for (let from: string | null = ''; from !== null;) {
     const step: DeletionStep = await orUnsure(
       deleteFinished(calls, queue, from),
       `${called} jobs ${queue}`,

@@ -92,7 +92,7 @@ async function* stepsOf(
   calls: StreamCalls,
 ): AsyncGenerator<number> {
   for (const filter of filters) {
-    for (let body: JobFilterBody = filter; ; ) {
+    for (let body: JobFilterBody = filter; ;) {
       const { count, cursor } = await withUpgradeHint(stepOfAction(calls, queue, action, body), 'actions on many jobs');
       yield count;
       if (cursor === null) break;

@@ -44,7 +44,7 @@ export function planList(name: string, given: Arguments): Work {
     const { out, isJson, warn } = context;
     const calls = new StreamCalls(context);
     let count = 0;
-    for (let cursor: string | null = ''; cursor !== null && count < limit; ) {
+    for (let cursor: string | null = ''; cursor !== null && count < limit;) {
       const query: Record<string, string> = { ...filter, limit: `${Math.min(jobsInPage, limit - count)}` };
       if (cursor) query.cursor = cursor;
       const page = await withUpgradeHint(pageOfJobs(calls, name, query), 'listing jobs');

@@ -30,9 +30,7 @@ export function wordsOfAnswer(id: number, address: string, answer: Answer): stri
 
 /** The result of one attempt. */
 type Reply =
-  | Answer
-  | { readonly kind: 'silent'; readonly why: string }
-  | { readonly kind: 'hung up'; readonly why: string };
+  Answer | { readonly kind: 'silent'; readonly why: string } | { readonly kind: 'hung up'; readonly why: string };
 
 const answerMs = 5_000;
 /** Together, the attempts outlast a voter's own dial, which may hang for two seconds. */

@@ -139,7 +139,7 @@ export class StreamCalls {
 
   /** Yields the streams by name, a page at a time. Each page is from a commit of its own. */
   async *list({ prefix = '', after = '' } = {}): AsyncGenerator<readonly ListedStream[], undefined> {
-    for (let rows = await this.listPage({ prefix, after }); rows.length > 0; ) {
+    for (let rows = await this.listPage({ prefix, after }); rows.length > 0;) {
       yield rows;
       rows = await this.listPage({ prefix, after: rows.at(-1)?.stream });
     }
@@ -210,7 +210,7 @@ export class StreamCalls {
     { replaying = false } = {},
   ): AsyncGenerator<DeadLetter<unknown> & { readonly line: string }> {
     const options = { signal: this.#caller.signal, parse: (line: string) => ({ ...JSON.parse(line), line }) };
-    for (const query = new URLSearchParams(replaying ? { replaying: 'true' } : {}); ; ) {
+    for (const query = new URLSearchParams(replaying ? { replaying: 'true' } : {}); ;) {
       const path = `${groupPathOf(group)}/dead?${query}`;
       const page = await this.#explained(
         askLines<DeadLetter<unknown> & { line: string }>(this.source, path, options, 'letter'),

@@ -78,7 +78,7 @@ export async function investigate(
 
 /** Lets the node work between steps. A leader that was busy for longer would miss its heartbeats, and cause an election. */
 async function inTurns<Result>(steps: Steps<Result>, isWanted: () => boolean): Promise<Result | undefined> {
-  for (let began = performance.now(); ; ) {
+  for (let began = performance.now(); ;) {
     const { done, value } = steps.next();
     if (done) return value;
     if (performance.now() - began < turnMs) continue;

@@ -46,7 +46,7 @@ function* readTogether(ports: ClaimPorts, readers: readonly Reader[], take: Take
   const beganAt = clock.now();
   const waitMs = beganAt < queue.archiveHungAt + afterHang.forMs ? afterHang.waitMs : archiveWaitMs;
   const tasks: Task[] = [];
-  for (let open = readers; open.length > 0; ) {
+  for (let open = readers; open.length > 0;) {
     const batches = batchesOf(ports, open);
     // The tasks so far must not wait for the archive either.
     if (batches.length > 1 || (tasks.length > 0 && needsArchive(ports, open[0] as Reader))) {

@@ -52,7 +52,7 @@ export const listDeadLetters = route(api.listDeadLetters, async ({ edge, ctx, tu
     const withReplaying = query.replaying || query.orphaned;
     const choice = { stream: query.stream ?? null, letters: orphans, withReplaying, contains: query.contains };
     const open = new OpenLetters(streams, view, group, choice, query.after);
-    for (let bytes = 0; !open.isDone && lines.length < query.limit && bytes < pieceBytes && !ctx.res.closed; ) {
+    for (let bytes = 0; !open.isDone && lines.length < query.limit && bytes < pieceBytes && !ctx.res.closed;) {
       const letters = orThrow(await readWith(streams, open.next()));
       lines = lines.concat(letters.slice(0, query.limit - lines.length).map(lineOf));
       for (const { message } of letters) bytes += message.value.length;
@@ -89,7 +89,7 @@ async function takeLetters(
   setHeaders(ctx, { 'Lamport-Time': view.commit });
   let count = 0;
   try {
-    for (const open = new OpenLetters(streams, view, group, choice); !open.isDone; ) {
+    for (const open = new OpenLetters(streams, view, group, choice); !open.isDone;) {
       const letters = orThrow(await readWith(streams, open.next()));
       for (let i = 0; i < letters.length; i += api.lettersInWrite) {
         if (ctx.res.closed) return answered;

@@ -33,7 +33,7 @@ export async function retryAll(
   const backoffs = [...group.held.values()].filter(waitsForRetry);
   let count = 0;
   const failure = (error: HttpError): HttpError => errorAfter(error, count, 'back-offs were ended');
-  for (let next = 0; !ctx.res.closed; ) {
+  for (let next = 0; !ctx.res.closed;) {
     const view = edge.node.streams.view();
     if (isError(view)) throw failure(refusalOf(view));
     if (next >= backoffs.length) {

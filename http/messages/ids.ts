@@ -23,7 +23,7 @@ export function gapAfter(node: Node, afterId: number): HttpError | null {
 
 /** Returns the highest message id that is at most `id`, or 0 if there is none. */
 export function newestUpTo(node: Node, id: number): number {
-  for (let found = 0; ; ) {
+  for (let found = 0; ;) {
     const { first, last } = node.idsAfter(found);
     if (first > id) return found;
     if (last >= id) return id;
@@ -33,7 +33,7 @@ export function newestUpTo(node: Node, id: number): number {
 
 /** Returns the id of the `count`th message after `afterId`, skipping gaps. */
 export function idAhead(node: Node, afterId: number, count: number): number {
-  for (let [at, left] = [afterId, count]; ; ) {
+  for (let [at, left] = [afterId, count]; ;) {
     const { first, last } = node.idsAfter(at);
     if (last === Number.MAX_SAFE_INTEGER || last - first + 1 >= left) return first - 1 + left;
     left -= last - first + 1;
@@ -44,7 +44,7 @@ export function idAhead(node: Node, afterId: number, count: number): number {
 /** Returns the id to read after in order to get the last `count` messages. */
 export function idBeforeLast(node: Node, lastId: number, count: number): number {
   let there = 0;
-  for (let at = 0; at < lastId; ) {
+  for (let at = 0; at < lastId;) {
     const { first, last } = node.idsAfter(at);
     there += Math.max(0, Math.min(last, lastId) - first + 1);
     at = last;

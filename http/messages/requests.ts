@@ -129,7 +129,7 @@ function plainLines(bytes: Buffer): readonly Buffer[] | undefined {
 function parseLines(text: string): readonly Buffer[] | HttpError {
   const contents: Buffer[] = [];
   let line = 0;
-  for (let start = 0; start < text.length; ) {
+  for (let start = 0; start < text.length;) {
     let end = text.indexOf('\n', start);
     if (end < 0) end = text.length;
     line++;

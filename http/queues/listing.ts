@@ -163,7 +163,7 @@ async function letterPage(
   if (!dead) return { jobs, next: null };
   const from = Math.max(after, dead.id, dead.cut.offset, group.letters.passed.offset);
   const reader = new SkippingReader(streams, view, { ...dead, tail: Math.min(dead.tail, upTo) }, from, letterReadBytes);
-  for (let bytes = 0; !reader.isUpToDate; ) {
+  for (let bytes = 0; !reader.isUpToDate;) {
     const letters = orThrow(await reader.next());
     for (const { offset, count, value } of letters) {
       const stored = group.letters.isOpen(count) ? deadJobIn(queue, value) : undefined;

@@ -12,7 +12,7 @@ export async function readPiece<Job>(
   read: (job: Job) => Promise<string>,
 ): Promise<string[]> {
   const texts: string[] = [];
-  for (let bytes = 0; texts.length < jobs.length; ) {
+  for (let bytes = 0; texts.length < jobs.length;) {
     const batch: Job[] = [];
     let expectedBytes = 0;
     for (const job of jobs.slice(texts.length, texts.length + maxReadsAtOnce)) {

@@ -18,7 +18,7 @@ export const getJob = route(api.getJob, async ({ edge, ctx, turn, params: { name
   const { id, wait, timeout } = query;
   if (timeout === 0 && !wait) throw invalid(`without wait, timeout must be an integer from 1 to ${maxTimeoutMs}`);
   await (wait ? waitForJobs(edge, ctx, name, [id], query) : queueToRead(edge, ctx, name, query, [id]));
-  for (let hasAwaitedLetter = false; !ctx.res.closed; ) {
+  for (let hasAwaitedLetter = false; !ctx.res.closed;) {
     const queue = orThrow(readyQueue(edge, name));
     const record = recordNamed(queue, api.recordToFind(name, id));
     if (!record) throw noSuchJob(name, id);

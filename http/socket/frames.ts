@@ -39,7 +39,7 @@ const knownHeaders = new Map(
 /** Returns all records of a frame, or what is wrong with the first bad one. */
 export function recordsIn(frame: Buffer): (CallRecord | CancelRecord)[] | HttpError {
   const records: (CallRecord | CancelRecord)[] = [];
-  for (let at = 0; at <= frame.length; ) {
+  for (let at = 0; at <= frame.length;) {
     const found = frame.indexOf(separatorByte, at);
     const end = found < 0 ? frame.length : found;
     const record = recordIn(frame.subarray(at, end));

@@ -22,7 +22,7 @@ export function* pageOf(
 ): Iterable<StreamRow | Folder> {
   const { high } = rangeBelow(prefix);
   let left = limit;
-  for (let next: string | null = after < prefix ? prefix : nextAfter(after); next !== null; ) {
+  for (let next: string | null = after < prefix ? prefix : nextAfter(after); next !== null;) {
     const low: string = next;
     next = null;
     for (const { row } of streams.within({ low, high })) {

@@ -160,7 +160,7 @@ export function sendEvents(
   };
   return follow(edge, response, reader, { forMs: eventsMs, touches }, async (next) => {
     await sendFirst();
-    for (let goesOn = true; goesOn && !reader.isAtEnd; ) goesOn = await sendNext(next);
+    for (let goesOn = true; goesOn && !reader.isAtEnd;) goesOn = await sendNext(next);
     response.end('');
   });
 }

@@ -63,7 +63,7 @@ export class PrefixReader implements Reader {
   }
 
   async next(): Promise<readonly StreamMessage[] | HttpError> {
-    for (let scanned = 0; scanned < maxScanBytes && !this.isUpToDate; ) {
+    for (let scanned = 0; scanned < maxScanBytes && !this.isUpToDate;) {
       if (scanned > 0) await nextTurn(); // Batches that are in memory arrive at once, so a scan would hold up heartbeats.
       const refusal = this.offset + 1 < this.#view.start && (await this.#skipToStart());
       if (refusal) return refusal;
@@ -91,7 +91,7 @@ export class PrefixReader implements Reader {
 
   /** The streams that may have messages between the offset and `end`. A stream's id is the time of its creation. */
   async *#changedBefore(end: Lamport): AsyncIterable<readonly StreamRow[]> {
-    for (let range: NameRange | null = rangeBelow(this.#prefix); range; ) {
+    for (let range: NameRange | null = rangeBelow(this.#prefix); range;) {
       const { rows, rest } = this.#step(end, range);
       yield rows;
       range = rest;
@@ -156,7 +156,7 @@ export async function indexesAround(
   const firstIndex = offset + 1 >= localStart ? localStartIndex : startIndex;
   let low = Math.max(firstIndex - 1, commitIndex - (commit - offset));
   let through = commitIndex;
-  for (let high = commitIndex; low < high; ) {
+  for (let high = commitIndex; low < high;) {
     const batches = await streams.scan(Math.floor((low + high) / 2), 1);
     if ('kind' in batches) return refusalOf(batches);
     const [batch] = batches;

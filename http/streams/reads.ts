@@ -168,7 +168,7 @@ async function sendAll(
     return taken;
   };
   await sendPiece(bodyOf(form, first, { isLast: false }));
-  for (let isLast = false; !isLast && !response.closed; ) {
+  for (let isLast = false; !isLast && !response.closed;) {
     const next = await reader.next();
     if (next instanceof HttpError) return response.fail(); // A read that was cut short must not look complete.
     isLast = reader.isUpToDate;

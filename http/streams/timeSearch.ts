@@ -73,7 +73,7 @@ async function searchLog(
   dead: DeadEntries,
 ): Promise<Lamport | HttpError> {
   let offset = 0;
-  for (let [low, high] = [view.startIndex - 1, view.commitIndex]; low < high; ) {
+  for (let [low, high] = [view.startIndex - 1, view.commitIndex]; low < high;) {
     const middle = Math.floor((low + high) / 2);
     const probe = await firstTelling(streams, middle, high, time);
     if (probe instanceof HttpError) return probe;
@@ -93,7 +93,7 @@ async function firstTelling(
   upTo: Index,
   time: number,
 ): Promise<Batch | undefined | HttpError> {
-  for (let index = after; index < upTo; ) {
+  for (let index = after; index < upTo;) {
     const batches = await streams.scan(index, probeBytes);
     if ('kind' in batches) return refusalOf(batches);
     if (batches.length === 0) return unreadable; // A trim has overtaken the search.
@@ -145,7 +145,7 @@ async function searchCopy(
 ): Promise<Lamport | HttpError> {
   const cut = cutOf(view.table, row);
   let low = cut;
-  for (let high = Math.min(row.tail, view.start); low < high; ) {
+  for (let high = Math.min(row.tail, view.start); low < high;) {
     const middle = Math.floor((low + high) / 2);
     const messages = await new SkippingReader(streams, view, row, middle, 1).next();
     if (messages instanceof HttpError) return messages;

@@ -3,7 +3,7 @@
  * each kind share their code in chunks, so a program has one copy of each class. Browsers get the compiler's output instead.
  *
  * Two dependencies are part of the bundles:
- * - `devalue` is only an ES module, which neither Jest nor Node 20.15 can require.
+ * - `devalue` is only an ES module, which Jest cannot require.
  * - `ws` is CommonJS with optional addons, and applications' bundlers break both: esbuild cannot turn its `require` calls into
  *   imports, and webpack replaces a missing addon with an empty module.
  */

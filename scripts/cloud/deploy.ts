@@ -107,7 +107,7 @@ async function sayIfKept(world: World, { project, access }: Options): Promise<vo
 async function waitForHealth(world: World, project: string, wanted: number): Promise<boolean> {
   const begun = world.now();
   world.say('waiting until the load balancer finds all nodes alive (a few minutes) …');
-  for (let last = ''; ; ) {
+  for (let last = ''; ;) {
     const states = await balancerHealth(world, project);
     const alive = [...states.values()].filter((state) => state === 'HEALTHY').length;
     const said = `  ${alive} of ${wanted} alive`;

@@ -143,7 +143,7 @@ async function setTrafficShare(world: World, project: string, { place }: Machine
 /** Polls until nothing is missing. On timeout, returns what is still missing. */
 async function waitUntil(world: World, missing: () => Promise<string | undefined>): Promise<string | undefined> {
   const begun = world.now();
-  for (let last = ''; ; ) {
+  for (let last = ''; ;) {
     await world.sleep(pollMs);
     const why = await missing();
     if (why === undefined) return undefined;

@@ -42,8 +42,7 @@ export interface Shown {
   readonly language: Language;
 }
 export type Task =
-  | { readonly kind: 'run'; readonly wanted: Wanted }
-  | { readonly kind: 'table' | 'publish'; readonly shown: Shown };
+  { readonly kind: 'run'; readonly wanted: Wanted } | { readonly kind: 'table' | 'publish'; readonly shown: Shown };
 
 export const usage = `npm run experiment -- ${experimentNames.join('|')}|all
 npm run experiment -- table        compares the newest results with the plan's targets

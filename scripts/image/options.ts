@@ -30,8 +30,7 @@ export const help = `Builds the container image of a node, and pushes it.
 
   --engine podman|docker   default: the first one that is installed
   --tag TAG                default: latest
-  --base IMAGE             another base image: any with npm, a shell and
-                           Node.js 22.2 or later (20.15 also works, but has reached its end of life)
+  --base IMAGE             another base image: any with npm, a shell and Node.js 26 or later
   --platform OS/CPU        default: linux/amd64 on any machine, to match the cloud VMs
   --npmrc FILE             npm settings for the build, such as a private registry; not stored in any layer
   --registry NAME          where to push: HOST/…/NAME without a tag

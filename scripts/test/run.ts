@@ -8,16 +8,10 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { Ended } from './judge.ts';
-import { onlyComputes } from './schedule.ts';
 
 const worker = fileURLToPath(new URL('worker.js', import.meta.url));
 /** Simulations allocate many short-lived objects. A large young generation cuts their time in the garbage collector. */
 const heapFlags = ['--min-semi-space-size=32', '--max-semi-space-size=32'];
-/**
- * Most code in a test is done before optimising it would pay off, so this makes the engine wait for longer. It saves about a
- * seventh of the CPU time, except in files that only compute. Later versions of Node.js lack the flag.
- */
-const lateOptimisation = process.versions.node.startsWith('20.') ? ['--interrupt-budget=1000000'] : [];
 const outputBytesMax = 4 * 1024 * 1024;
 /** An environment variable that every process of a test file inherits, so that we can find them in /proc. */
 const markVariable = 'DLOG_TEST_MARK';
@@ -117,10 +111,9 @@ export function runFiles(
 ): Promise<Ended> {
   const mark = randomUUID();
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
-  const compilerFlags = files.every(({ name }) => onlyComputes(name)) ? [] : lateOptimisation;
   const child = spawn(
     process.execPath,
-    [...heapFlags, ...compilerFlags, worker, ...files.flatMap(({ name, compiled }) => [name, compiled])],
+    [...heapFlags, worker, ...files.flatMap(({ name, compiled }) => [name, compiled])],
     {
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],

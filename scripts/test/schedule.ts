@@ -35,8 +35,7 @@ export interface Stage {
 export type Estimate = (path: string) => number;
 
 /** No test in these folders may wait for real time, or set a limit on it. */
-export const onlyComputes = (path: string): boolean =>
-  /^test\/(?:actors|database|model|protocol|simulation)\//.test(path);
+const onlyComputes = (path: string): boolean => /^test\/(?:actors|database|model|protocol|simulation)\//.test(path);
 const isSimulation = (path: string): boolean => path.startsWith('test/simulation/');
 
 const totalOf = (paths: readonly string[], estimate: Estimate): number =>

@@ -67,7 +67,7 @@ class Flow {
     // No data flows until the TCP handshake has made its round trip.
     if (direction === 'up') this.#busyUntil = performance.now() + 2 * cable.delayMs;
     source.setNoDelay(true);
-    source.on('data', (chunk) => this.#take(chunk));
+    source.on('data', (chunk: Buffer) => this.#take(chunk));
     source.on('end', () => this.#take('end'));
     source.on('error', () => this.#take('reset'));
     target.on('drain', () => this.update());

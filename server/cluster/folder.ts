@@ -22,8 +22,7 @@ interface ClusterRecord {
 }
 
 export type Preparation =
-  | { readonly kind: 'ready'; readonly said: readonly string[] }
-  | { readonly kind: 'refused'; readonly reason: string };
+  { readonly kind: 'ready'; readonly said: readonly string[] } | { readonly kind: 'refused'; readonly reason: string };
 
 /** The names of a node's files (actors/store/segments/segmentFiles.ts, identityFile.ts, storage/). */
 const ownName =

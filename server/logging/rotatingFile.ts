@@ -71,7 +71,7 @@ export class RotatingFile {
     for (let chunk = this.#take(); chunk !== undefined; chunk = this.#take()) {
       try {
         const descriptor = this.#open(chunk.length);
-        for (let at = 0; at < chunk.length; ) at += writeSync(descriptor, chunk, at);
+        for (let at = 0; at < chunk.length;) at += writeSync(descriptor, chunk, at);
         this.#bytes += chunk.length;
       } catch {
         return; // The process is exiting, so there is nowhere to report this.

@@ -15,14 +15,11 @@ type Versions = Readonly<Record<string, string | undefined>>;
  */
 const growingHeap: Flags = { 'heap-growing-percent': 200 };
 
-/**
- * At an ordinary rate of jobs, V8 takes minutes to optimise a node's code. These flags bring in Maglev, its quick compiler, sooner.
- * Node 20 and 22 run without Maglev. Calling their slow compiler early took so much CPU time that the first jobs became slower.
- */
+/** At an ordinary rate of jobs, V8 takes minutes to optimise a node's code. These flags bring in Maglev, its quick compiler, sooner. */
 const earlyMaglev: Flags = { 'invocation-count-for-maglev': 50, 'minimum-invocations-after-ic-update': 50 };
 
 /** V8 renames such thresholds often, and prints an error for a flag that it does not know. Bun and Deno have other engines or builds. */
-const isNode24 = ({ v8, bun, deno }: Versions): boolean => !bun && !deno && v8?.startsWith('13.6.') === true;
+const isNode26 = ({ v8, bun, deno }: Versions): boolean => !bun && !deno && v8?.startsWith('14.6.') === true;
 
 /** V8 accepts one or two dashes before a name, and underscores within it. */
 const nameOf = (option: string): string => option.replace(/^--?|=.*/g, '').replaceAll('_', '-');
@@ -30,7 +27,7 @@ const nameOf = (option: string): string => option.replace(/^--?|=.*/g, '').repla
 /** The flags to set, without those that the command line already has. */
 export function flagsFor(versions: Versions, execArgv: readonly string[]): string[] {
   const given = new Set(execArgv.map(nameOf));
-  return Object.entries({ ...growingHeap, ...(isNode24(versions) && earlyMaglev) })
+  return Object.entries({ ...growingHeap, ...(isNode26(versions) && earlyMaglev) })
     .filter(([name]) => !given.has(name))
     .map(([name, value]) => `--${name}=${value}`);
 }

@@ -83,7 +83,7 @@ export class FolderBackend implements Backend {
       if (file === undefined) throw absent(name);
       try {
         const bytes = Buffer.allocUnsafeSlow(Math.max(0, Math.min(length, (await file.stat()).size - offset)));
-        for (let at = 0; at < bytes.length; ) {
+        for (let at = 0; at < bytes.length;) {
           const { bytesRead } = await file.read(bytes, at, bytes.length - at, offset + at);
           if (bytesRead === 0) return bytes.subarray(0, at);
           at += bytesRead;

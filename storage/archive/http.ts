@@ -44,7 +44,7 @@ const piece = { bytes: 4 * 2 ** 20, parts: 1024 };
 export function* piecesOf(parts: readonly Uint8Array[]): Generator<readonly Uint8Array[]> {
   let [group, room]: [Uint8Array[], number] = [[], piece.bytes];
   for (const part of parts) {
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const slice = part.subarray(at, at + room);
       group.push(slice);
       at += slice.length;

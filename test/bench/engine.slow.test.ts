@@ -324,7 +324,7 @@ Usage('CPU time is user plus system time, whatever the program is named', () => 
   const stat = '4321 (a) b (c) R 1 4321 4321 0 -1 4194560 9000 0 0 0 123 45 6 7 20 0 11 0 5000 1 2 3';
   assert.is(cpuMsIn(stat), 1_680);
   const before = cpuMs(process.pid);
-  for (const until = process.cpuUsage().user + 50_000; process.cpuUsage().user < until; );
+  for (const until = process.cpuUsage().user + 50_000; process.cpuUsage().user < until;);
   const used = cpuMs(process.pid) - before;
   assert.ok(used >= 20 && used < 2_000, `${used} ms`);
 });

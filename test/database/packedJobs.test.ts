@@ -227,7 +227,7 @@ function movesIn(twins: Twins, random: SeededRandom): (() => unknown)[][] {
         groups.named('onlooker')?.sweep();
     },
     () => {
-      for (const checkpoint = new Checkpoint(table, 500); !checkpoint.isComplete; ) twins.log(checkpoint.nextPart());
+      for (const checkpoint = new Checkpoint(table, 500); !checkpoint.isComplete;) twins.log(checkpoint.nextPart());
     },
   ];
   return [plain, rare];
@@ -282,7 +282,7 @@ Slots('hold a plain job for all its life, also through a checkpoint and an image
   twins.add('q', keys);
   for (let i = 0; i < 200; i++) twins.claim(group);
   twins.complete(group, leasesOf(group).slice(50));
-  for (const checkpoint = new Checkpoint(twins.draft); !checkpoint.isComplete; ) twins.log(checkpoint.nextPart());
+  for (const checkpoint = new Checkpoint(twins.draft); !checkpoint.isComplete;) twins.log(checkpoint.nextPart());
   twins.commit();
   const loaded = reloaded(twins.withSlots);
   assert.equal([slotCountOf(twins.withSlots), slotCountOf(loaded), differencesOf(loaded, twins.table)], [300, 300, []]);

@@ -1,7 +1,7 @@
 /** Fuzzes the archive's parsers. A damaged object yields its own batches or an error, and never anything else. */
 import { deepStrictEqual } from 'node:assert';
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Bucket } from '../../actors/archive/bucket.ts';
@@ -127,10 +127,10 @@ Archive('a wrong head with a valid checksum yields only batches of the object', 
   ),
 );
 
-Archive('random bytes are no object, even after a valid prefix', () => {
+Archive('random bytes are no object, even after a valid prefix', async () => {
   const [batch] = new BatchGenerator().group(1).map((item) => item.batch);
   const [prefix] = new ObjectBuilder('delta', boundaryBefore(batch!, 0), 1).finish();
-  holds(
+  await holds(
     fc.property(anyBytes, (head) => {
       const forged = Buffer.concat([prefix!, head]);
       forged.writeUInt32BE(crc32(head), 4);
@@ -141,12 +141,12 @@ Archive('random bytes are no object, even after a valid prefix', () => {
   );
 });
 
-Archive('a wrong batch with valid checksums is accepted only if a peer would accept it too', () => {
+Archive('a wrong batch with valid checksums is accepted only if a peer would accept it too', async () => {
   const batches = fc.oneof(
     operationSteps.map(streamsBatch),
     fc.integer({ min: 1, max: 3 }).map((messages) => new BatchGenerator().next(messages, 3).batch),
   );
-  holds(
+  await holds(
     fc.property(batches, someDamages, (original, damages) => {
       const bytes = Buffer.concat([original.bytes.subarray(0, 44), damaged(original.bytes.subarray(44), damages)]);
       fc.pre(bytes.length >= batchHeaderBytes);
@@ -202,7 +202,7 @@ Archive('a stream is read from damaged chunks as it was written, or the read fai
       const read = readerOf(history, at, (...pieces) => damaged(Buffer.concat(pieces), damages ?? []));
       for (const stream of history.streams) {
         const reading = chunksOf(stream);
-        for (let step = reading.next(); ; ) {
+        for (let step = reading.next(); ;) {
           if (step.done) deepStrictEqual(step.value, stream.chunks);
           const found = step.done ? null : read(step.value);
           if (found instanceof ArchiveError) assert.ok(damages && found.kind === 'corrupt', found.message);
@@ -257,13 +257,13 @@ Archive('names sort in log order, and give back their numbers', () =>
   ),
 );
 
-Archive('any other name is ignored', () => {
+Archive('any other name is ignored', async () => {
   const digits = fc.oneof(fc.bigInt(0n, 3n), fc.bigInt(0n, 10n ** 16n - 1n), fc.bigInt(2n ** 53n, 2n ** 53n + 9n));
   const numbers = fc
     .array(digits, { minLength: 2, maxLength: 3 })
     .map((all) => all.map((n) => `${n}`.padStart(16, '0')));
   const folder = fc.constantFrom('chunks', 'deltas', 'chunks/old/chunks', 'deltas/old/deltas');
-  holds(
+  await holds(
     fc.property(folder, numbers, part, fc.oneof(fc.constant(''), anyText), (kind, all, share, inserted) => {
       const whole = `${timeline}/${kind}/${all.join('-')}`;
       const at = Math.floor(share * (whole.length + 1));

@@ -1,6 +1,6 @@
 /** Fuzzes the decoders for peer frames and disk records with intact, altered, truncated and spliced input, and with noise. */
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { decodeBatch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
@@ -36,8 +36,8 @@ const fields = fc.array(field, { maxLength: 12 });
 
 const Bytes = suite('any bytes: readers');
 
-Bytes('return what the writers wrote', () => {
-  holds(
+Bytes('return what the writers wrote', async () => {
+  await holds(
     fc.property(fields, (written) => {
       const out = new ByteWriter(1);
       for (const { as, value } of written) out[as](value);
@@ -50,8 +50,8 @@ Bytes('return what the writers wrote', () => {
     }),
   );
 });
-Bytes('never throw or read past the end, and return nothing after an error', () => {
-  holds(
+Bytes('never throw or read past the end, and return nothing after an error', async () => {
+  await holds(
     fc.property(noise, fields, (bytes, wanted) => {
       const from = new ByteReader(bytes);
       for (const { as } of wanted) {
@@ -64,8 +64,8 @@ Bytes('never throw or read past the end, and return nothing after an error', () 
     }),
   );
 });
-Bytes('reject NaN and infinities where a finite number is required', () => {
-  holds(
+Bytes('reject NaN and infinities where a finite number is required', async () => {
+  await holds(
     fc.property(fc.double(), (value) => {
       const from = new ByteReader(new ByteWriter().f64(value).finish());
       const read = from.finite();
@@ -74,8 +74,8 @@ Bytes('reject NaN and infinities where a finite number is required', () => {
     }),
   );
 });
-Bytes('accept only the canonical encoding of a varint', () => {
-  holds(
+Bytes('accept only the canonical encoding of a varint', async () => {
+  await holds(
     fc.property(fc.array(fc.constantFrom(0, 1, 0x7f, 0x80, 0x81, 0xff), { minLength: 1, maxLength: 10 }), (bytes) => {
       const from = new ByteReader(Buffer.from(bytes));
       const value = from.varint();
@@ -90,8 +90,8 @@ Bytes.run();
 const Frames = suite('any bytes: frames');
 
 for (const kind of kinds) {
-  Frames(`of kind ${kind} survive a round trip`, () => {
-    holds(
+  Frames(`of kind ${kind} survive a round trip`, async () => {
+    await holds(
       fc.property(frameOf(kind), whole, (frame, lamport) => {
         const bytes = encode(frame, lamport);
         const read = decodeFrame(bytes);
@@ -103,8 +103,8 @@ for (const kind of kinds) {
     );
   });
 }
-Frames('that were altered, truncated or extended are malformed', () => {
-  holds(
+Frames('that were altered, truncated or extended are malformed', async () => {
+  await holds(
     fc.property(frameDraw, damages, (frame, what) => {
       const bytes = encode(frame);
       const changed = damaged(bytes, what);
@@ -113,9 +113,9 @@ Frames('that were altered, truncated or extended are malformed', () => {
     5,
   );
 });
-Frames('spliced from two others are malformed, wherever the cut is', () => {
+Frames('spliced from two others are malformed, wherever the cut is', async () => {
   const sameKind = fc.constantFrom(...kinds).chain((kind) => fc.tuple(frameOf(kind), frameOf(kind)));
-  holds(
+  await holds(
     fc.property(fc.oneof(sameKind, fc.tuple(frameDraw, frameDraw)), ([a, b]) => {
       const [first, second] = [encode(a), encode(b)];
       for (let cut = 0; cut <= first.length; cut++) {
@@ -129,15 +129,15 @@ Frames('spliced from two others are malformed, wherever the cut is', () => {
     0.5,
   );
 });
-Frames('and batches with non-finite times are malformed, because one would corrupt every average', () => {
+Frames('and batches with non-finite times are malformed, because one would corrupt every average', async () => {
   const endless = fc.constantFrom(Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY);
-  holds(
+  await holds(
     fc.property(frameOf('ping'), fc.constantFrom('sentAt', 'echo', 'heldMs'), endless, (ping, name, value) => {
       assert.is(decodeFrame(encode({ ...ping, [name]: value } as Frame)), 'malformed');
     }),
     0.2,
   );
-  holds(
+  await holds(
     fc.property(writeDraw, endless, (write, physicalSeconds) => {
       const bytes = encodeWrite({ ...write, physicalSeconds });
       const encoded = { bytes, tag: write.tag, count: write.contents.length };
@@ -149,8 +149,8 @@ Frames('and batches with non-finite times are malformed, because one would corru
     0.2,
   );
 });
-Frames('are never found in noise', () => {
-  holds(
+Frames('are never found in noise', async () => {
+  await holds(
     fc.property(noise, (bytes) => {
       assert.is(decodeFrame(bytes), 'malformed');
     }),
@@ -169,22 +169,25 @@ function resealed(bytes: Buffer): Buffer {
   return bytes;
 }
 
-Frames('with a valid checksum but invalid content never throw, and use memory in proportion to their size', () => {
-  holds(
-    fc.property(frameDraw, fc.array(damageInPlace, { minLength: 1, maxLength: 3 }), (frame, what) => {
-      const bytes = damaged(encode(frame), what).subarray(0, 600);
-      if (bytes.length < 13) return;
-      let read: ReturnType<typeof decodeFrame> = 'malformed';
-      const allocated = allocatedBy(() => {
-        read = decodeFrame(resealed(bytes));
-      });
-      assert.is(allocated, 0, 'a decoder makes views');
-      if ((read as typeof read | object) !== 'malformed')
-        assert.ok(leavesOf(read) <= 64 + bytes.length, 'list of nothing');
-    }),
-    2,
-  );
-});
+Frames(
+  'with a valid checksum but invalid content never throw, and use memory in proportion to their size',
+  async () => {
+    await holds(
+      fc.property(frameDraw, fc.array(damageInPlace, { minLength: 1, maxLength: 3 }), (frame, what) => {
+        const bytes = damaged(encode(frame), what).subarray(0, 600);
+        if (bytes.length < 13) return;
+        let read: ReturnType<typeof decodeFrame> = 'malformed';
+        const allocated = allocatedBy(() => {
+          read = decodeFrame(resealed(bytes));
+        });
+        assert.is(allocated, 0, 'a decoder makes views');
+        if ((read as typeof read | object) !== 'malformed')
+          assert.ok(leavesOf(read) <= 64 + bytes.length, 'list of nothing');
+      }),
+      2,
+    );
+  },
+);
 
 /** Counts the bytes of the buffers that `act` allocates. */
 function allocatedBy(act: () => void): number {
@@ -227,8 +230,8 @@ Frames.run();
 
 const Batches = suite('any bytes: batches');
 
-Batches('return the writes that they were built from', () => {
-  holds(
+Batches('return the writes that they were built from', async () => {
+  await holds(
     fc.property(fc.array(writeDraw, { minLength: 1, maxLength: 4 }), whole, (writes, firstId) => {
       const encoded = writes.map((write) => ({
         bytes: encodeWrite(write),
@@ -252,8 +255,8 @@ Batches('return the writes that they were built from', () => {
     }),
   );
 });
-Batches('that were altered are malformed', () => {
-  holds(
+Batches('that were altered are malformed', async () => {
+  await holds(
     fc.property(dataBatch, damages, fc.boolean(), ({ bytes }, what, deep) => {
       const changed = damaged(bytes, what);
       if (!changed.equals(bytes)) assert.is(decodeBatch(changed, deep), 'malformed');
@@ -261,8 +264,8 @@ Batches('that were altered are malformed', () => {
     5,
   );
 });
-Batches('that were altered and checksummed again are either malformed or canonically encoded', () => {
-  holds(
+Batches('that were altered and checksummed again are either malformed or canonically encoded', async () => {
+  await holds(
     fc.property(dataBatch, fc.array(damageInPlace, { minLength: 1, maxLength: 2 }), (batch, what) => {
       const bytes = damaged(batch.bytes, what);
       bytes.writeUInt32BE(bytes.length, 0);
@@ -283,8 +286,8 @@ Batches('that were altered and checksummed again are either malformed or canonic
     10,
   );
 });
-Batches('never read a write beyond its end', () => {
-  holds(
+Batches('never read a write beyond its end', async () => {
+  await holds(
     fc.property(encodedWrite, damages, (write, what) => {
       const bytes = damaged(write.bytes, what);
       const from = new ByteReader(bytes);
@@ -318,15 +321,15 @@ const slot = record({ sequence: whole, identity });
 
 const Slots = suite('any bytes: identity');
 
-Slots('survives a round trip', () => {
-  holds(
+Slots('survives a round trip', async () => {
+  await holds(
     fc.property(slot, (written) => {
       assert.equal(decodeSlot(encodeSlot(written)), written);
     }),
   );
 });
-Slots('that was altered is malformed, unless the change is past its end', () => {
-  holds(
+Slots('that was altered is malformed, unless the change is past its end', async () => {
+  await holds(
     fc.property(slot, damages, (written, what) => {
       const bytes = encodeSlot(written);
       const end = 24 + bytes.readUInt32BE(12);
@@ -342,7 +345,7 @@ Slots('that was altered is malformed, unless the change is past its end', () => 
     2,
   );
 });
-Slots('with a valid checksum but arbitrary content is either a well-formed identity or malformed', () => {
+Slots('with a valid checksum but arbitrary content is either a well-formed identity or malformed', async () => {
   const json = fc.oneof(
     fc.json(),
     record({ identity: fc.object() }).map((value) => JSON.stringify(value)),
@@ -351,7 +354,7 @@ Slots('with a valid checksum but arbitrary content is either a well-formed ident
     const bytes = encodeSlot(written);
     return damaged(bytes.subarray(24, 24 + bytes.readUInt32BE(12)), what);
   });
-  holds(
+  await holds(
     fc.property(fc.oneof(json.map(Buffer.from), changedJson), fc.double(), (text, sequence) => {
       const bytes = encodeSlot({ sequence: 1, identity: aNode });
       const fits = text.subarray(0, slotBytes - 24);

@@ -1,5 +1,5 @@
 /** Generators for frames, batches and writes. They cover every kind, and the full range of every field. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
 import { causes, symptomCauses } from '../../actors/protocol/election/fitness.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';

@@ -1,5 +1,5 @@
 /** Fuzzes both ends of the peer handshake over a real socket. No connection is accepted without the secret. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { WebSocket } from 'ws';
@@ -49,7 +49,7 @@ Listener(
     const one = await town.node(1, { handshakeTimeoutMs: 10_000 });
     const recorded = await (await town.stranger(addressOf(town, 1))).handshake(2, 1);
     await holds(
-      fc.asyncProperty(fc.array(line, { maxLength: 5 }), async (lines) => {
+      fc.property(fc.array(line, { maxLength: 5 }), async (lines) => {
         const before = one.connections.length;
         const stranger = await town.stranger(addressOf(town, 1));
         const challenge = await stranger.challenge();
@@ -138,7 +138,7 @@ Dialler(
     await town.impostor((socket) => void act(socket));
     const two = await town.node(2, { handshakeTimeoutMs: 10_000 });
     await holds(
-      fc.asyncProperty(fc.array(trick, { maxLength: 5 }), fc.boolean(), async (tricks, politely) => {
+      fc.property(fc.array(trick, { maxLength: 5 }), fc.boolean(), async (tricks, politely) => {
         two.closes.length = 0;
         let proofSeen: string | undefined;
         act = async (socket) => {
@@ -202,7 +202,7 @@ Dialler.run();
 
 const Verdicts = suite('any handshake: verdicts');
 
-Verdicts('accept the one correct answer to the challenge, and no other bytes', () => {
+Verdicts('accept the one correct answer to the challenge, and no other bytes', async () => {
   const bytesOf = fc.uint8Array({ minLength: 32, maxLength: 32 }).map(Buffer.from);
   const id = fc.integer({ min: 1, max: 4 });
   const greeting = record({
@@ -212,7 +212,7 @@ Verdicts('accept the one correct answer to the challenge, and no other bytes', (
     theirs: bytesOf,
     theirSecret: fc.constantFrom(secret, 'other'),
   });
-  holds(
+  await holds(
     fc.property(greeting, fc.array(anyDamage, { maxLength: 2 }), (drawn, what) => {
       const { dialler, listener, mine, theirs, theirSecret } = drawn;
       const covered = { version: 1, dialler, listener, diallerNonce: theirs, listenerNonce: mine };

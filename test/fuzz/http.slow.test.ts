@@ -4,7 +4,7 @@
  * The oracle for bodies is a second parser, written only for clarity.
  */
 import { Agent, request } from 'node:http';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { errors } from '../../http/errors.ts';
@@ -240,7 +240,7 @@ Bodies(
   inOneWorld(async (world) => {
     const { node } = world;
     await holds(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom('/', '/messages'),
         fc.constantFrom(...contentTypes),
         body,
@@ -278,7 +278,7 @@ Bodies(
   'in the query are stored unchanged, whatever they contain',
   inOneWorld(async (world) => {
     await holds(
-      fc.asyncProperty(wholeText, fc.boolean(), async (message, asForm) => {
+      fc.property(wholeText, fc.boolean(), async (message, asForm) => {
         const sent = asSent(message);
         const query = asForm ? `${new URLSearchParams({ message: sent })}` : `message=${encodeURIComponent(sent)}`;
         const call: Call = { method: 'POST', path: `/?${query}`, headers: [], body: undefined };
@@ -408,7 +408,7 @@ Calls(
     const { node } = world;
     node.fill(['one', 'two', 'three']);
     await holds(
-      fc.asyncProperty(call, async (asked) => {
+      fc.property(call, async (asked) => {
         // A Lamport token from the future makes a request wait for its whole timeout, so keep that short.
         const waits = asked.headers.some(([name]) => name === 'lamport-time');
         const soon = waits && !asked.path.includes('timeout=');
@@ -436,7 +436,7 @@ Calls(
     for (const size of sizes) node.fill(Array.from({ length: size }, (_, i) => `${size}/${i}`));
     const all = sizes.flatMap((size) => Array.from({ length: size }, (_, i) => `${size}/${i}`));
     await holds(
-      fc.asyncProperty(fc.nat(30), fc.option(fc.nat(30)), fc.boolean(), async (after, limit, asLines) => {
+      fc.property(fc.nat(30), fc.option(fc.nat(30)), fc.boolean(), async (after, limit, asLines) => {
         const asked: Call = {
           method: 'GET',
           path: `/messages?after=${after}${limit === null ? '' : `&limit=${limit}`}`,

@@ -1,6 +1,6 @@
 /** Generates a log of appends in several parts, which become segments or chunks, and forges their stream indexes. */
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { StreamRange } from '../../actors/database/reading/reading.ts';
 import {
   type Block,
@@ -57,7 +57,7 @@ export const wholeOf = ({ id, tail }: Stream, after = 0): StreamRange => ({ id, 
 /** Reads a stream to its tail, as a client does. */
 export function* chunksOf(stream: Stream): Generator<StreamRange, StreamChunk[], readonly StreamChunk[]> {
   const all: StreamChunk[] = [];
-  for (let after = 0; after < stream.tail; ) {
+  for (let after = 0; after < stream.tail;) {
     const chunks = yield wholeOf(stream, after);
     const last = chunks.at(-1);
     if (!last || last.at < after) break;

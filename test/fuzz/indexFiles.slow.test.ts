@@ -1,6 +1,6 @@
 /** Fuzzes the stream index files through the store that reads them. A bad file is rebuilt, and never causes a wrong read. */
 import { deepStrictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StreamRange } from '../../actors/database/reading/reading.ts';
@@ -97,7 +97,7 @@ Indexes('a damaged, random or foreign file is rebuilt once, and every stream is 
     { weight: 1, arbitrary: fc.oneof(anyBytes, fc.nat()) },
   );
   return holds(
-    fc.asyncProperty(histories, fc.nat(), changes, async (history, n, change) => {
+    fc.property(histories, fc.nat(), changes, async (history, n, change) => {
       const segments = segmentsOf(history);
       const at = n % segments.length;
       const { file: original } = segments[at]!;
@@ -122,7 +122,7 @@ Indexes('so is a file with several blocks, of which a lookup checks only one', (
   assert.ok(firstIds.length > 2);
   const atEdges = history.streams.filter(({ id, tail }) => firstIds.includes(id) || firstIds.includes(tail + 1));
   return holds(
-    fc.asyncProperty(someDamages, async (damages) => {
+    fc.property(someDamages, async (damages) => {
       const file = damaged(original, damages);
       const { isReadWhole, rebuilt } = await storeWith(segments, [file]);
       for (const stream of atEdges) await isReadWhole(stream);
@@ -134,7 +134,7 @@ Indexes('so is a file with several blocks, of which a lookup checks only one', (
 
 Indexes('a wrong file with valid checksums causes only bounded reads, which yield whole writes or fail', () =>
   holds(
-    fc.asyncProperty(histories, fc.nat(), forgeries, fc.nat(30), async (history, n, forgery, offset) => {
+    fc.property(histories, fc.nat(), forgeries, fc.nat(30), async (history, n, forgery, offset) => {
       const segments = segmentsOf(history);
       const at = n % segments.length;
       const { read } = await storeWith(segments, filesWith(segments, at, forgedIndex(segments[at]!.file, forgery)));

@@ -1,5 +1,5 @@
 /** Model-based tests. Each pure component runs a random sequence of steps, and must agree with a naive model after every step. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KeyTable } from '../../actors/protocol/dedup/keyTable.ts';
@@ -28,12 +28,12 @@ const aKey = fc.oneof(
   fc.constantFrom('s', 's00', 's007', '00', 'other'),
 );
 
-Keys('are remembered until newer ones fill the table, and unknown keys are never found', () => {
+Keys('are remembered until newer ones fill the table, and unknown keys are never found', async () => {
   const batchOf = fc.array(fc.option(aKey), { minLength: 1, maxLength: 12 });
   const inARow = fc
     .tuple(fc.constantFrom('s', 's1'), fc.nat(100), fc.integer({ min: 2, max: 30 }))
     .map(([stem, from, count]) => Array.from({ length: count }, (_, i) => `${stem}${from + i}`));
-  holds(
+  await holds(
     fc.property(
       fc.integer({ min: 1, max: 4 }),
       fc.integer({ min: 1, max: 12 }),
@@ -73,7 +73,7 @@ Keys.run();
 
 const Log = suite('model: the logical log');
 
-Log('behaves like a list of batches with a committed prefix, whatever it has evicted from memory', () => {
+Log('behaves like a list of batches with a committed prefix, whatever it has evicted from memory', async () => {
   const step = fc.oneof(
     { weight: 5, arbitrary: record({ kind: constant('append'), messages: fc.nat(3), bytes: fc.nat(60) }) },
     { weight: 1, arbitrary: record({ kind: constant('newEpoch') }) },
@@ -82,7 +82,7 @@ Log('behaves like a list of batches with a committed prefix, whatever it has evi
     { weight: 1, arbitrary: record({ kind: constant('durable'), share: fc.nat(100) }) },
     { weight: 1, arbitrary: record({ kind: constant('split'), back: fc.integer({ min: 1, max: 9 }) }) },
   );
-  holds(
+  await holds(
     fc.property(fc.integer({ min: 0, max: 2000 }), steps(step), (tailBytes, taken) => {
       const log = new LogicalLog(emptyLog, tailBytes);
       let model: Batch[] = [];
@@ -197,7 +197,7 @@ Log.run();
 
 const Sending = suite('model: the progress of a follower');
 
-Sending('never counts unacknowledged entries, and respects its window', () => {
+Sending('never counts unacknowledged entries, and respects its window', async () => {
   const step = fc.oneof(
     {
       weight: 4,
@@ -208,7 +208,7 @@ Sending('never counts unacknowledged entries, and respects its window', () => {
     { weight: 1, arbitrary: record({ kind: constant('restart'), share: fc.nat(100) }) },
     { weight: 1, arbitrary: record({ kind: constant('rtt'), ms: fc.nat(500) }) },
   );
-  holds(
+  await holds(
     fc.property(steps(step, 100), (taken) => {
       const progress = new Progress(1, 0);
       let now = 0;
@@ -287,7 +287,7 @@ const unseen: View = {
   unelectable: 'none',
   priority: 0,
 };
-Peers('count as up only by round trips, and electable ones are ranked by priority, then by id', () => {
+Peers('count as up only by round trips, and electable ones are ranked by priority, then by id', async () => {
   const peer = fc.constantFrom(1, 2, 4, 5, 9);
   const step = fc.oneof(
     {
@@ -304,7 +304,7 @@ Peers('count as up only by round trips, and electable ones are ranked by priorit
     { weight: 1, arbitrary: record({ kind: constant('closed'), peer }) },
     { weight: 1, arbitrary: record({ kind: constant('greeted'), peer, priority: fc.integer({ min: -1, max: 1 }) }) },
   );
-  holds(
+  await holds(
     fc.property(fc.integer({ min: -1, max: 1 }), steps(step, 80), (priority, taken) => {
       const table = new PeerTable({ self, disk: aDisk, priority, configuration: votersAre(voters) });
       const views = new Map<NodeId, View>(voters.filter((id) => id !== self).map((id) => [id, unseen]));

@@ -5,7 +5,7 @@
  * The oracles are second implementations of the validation, written only for clarity.
  */
 import { Agent } from 'node:http';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ChaosOrder } from '../../http/chaos.ts';
@@ -139,7 +139,7 @@ Orders(
       let [drawn, obeyed] = [0, 0];
       const one = fc.constantFrom(...whats).chain((what) => fc.tuple(fc.constant(what), orderOf(what)));
       await holds(
-        fc.asyncProperty(one, async ([what, body]) => {
+        fc.property(one, async ([what, body]) => {
           const wanted = ordered(what, body);
           if (what === 'kill' && body.length === 0) return; // An empty /kill ends this node directly.
           drawn++;
@@ -190,7 +190,7 @@ SignIn(
     async (world, agent) => {
       let [drawn, signedIn] = [0, 0];
       await holds(
-        fc.asyncProperty(
+        fc.property(
           fc.constantFrom('/session', '/session/end'),
           fc.tuple(scheme, spoilt),
           cookie,
@@ -238,9 +238,9 @@ function saidAndFound(text: string, found: Want): void {
   assert.ok(Object.values(more).every((value) => typeof value === 'boolean'));
 }
 
-Wishes('is accepted unchanged, or refused with a reason that fits into a close frame', () => {
+Wishes('is accepted unchanged, or refused with a reason that fits into a close frame', async () => {
   let [drawn, taken] = [0, 0];
-  holds(
+  await holds(
     fc.property(fc.oneof({ weight: 5, arbitrary: want }, { weight: 1, arbitrary: fc.jsonValue() }), (said) => {
       drawn++;
       const text = JSON.stringify(said);
@@ -256,11 +256,11 @@ Wishes('is accepted unchanged, or refused with a reason that fits into a close f
   );
   oftenEnough(taken, drawn, 0.01);
 });
-Wishes('that is not JSON is refused in the same way, without throwing', () => {
+Wishes('that is not JSON is refused in the same way, without throwing', async () => {
   const texts = fc
     .tuple(want, fc.array(anyDamage, { minLength: 1, maxLength: 3 }))
     .map(([said, damages]) => damaged(Buffer.from(JSON.stringify(said)), damages).toString());
-  holds(
+  await holds(
     fc.property(fc.oneof(texts, anyText), (text) => {
       const found = parseWant(text);
       if (typeof found === 'string') assert.ok(Buffer.byteLength(found) <= 123);

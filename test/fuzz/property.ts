@@ -8,7 +8,7 @@
  *
  * run.ts repeats one file on fresh seeds.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const runsByDefault = 200;
 const { FUZZ, FUZZ_SEED, FUZZ_PATH, FUZZ_SECONDS } = process.env;
@@ -34,16 +34,17 @@ process.once('beforeExit', () => {
   process.send?.({ inputs, cpuSeconds: (user + system) / 1e6 } satisfies Effort);
 });
 
-/** Checks a property, or throws with the seed, path and smallest failing input. `share` scales the number of runs. */
-export function holds<T>(property: fc.IProperty<T>, share?: number): void;
-export function holds<T>(property: fc.IAsyncProperty<T>, share?: number): Promise<void>;
-export function holds<T>(property: fc.IRawProperty<T>, share = 1): Promise<void> | void {
-  const counted = (property as fc.IPropertyWithHooks<T>).beforeEach(() => void inputs++);
-  return fc.assert(counted, {
+/** Checks a property, or rejects with the seed, path and smallest failing input. `share` scales the number of runs. */
+export function holds<T>(property: fc.Property<T>, share = 1): Promise<void> {
+  return fc.assert(property, {
     seed,
     numRuns: Math.max(1, Math.ceil(runs * share)),
-    includeErrorInReport: true,
-    ...(seconds > 0 && { interruptAfterTimeLimit: seconds * 1000 }),
+    plugins: [
+      fc.defaultReporter({ includeErrorInReport: true }),
+      fc.beforeEach(() => void inputs++),
+      ...(seconds > 0 ? [fc.interruptAfterTimeLimit(seconds * 1000)] : []),
+    ],
+    noDefaultPlugins: true,
     ...(FUZZ_PATH !== undefined && { path: FUZZ_PATH }),
   });
 }

@@ -1,6 +1,6 @@
 /** Sends corrupted requests as raw bytes. The server responds in valid HTTP or disconnects, and keeps running. */
 import { connect } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { errors } from '../../http/errors.ts';
@@ -139,7 +139,7 @@ async function inWorld(use: (world: HttpWorld) => Promise<void>): Promise<void> 
 Raw('that are corrupted requests get a valid HTTP response, or the connection ends', () =>
   inWorld(async (world) => {
     await holds(
-      fc.asyncProperty(saying, async (said) => {
+      fc.property(saying, async (said) => {
         const heard = await converse(world, said);
         for (const status of statusesIn(heard)) assert.ok(statuses.has(status), `${status}`);
         const bug = world.lines.find(({ event }) => event === 'http_bug');
@@ -154,7 +154,7 @@ Raw('that are pure noise are refused, and write nothing', () =>
   inWorld(async (world) => {
     const before = world.node.appends.length;
     await holds(
-      fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 300 }), async (bytes) => {
+      fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), async (bytes) => {
         const heard = await converse(world, { bytes: Buffer.from(bytes), cuts: [] });
         for (const status of statusesIn(heard)) assert.is(status, 400);
       }),
@@ -167,7 +167,7 @@ Raw('that are valid requests are answered one by one, however they are split', (
   inWorld(async (world) => {
     const whole = requests.slice(0, 13).filter((text) => !text.startsWith('HEAD') && !text.includes('Upgrade'));
     await holds(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.constantFrom(...whole), { minLength: 1, maxLength: 5 }),
         fc.array(part, { maxLength: 8 }),
         async (said, cuts) => {

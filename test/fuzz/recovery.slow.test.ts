@@ -2,7 +2,7 @@
  * Corrupts a log or an identity file on disk in arbitrary ways. Recovery must return a true prefix of what was written, and must
  * report damage if a later write proves that the lost data was durable (R-D3). The oracle knows the disk's original contents.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Position } from '../../actors/protocol/epoch.ts';
@@ -242,8 +242,8 @@ const batchesOf = (items: readonly LogItem[]): Batch[] => items.map(({ batch }) 
 
 const Logs = suite('any damage: logs');
 
-Logs('are recovered up to the first corruption, which counts as damage if a later write survives', () => {
-  holds(
+Logs('are recovered up to the first corruption, which counts as damage if a later write survives', async () => {
+  await holds(
     fc.property(
       fc.array(step, { minLength: 1, maxLength: 25 }),
       fc.array(blow, { minLength: 1, maxLength: 3 }),
@@ -318,8 +318,8 @@ function goesOn(story: Story, items: readonly LogItem[], last: Position): void {
   assert.equal(namesOf(reported), namesOf(author.batches));
 }
 
-Logs('that contain only noise yield no entries', () => {
-  holds(
+Logs('that contain only noise yield no entries', async () => {
+  await holds(
     fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { minLength: 1, maxLength: 3 }), (pieces) => {
       const world = aDiskWorld();
       for (const [i, piece] of pieces.entries()) {
@@ -353,9 +353,9 @@ const Identities = suite('any damage: identity');
 
 Identities(
   'a promise never goes back: one intact slot yields the newest promise, and an older one is never returned',
-  () => {
+  async () => {
     const inSlot = record({ slot: fc.nat(1), damage: anyDamage });
-    holds(
+    await holds(
       fc.property(fc.integer({ min: 1, max: 5 }), fc.array(inSlot, { maxLength: 4 }), (saves, damages) => {
         const { clock, platter } = aDiskWorld();
         const first = new IdentityFile(platter.restart());

@@ -1,6 +1,6 @@
 /** The parser of the socket's frames returns what was sent or a clear error, and no record makes a route throw. */
 import { once } from 'node:events';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
@@ -64,7 +64,7 @@ Frames('is answered call by call or refused as a whole, however it is damaged', 
   };
   try {
     await holds(
-      fc.asyncProperty(calls, fc.array(anyDamage, { maxLength: 2 }), async (all, damages) => {
+      fc.property(calls, fc.array(anyDamage, { maxLength: 2 }), async (all, damages) => {
         const frame = damaged(frameOf(all), damages);
         const records = recordsIn(frame);
         const ids = records instanceof HttpError ? [null] : records.flatMap((one) => ('id' in one ? one.id : []));

@@ -1,6 +1,6 @@
 /** Generates every kind of stream operation and request, with fields that reach the limits of their encodings. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';
 import { holdScopes } from '../../actors/database/schema/groupLimits.ts';
 import { controlActions } from '../../actors/database/schema/groupRequests.ts';

@@ -1,7 +1,7 @@
 /** Fuzzes the encodings of stream operations, requests and copies. Bytes are malformed, or the one encoding of what they yield. */
 import { deepStrictEqual } from 'node:assert';
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { chunksIn } from '../../actors/database/reading/entries.ts';
@@ -112,9 +112,9 @@ Streams('a damaged write is malformed, or the encoding of what it yields', () =>
   ),
 );
 
-Streams('so are random bytes after the code of any kind', () => {
+Streams('so are random bytes after the code of any kind', async () => {
   const code = fc.oneof(fc.nat(21), fc.integer({ min: 100, max: 122 }));
-  holds(
+  await holds(
     fc.property(code, fc.nat(2), anyBytes, fc.array(anyBytes, { maxLength: 1 }), (kind, count, fields, rest) =>
       isMalformedOrExact([Buffer.from([kind, count, ...fields]), ...rest]),
     ),
@@ -127,9 +127,9 @@ Streams('a text above the limit is malformed', () => {
   assert.is(requestCodec.decode(requestCodec.encode([{ head: { kind: 'delete', name }, messages: [] }])), 'malformed');
 });
 
-Streams('a damaged or random part of a copy is malformed, or the encoding of what it yields', () => {
+Streams('a damaged or random part of a copy is malformed, or the encoding of what it yields', async () => {
   const changed = fc.tuple(chunks, someDamages).map(([all, damages]) => damaged(encodeChunks(all), damages));
-  holds(
+  await holds(
     fc.property(fc.oneof(changed, anyBytes), (bytes) => {
       const read = decodeChunks(bytes);
       if (read !== 'malformed') deepStrictEqual(encodeChunks(read), bytes);
@@ -159,9 +159,9 @@ Streams('a located write fails its checksum if it is damaged, and yields only wh
 // Drawn operations can contradict each other, as no leader's do. The table then stops at one of its invariants.
 Streams(
   'a damaged batch with a repaired checksum is malformed, or is indexed and applied up to a contradiction',
-  () => {
+  async () => {
     let applied = 0;
-    holds(
+    await holds(
       fc.property(operationSteps, operationSteps, someDamages, (earlier, steps, damages) => {
         const original = streamsBatch(steps, 1000).bytes;
         const bytes = Buffer.concat([original.subarray(0, 8), damaged(original.subarray(8), damages)]);

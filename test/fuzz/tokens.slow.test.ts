@@ -1,6 +1,6 @@
 /** Fuzzes the texts that clients hand back: offsets and receipts. A text is refused, or the one spelling of what it yields. */
 import { deepStrictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';
@@ -24,9 +24,9 @@ const edited = (texts: fc.Arbitrary<string>): fc.Arbitrary<string> =>
   });
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
-Tokens('offsets give back their numbers, and their texts sort like them', () => {
+Tokens('offsets give back their numbers, and their texts sort like them', async () => {
   const offset = number.filter((each) => each < Number.MAX_SAFE_INTEGER);
-  holds(
+  await holds(
     fc.property(offset, offset, (a, b) => {
       assert.is(parseOffset(offsetText(a)), a);
       assert.is(offsetText(a) < offsetText(b), a < b);
@@ -35,9 +35,9 @@ Tokens('offsets give back their numbers, and their texts sort like them', () => 
   );
 });
 
-Tokens('any other text is refused as an offset', () => {
+Tokens('any other text is refused as an offset', async () => {
   const huge = fc.bigInt(2n ** 53n - 9n, 10n ** 16n - 1n).map((value) => `${value}_${'0'.repeat(16)}`);
-  holds(
+  await holds(
     fc.property(fc.oneof(edited(number.map(offsetText)), huge, anyText), (text) => {
       const offset = parseOffset(text);
       if (offset !== undefined) assert.equal([offsetText(offset), isCount(offset)], [text, true]);
@@ -58,10 +58,10 @@ Tokens('a receipt gives back its numbers, and is refused if any one character is
   ),
 );
 
-Tokens('any other text is refused as a receipt, even with a matching check number', () => {
+Tokens('any other text is refused as a receipt, even with a matching check number', async () => {
   const wild = fc.oneof(number, fc.constantFrom(-1, 0.5, 2 ** 53, 2 ** 56, 2 ** 70, Number.NaN));
   const forged = fc.record({ stream: wild, lease: number, offset: wild, count: number }).map(receiptText);
-  holds(
+  await holds(
     fc.property(fc.oneof(edited(receipt.map(receiptText)), forged, anyText), (text) => {
       const read = parseReceipt(text);
       if (read) assert.equal([receiptText(read), Object.values(read).every(isCount)], [text, true]);
@@ -70,14 +70,14 @@ Tokens('any other text is refused as a receipt, even with a matching check numbe
   );
 });
 
-Tokens('a damaged or random body is refused, or yields the receipt that JSON.parse finds in it', () => {
+Tokens('a damaged or random body is refused, or yields the receipt that JSON.parse finds in it', async () => {
   const rest = fc.constantFrom({}, { error: 'no "way"' }, { appends: [{ stream: 'a', values: [{ n: 1 }] }] });
   const changed = fc
     .tuple(receipt, rest, someDamages)
     .map(([each, fields, damages]) =>
       damaged(Buffer.from(JSON.stringify({ receipt: receiptText(each), ...fields })), damages),
     );
-  holds(
+  await holds(
     fc.property(fc.oneof({ weight: 5, arbitrary: changed }, { weight: 1, arbitrary: anyBytes }), (body) => {
       try {
         const { receipt: read } = failureOf(parseBody(failure, body)).requestTo(1);

@@ -1,5 +1,5 @@
 /** Fuzzes the views that peers send for the dashboard. Any bytes are either parsed or rejected, and never crash a node. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readView } from '../../actors/observer/viewText.ts';
@@ -80,9 +80,9 @@ const Views = suite('any bytes: views of peers');
 Views('are parsed as a node wrote them', () => {
   assert.equal(readView(Buffer.from(JSON.stringify(aView))), aView);
 });
-Views('never throw, whatever the bytes are', () => {
+Views('never throw, whatever the bytes are', async () => {
   const bytes = Buffer.from(JSON.stringify(aView));
-  holds(
+  await holds(
     fc.property(
       fc.oneof(
         noise,
@@ -96,9 +96,9 @@ Views('never throw, whatever the bytes are', () => {
     ),
   );
 });
-Views('with a value of the wrong type anywhere are rejected', () => {
+Views('with a value of the wrong type anywhere are rejected', async () => {
   // Optional and unknown values may be `null`, and an actor's metric may be of any type that can be displayed.
-  holds(
+  await holds(
     fc.property(fc.constantFrom(...placesIn(aView)), fc.jsonValue(), (place, value) => {
       const spoilt = structuredClone(aView) as unknown as Record<string | number, unknown>;
       const last = place.at(-1) as string;

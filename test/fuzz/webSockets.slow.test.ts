@@ -2,7 +2,7 @@
  * Sends arbitrary frames and bytes to the client port's WebSockets. Valid input is processed and answered in order. The first
  * invalid input closes the connection with a reason, and the server keeps running.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { truncateReason } from '../../http/connections/upgrades.ts';
@@ -130,7 +130,7 @@ Streams(
     const { node } = world;
     let [drawn, failed] = [0, 0];
     await holds(
-      fc.asyncProperty(saying, fc.array(part, { maxLength: 3 }), async (said, cuts) => {
+      fc.property(saying, fc.array(part, { maxLength: 3 }), async (said, cuts) => {
         drawn++;
         const before = node.appends.length;
         const last = said.findIndex(({ ends }) => ends !== undefined);
@@ -180,7 +180,7 @@ for (const path of ['/append', '/append?format=ndjson', '/live', '/inspect'])
           fc.uint8Array({ minLength: 1, maxLength: 200 }).map((bytes) => Buffer.from(bytes)),
         );
         await holds(
-          fc.asyncProperty(noise, fc.array(part, { maxLength: 2 }), async (bytes, cuts) => {
+          fc.property(noise, fc.array(part, { maxLength: 2 }), async (bytes, cuts) => {
             await converse(world, path, bytes, { cuts, hangsUp: true });
             noBug(world);
           }),
@@ -221,11 +221,11 @@ Reasons(
     // The longest possible reason quotes forty characters of three bytes each.
     await isRefused(JSON.stringify({ type: '日'.repeat(60) }));
     await isRefused(JSON.stringify({ type: 'want', ['日'.repeat(60)]: 1 }));
-    await holds(fc.asyncProperty(texts, isRefused), 0.25);
+    await holds(fc.property(texts, isRefused), 0.25);
   }),
 );
-Reasons('is truncated at a character boundary to fit into a close frame', () => {
-  holds(
+Reasons('is truncated at a character boundary to fit into a close frame', async () => {
+  await holds(
     fc.property(fc.oneof(longText, anyText), (reason) => {
       const bytes = truncateReason(reason);
       assert.ok(bytes.length <= 123);

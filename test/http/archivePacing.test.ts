@@ -12,7 +12,7 @@ Pacing('a large read waits while the event loop is busy and a small one does not
     isReleased = true;
   });
   for (let turns = 0; turns < 20; turns++) {
-    for (const end = performance.now() + 2; performance.now() < end; );
+    for (const end = performance.now() + 2; performance.now() < end;);
     await new Promise((done) => setImmediate(done));
     await pacing.pay(100);
   }

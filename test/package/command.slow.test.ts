@@ -103,7 +103,7 @@ Command('reports a missing build or an old Node.js before it loads anything else
   assert.match(unbuilt.text(), 'was installed without its build');
 
   const manifest = readFileSync(join(folder, 'package.json'), 'utf8');
-  writeFileSync(join(folder, 'package.json'), manifest.replace(/"node": "[\^>][^"]+"/, '"node": ">=999.1.0"'));
+  writeFileSync(join(folder, 'package.json'), manifest.replace(/"node": "[\^>][^"]+"/, '"node": ">=999"'));
   const old = run(copy, [], {});
   assert.is(await old.ends(), 1);
   assert.match(old.text(), new RegExp(`needs Node.js .*; this is ${process.versions.node}`));

@@ -161,7 +161,7 @@ async function assertCopiesShareClient(server: Server): Promise<void> {
 
 Frameworks('Next.js: installs', async () => {
   next.write({ 'package.json': '{ "private": true }' });
-  const types = ['typescript@5', '@types/node@20', '@types/react@19'];
+  const types = ['typescript@5', '@types/node@26', '@types/react@19'];
   await next.run('npm', 'install', tarball, 'next@16', 'react@19', 'react-dom@19', 'xstate@5', ...types);
 });
 

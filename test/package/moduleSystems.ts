@@ -5,11 +5,8 @@ import { stripVTControlCharacters } from 'node:util';
 import { type BuildOptions, build } from 'esbuild';
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { heavy, isSoak } from '../support/seeds.ts';
+import { heavy } from '../support/seeds.ts';
 import { emptyFolder, installTools, runProgram, said } from './project.ts';
-
-/** The soak adds the image's version of Node, which `.ci/run` provides. It tries the others in runtimes.soak.test.ts. */
-const nodes = [process.execPath, isSoak && process.env.IMAGE_NODE].flatMap((path) => path || []);
 
 /** A project's `module` and `moduleResolution`, and the files that it compiles. */
 const compilerSettings = [
@@ -32,29 +29,14 @@ export function testModuleSystems(test: Test, folder: string, tarball: () => str
   });
 
   test('runs as an ES module and as CommonJS in one process, on a Node that cannot require the former', async () => {
-    for (const node of nodes) {
-      const flags = said(
-        folder,
-        node,
-        '--print',
-        "process.features.require_module ? '--no-experimental-require-module' : ''",
-      );
-      const output = await runProgram(folder, node, ...(flags.match(/\S+/g) ?? []), 'both.mjs');
-      assert.equal(output, { stdout: 'copies: 2\n', stderr: '' });
-    }
+    const output = await runProgram(folder, process.execPath, '--no-require-module', 'both.mjs');
+    assert.equal(output, { stdout: 'copies: 2\n', stderr: '' });
   });
 
   heavy(test)('runs in Jest without any settings', async () => {
-    for (const node of nodes) {
-      const { stderr } = await runProgram(
-        folder,
-        node,
-        tool('jest'),
-        `--cacheDirectory=${join(folder, '.jest')}`,
-        'app.test',
-      );
-      assert.match(stripVTControlCharacters(stderr), /^Tests: +3 passed, 3 total$/m);
-    }
+    const cache = `--cacheDirectory=${join(folder, '.jest')}`;
+    const { stderr } = await runProgram(folder, process.execPath, tool('jest'), cache, 'app.test');
+    assert.match(stripVTControlCharacters(stderr), /^Tests: +3 passed, 3 total$/m);
   });
 
   for (const [module, moduleResolution, files] of compilerSettings) {

@@ -1,4 +1,4 @@
-/** The installed package on the oldest Node of each supported line, on the newest line, and in Bun and Deno. */
+/** The installed package on the oldest supported Node, and in Bun and Deno. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -32,20 +32,13 @@ Runtimes('is installed', () => {
 
 // conda-forge has few of Node's releases, but npm has the official build of each.
 const nodePackage = `node-${process.platform}-${process.arch}`;
-for (const [version, copies] of [
-  ['20.15.0', 2],
-  ['22.2.0', 2],
-  ['22', 1],
-  ['24', 1],
-] as const)
-  Runtimes(`runs on Node ${version} with import, with require and in Jest`, async () => {
-    const node = join(installed(`${nodePackage}@${version}`), nodePackage, 'bin/node');
-    assert.equal(await runProgram(folder, node, 'both.mjs'), { stdout: `copies: ${copies}\n`, stderr: '' });
-    const { stderr } = await runProgram(folder, node, tool('jest'), `--cacheDirectory=${join(folder, '.jest')}`);
-    assert.match(stripVTControlCharacters(stderr), /^Tests: +3 passed, 3 total$/m);
-    // AsyncLocalStorage works differently from Node 24 on.
-    await runProgram(folder, node, fileURLToPath(new URL('../client/runtime/contexts.slow.test.js', import.meta.url)));
-  });
+Runtimes('runs on Node 26.0.0 with import, with require and in Jest', async () => {
+  const node = join(installed(`${nodePackage}@26.0.0`), nodePackage, 'bin/node');
+  assert.equal(await runProgram(folder, node, 'both.mjs'), { stdout: 'copies: 1\n', stderr: '' });
+  const { stderr } = await runProgram(folder, node, tool('jest'), `--cacheDirectory=${join(folder, '.jest')}`);
+  assert.match(stripVTControlCharacters(stderr), /^Tests: +3 passed, 3 total$/m);
+  await runProgram(folder, node, fileURLToPath(new URL('../client/runtime/contexts.slow.test.js', import.meta.url)));
+});
 
 for (const [name, scope, path, args] of [
   ['bun@1', '@oven', 'bin/bun', ['--no-install']],

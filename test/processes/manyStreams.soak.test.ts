@@ -72,7 +72,7 @@ Many('keeps every row, position and kept message, and then has room for more', (
     }
     const found = new Map<string, unknown>();
     for (const stream of kept)
-      for (let offset = '-1', isDone = false; !isDone; ) {
+      for (let offset = '-1', isDone = false; !isDone;) {
         const { headers, body } = await ok(first.call(`/v1/stream/${stream}?envelope=true&offset=${offset}`));
         for (const message of JSON.parse(String(body)) as Envelope[]) found.set(message.offset, message.value);
         [offset, isDone] = [String(headers['stream-next-offset']), 'stream-up-to-date' in headers];

@@ -21,7 +21,7 @@ Wan.after(() => {
 async function writeMs(at: number, leader: number): Promise<number> {
   const leads = async (): Promise<boolean> => (await call(at, '/leader')).json === (leader as unknown);
   let shortest = Number.POSITIVE_INFINITY;
-  for (let counted = 0; counted < 3; ) {
+  for (let counted = 0; counted < 3;) {
     // On a busy machine, the node may lose leadership for a while.
     await untilTrue(`${leader} to lead`, leads);
     const beganAt = performance.now();

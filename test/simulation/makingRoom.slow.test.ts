@@ -25,7 +25,7 @@ const limit = ({ scenario }: World, segments: number): void =>
 
 /** Writes until the disks are full, and returns the id of the last message that fitted. */
 function fillDisks({ scenario }: World, bytes: number): number {
-  for (let lastId = 0; ; ) {
+  for (let lastId = 0; ;) {
     const told = scenario.writeText(3, [`${scenario.now}`.padEnd(bytes)]);
     scenario.cluster.runUntil(() => told.answer !== null);
     if (told.answer?.kind === 'done') lastId = told.answer.firstId;

@@ -73,7 +73,7 @@ export class World {
   /** Reads a stream backwards, a few messages at a time. */
   async scrolled(at: NodeId, name: string, count: number): Promise<[number, string][]> {
     const all: [number, string][] = [];
-    for (const view = this.view(at); ; ) {
+    for (const view = this.view(at); ;) {
       const before = all[0]?.[0] ?? Number.POSITIVE_INFINITY;
       const { streams } = this.cluster.node(at).facade;
       const page = await this.until(messagesBefore(streams, view, view.table.named(name)!, before, count));

@@ -177,7 +177,7 @@ export function writeGroup(
 /** Reads the log from `after` to its end, in steps of about `maxBytes`. */
 export function readAll(clock: VirtualClock, log: SegmentedLog, after: Index = 0, maxBytes = 1000): Batch[] {
   const found: Batch[] = [];
-  for (let from = after; ; ) {
+  for (let from = after; ;) {
     const outcome = call(clock, (done: Parameters<SegmentedLog['read']>[2]) => log.read(from, maxBytes, done));
     if (outcome.kind !== 'batches') throw new Error(`read: ${JSON.stringify(outcome)}`);
     const last = outcome.batches.at(-1);

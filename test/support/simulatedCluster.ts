@@ -689,7 +689,7 @@ export class SimulatedCluster {
     const before = lowest - 1;
     const found = this.#history.filter((message) => message.id <= before);
     const upTo = facade.status().lastId;
-    for (let after = before; after < upTo; ) {
+    for (let after = before; after < upTo;) {
       let batches: readonly Batch[] | null = null;
       const reply = (read: readonly Batch[] | RequestError): void => {
         batches = 'kind' in read ? [] : read;

@@ -4,7 +4,7 @@ export const pause = (ms: number): Promise<void> => new Promise((resolve) => set
 
 /** Blocks this whole process, as if it were starved of CPU time. */
 export function blockEventLoop(ms: number): void {
-  for (const end = performance.now() + ms; performance.now() < end; );
+  for (const end = performance.now() + ms; performance.now() < end;);
 }
 
 /** Polls until `look` returns something other than undefined. After `withinMs`, throws an error that names `what`. */

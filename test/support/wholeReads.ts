@@ -14,7 +14,7 @@ export const textAt = async (node: RealNode, path: string): Promise<string> => S
 /** Reads a stream or a prefix to its end. It joins the responses, whose boundaries may differ after a trim. */
 export async function forwards(node: RealNode, stream: string): Promise<Envelope[]> {
   const all: Envelope[] = [];
-  for (let offset = '-1'; ; ) {
+  for (let offset = '-1'; ;) {
     const { json, headers } = await ok(node.call(`/v1/stream/${stream}?envelope=true&offset=${offset}`));
     all.push(...(json as unknown as Envelope[]));
     if (headers['stream-up-to-date']) return all;
@@ -28,7 +28,7 @@ export const valuesOf = async (node: RealNode, stream: string): Promise<unknown[
 /** Scrolls back through a stream, and returns the pages. */
 export async function backwards(node: RealNode, stream: string): Promise<string[]> {
   const pages: string[] = [];
-  for (let before = ''; ; ) {
+  for (let before = ''; ;) {
     const page = await textAt(node, `/v1/stream/${stream}?envelope=true&last=170${before}`);
     const [oldest] = JSON.parse(page) as Envelope[];
     if (!oldest) return pages;

@@ -167,7 +167,7 @@ export class Engine {
     const due = Math.floor(((now() - this.#openSince) / 1000) * (rate / batch)) - this.#openSent;
     this.#openSent += due;
     let sent = 0;
-    for (let tried = 0; sent < due && tried < this.#slots.length; ) {
+    for (let tried = 0; sent < due && tried < this.#slots.length;) {
       // Send round-robin, and skip clients whose window is full.
       const slot = this.#slots[this.#turn++ % this.#slots.length]!;
       if (slot.sendOne()) {

@@ -78,7 +78,7 @@ async function act(): Promise<void> {
   addEventListener('beforeunload', warnOfLeaving);
   try {
     let cursor: string | null = '';
-    for (let count = 0; cursor !== null && !stop.signal.aborted; ) {
+    for (let count = 0; cursor !== null && !stop.signal.aborted;) {
       const step: JobCount | undefined = await stepOf(queue, routes[verb], filter, cursor).catch(waitForCapacity);
       if (!step) continue;
       count += step.count;

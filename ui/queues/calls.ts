@@ -50,7 +50,7 @@ export const countsOf = async (queue: string, signal: AbortSignal): Promise<JobC
 export async function countOf(queue: string, { state, tenant }: Filter, signal: AbortSignal): Promise<number> {
   if (!tenant) return (await countsOf(queue, signal))[state];
   let count = 0;
-  for (let cursor: string | null = ''; cursor !== null; ) {
+  for (let cursor: string | null = ''; cursor !== null;) {
     const step: JobCount = await get(queue, '/count', { state, tenant, ...continuing(cursor) }, signal);
     count += step.count;
     cursor = step.cursor;

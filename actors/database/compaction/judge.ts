@@ -62,7 +62,7 @@ export function holdingsOf(batch: Batch): Holdings {
     firstTime ||= time;
     lastTime = Math.max(lastTime, time);
     const from = new ByteReader(bytes, write.contentsAt);
-    for (const end = entries + write.count; entries < end; ) {
+    for (const end = entries + write.count; entries < end;) {
       const begin = from.at;
       const count = 1 + messageCountIn(from.bytes());
       for (let left = count - 1; left > 0; left--) from.skip(from.varint());

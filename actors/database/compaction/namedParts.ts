@@ -28,7 +28,7 @@ export function* sweepNamedParts(
   horizon: Index,
 ): Generator<void, NamedParts> {
   const named = new Set<Lamport>();
-  for (let range: NameRange | null = rangeBelow(''); range; ) {
+  for (let range: NameRange | null = rangeBelow(''); range;) {
     const { streams, rest } = table.streams.step(range, table.sizes.sweepRows);
     for (const { row } of streams) for (const { at } of row.copy?.parts ?? []) named.add(at);
     range = rest;

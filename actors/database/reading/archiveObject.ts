@@ -219,7 +219,7 @@ export function decodeBlock({ blocks, end }: Head, at: number, bytes: Buffer): B
   if (bytes.length !== block?.bytes || crc32(bytes) !== block.crc) return 'malformed';
   const batches: Batch[] = [];
   let next = block.firstIndex;
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const batch = decodeBatch(bytes.subarray(offset, offset + batchLengthAt(bytes, offset)));
     if (batch === 'malformed' || batch.baseIndex !== next) return 'malformed';
     batches.push(batch);

@@ -142,7 +142,7 @@ export class SegmentIndex {
   }
 
   encode(bounds: IndexBounds): Buffer {
-    for (const steps = this.encodeInSteps(bounds); ; ) {
+    for (const steps = this.encodeInSteps(bounds); ;) {
       const step = steps.next();
       if (step.done) return step.value;
     }
@@ -155,7 +155,7 @@ export class SegmentIndex {
     const ids = new Float64Array(this.#streams);
     for (let i = 0; i < ids.length; i++) ids[i] = this.#firsts[i * numbersInFirst] as StreamId;
     ids.sort();
-    for (let i = 0; i < ids.length; ) {
+    for (let i = 0; i < ids.length;) {
       yield;
       directory.varint(ids[i] as StreamId);
       const block = new ByteWriter(blockBytes + 64);

@@ -250,7 +250,7 @@ export function isWellPacked(packed: Buffer): boolean {
 
 /** The streams in a part of a checkpoint of format 6, each with its producers. */
 export function* packedIn(packed: Buffer): Iterable<PackedStream> {
-  for (const from = new ByteReader(packed); from.left > 0; ) {
+  for (const from = new ByteReader(packed); from.left > 0;) {
     const encoded = from.bytes();
     const producers = readList(from, readProducerRow);
     if (!from.ok) throw new Error('a checkpoint holds a malformed stream');

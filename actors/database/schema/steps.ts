@@ -69,7 +69,7 @@ export class StepCodec<Head extends Kinded> {
 
   decode(contents: readonly Buffer[]): Step<Head>[] | 'malformed' {
     const steps: Step<Head>[] = [];
-    for (let at = 0; at < contents.length; ) {
+    for (let at = 0; at < contents.length;) {
       const from = new ByteReader(contents[at++] as Buffer);
       const codec = this.#byCode.get(from.u8());
       const count = from.varint();

@@ -186,7 +186,7 @@ export class KeyTable {
   }
   /** Adds the output of `packMarks`. */
   addPacked(words: Uint32Array): void {
-    for (let from = 0; from < words.length; ) {
+    for (let from = 0; from < words.length;) {
       const baseIndex = wholeAt(words, from);
       const entry = checkpointAt(words, from) ?? floorsAt(words, from);
       if (entry) {

@@ -55,7 +55,7 @@ export interface Span {
 export function spansOf(keys: Keys): readonly Span[] {
   if (typeof keys === 'string') return [spanOf(keys)];
   const spans: Span[] = [];
-  for (let i = 0; i < keys.count; ) {
+  for (let i = 0; i < keys.count;) {
     const { stem, from } = spanOf(keyIn(keys, i));
     const length = Math.min(keys.count - i, (from < 100 ? 100 : 110) - from);
     spans.push({ stem, from, to: from + length - 1 });

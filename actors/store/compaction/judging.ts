@@ -27,7 +27,7 @@ function* walk(
   readBytes: number,
   visit: (batch: Batch) => boolean,
 ): Task<boolean> {
-  for (let upTo = after; upTo < endIndex; ) {
+  for (let upTo = after; upTo < endIndex;) {
     const batches = yield* judging.read(upTo, readBytes);
     if (batches.length === 0) return false;
     for (const batch of batches) {

@@ -35,7 +35,7 @@ export function walkFrames({ file, from, take, done, rest = (goOn) => goOn(), ..
   let { chain } = walk;
   /** Processes a block. Returns the offset of the next frame and how many bytes to read there, or 0 bytes at the end. */
   const takeAll = (block: Buffer, start: number): { readonly offset: number; readonly wanted: number } => {
-    for (let offset = start; ; ) {
+    for (let offset = start; ;) {
       const at = offset - start;
       const left = block.length - at;
       const place = { segment, offset };

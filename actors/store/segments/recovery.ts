@@ -179,7 +179,7 @@ export class Recovery {
   // ------------------------------------------------------------------------------------------------------ reading
 
   #enter(first: number): void {
-    for (let segment = first; ; ) {
+    for (let segment = first; ;) {
       const known = this.#known.get(segment);
       if (!known) return this.#readHeader(segment);
       if (!this.#continues(segment, known.header)) return;

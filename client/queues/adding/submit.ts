@@ -106,7 +106,7 @@ class List {
     const arePlain = jobs.every(({ item }) => item);
     const isAtomic = jobs.length <= maxStreamsInWrite && splitIntoAppends(jobs).length <= 1;
     try {
-      for (let done = 0; done < jobs.length; ) {
+      for (let done = 0; done < jobs.length;) {
         const route = chooseRoute({ count: jobs.length - done, arePlain, isAtomic }, this.#outbox.addMany.cluster);
         // The response to a new client's first write may show it a cheaper route for the rest.
         const end = arePlain && !this.#outbox.hasMetCluster ? done + maxStreamsInWrite : jobs.length;

@@ -68,7 +68,7 @@ export class JobLookup {
   async hasLetter(record: JobRecord, options: CallOptions): Promise<boolean> {
     const sequence = record.added?.value.sequence;
     const stream = sequence ? this.context.layout.streamOf(sequence, 'sequences') : this.stream;
-    for (let after = record.added?.offset ?? record.tail; ; ) {
+    for (let after = record.added?.offset ?? record.tail; ;) {
       const letters = await this.#letters({ stream, after, replaying: 'true' }, options);
       const last = letters.at(-1);
       if (!last) return false;

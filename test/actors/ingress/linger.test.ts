@@ -49,7 +49,7 @@ class Office {
 
   run(ms: number): this {
     const { clock } = this.desk;
-    for (const end = clock.now() + ms; clock.now() < end; ) {
+    for (const end = clock.now() + ms; clock.now() < end;) {
       this.desk.advance(Math.min(end, clock.nextAt) - clock.now());
       this.#lead();
     }

@@ -221,7 +221,7 @@ Beginnings('a power cut during a drop may leave a lowest file that starts inside
     const story = aLog();
     const { clock, log, author, platter } = story;
     replaceLongTail(story);
-    for (const { segments } = log; log.segments < segments + 2; ) {
+    for (const { segments } = log; log.segments < segments + 2;) {
       const commit = author.end.index;
       writeGroup(clock, log, author.group(3, 300), commit);
     }

@@ -105,9 +105,7 @@ test('… over a socket', ({ url }) =>
     checkWorkers,
   ));
 test('… over fetch', ({ url }) => using(connect(url, { fetch, notice: ignore }), checkWorkers));
-// Node 20.15 lacks this function, but there the package never chooses the portable entry point.
-if ('getBuiltinModule' in process)
-  test('… with the portable entry point', ({ url }) => using(connectWith(() => undefined)(url), checkWorkers));
+test('… with the portable entry point', ({ url }) => using(connectWith(() => undefined)(url), checkWorkers));
 
 for (const shared of [false, true])
   Contexts(`… with openLog${shared ? ' on a shared folder' : ''}`, async () => {

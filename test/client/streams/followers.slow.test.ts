@@ -15,7 +15,7 @@ const Followers = suite('client: thousands of followers');
 const count = maxLongPolls + 200;
 const at = (time: number): string => `${String(time).padStart(16, '0')}_0000000000000000`;
 /** The fake node uses only promises, so everything that can happen has happened by the next turn. */
-const settle = (): Promise<void> => new Promise(setImmediate);
+const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** `room` is the node's capacity for long polls of single streams. */
 async function aCrowd({

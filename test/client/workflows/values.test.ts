@@ -2,7 +2,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { runInNewContext } from 'node:vm';
 import { Decimal } from 'decimal.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Map as ImmutableMap, List } from 'immutable';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -20,7 +20,7 @@ const Values = suite('workflows: values');
 
 const runs = { seed, numRuns: 300 };
 
-Values('come back with their types', () => {
+Values('come back with their types', async () => {
   const key = fc.oneof(fc.string(), fc.constantFrom('$', '__proto__', 'constructor', 'toJSON', '0'));
   const kinds = {
     withBigInt: true,
@@ -30,13 +30,11 @@ Values('come back with their types', () => {
     withTypedArray: true,
     withNullPrototype: true,
   };
-  // Invalid dates differ from themselves in the comparison of older Node versions.
-  const isComparable = (value: unknown): boolean => !fc.stringify(value).includes('Date(NaN)');
   const check = (output: unknown): void => {
     deepStrictEqual(restore(exactly(output)), output);
     deepStrictEqual(eventOf(viaJson(messageOf({ type: 'x', output: [output] }))).output, [output]);
   };
-  fc.assert(fc.property(fc.anything({ key, ...kinds }).filter(isComparable), check), runs);
+  await fc.assert(fc.property(fc.anything({ key, ...kinds }), check), runs);
   for (const value of [Buffer.from('a small part of the pool'), /a/g, new URL('https://example.com/')]) check(value);
   assert.ok(JSON.stringify(store(Buffer.from('part'))).length < 100);
 });
@@ -276,7 +274,7 @@ Values('stay plain JSON for programs that know nothing of their types', () => {
   assert.equal(messageOf({ type: 'x', n: 1, missing: undefined }), { type: 'x', n: 1 });
 });
 
-Values('are rebuilt exactly by a patch, with the order of their fields', () => {
+Values('are rebuilt exactly by a patch, with the order of their fields', async () => {
   const { json } = fc.letrec((tie) => ({
     json: fc.oneof(
       { maxDepth: 3 },
@@ -285,7 +283,7 @@ Values('are rebuilt exactly by a patch, with the order of their fields', () => {
       fc.dictionary(fc.constantFrom('a', 'b', 'c', '1', '2', '__proto__'), tie('json')),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(json.map(viaJson), json.map(viaJson), (before, after) => {
       assert.is(JSON.stringify(patched(before, viaJson(diff(before, after)))), JSON.stringify(after));
       assert.is(diff(after, viaJson(after)), undefined);

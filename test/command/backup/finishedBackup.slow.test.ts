@@ -65,7 +65,7 @@ Backup(
     await asUser(async (other) => {
       const tried = new Set<string>();
       // Each run is refused at every write that no earlier run has tried.
-      for (let code: number | null = 1; code !== 0; ) {
+      for (let code: number | null = 1; code !== 0;) {
         const before = tried.size;
         const ran = await behindProxy(
           other.node.url,

@@ -209,7 +209,7 @@ Groups('connected workers get only open messages, although the restore fails at 
       await untilTrue('the workers', async () => (await linesAt(other, '/v1/groups')).length === 2);
       // Each run is refused at the first write that no earlier run has tried.
       const tried = new Set<string>();
-      for (let code: number | null = 1; code !== 0; ) {
+      for (let code: number | null = 1; code !== 0;) {
         assert.equal(handled, []);
         const before = tried.size;
         const writes: string[] = [];

@@ -120,7 +120,7 @@ Backup('a restore continues after a failure at any step, and workers of 0.10.0 t
   await asUser(async (other) => {
     const tried = new Set<string>();
     // Each run is refused at the first write that no earlier run has tried.
-    for (let code: number | null = 1; code !== 0; ) {
+    for (let code: number | null = 1; code !== 0;) {
       const before = tried.size;
       const ran = await behindProxy(
         other.node.url,

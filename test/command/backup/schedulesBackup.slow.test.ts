@@ -37,7 +37,7 @@ Backup('they all come back, even if the restore fails at each of its writes', as
     await other.succeeds('group g --streams jobs/* --concurrency 1'); // A worker has been here.
     const tried = new Set<string>();
     // Each run is refused at the first write to a stream that no earlier run has tried.
-    for (let code: number | null = 1; code !== 0; ) {
+    for (let code: number | null = 1; code !== 0;) {
       const before = tried.size;
       const ran = await behindProxy(
         other.node.url,

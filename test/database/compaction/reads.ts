@@ -27,7 +27,7 @@ export async function readPrefixBackwards(
   end: number,
 ): Promise<string[]> {
   const lines: string[] = [];
-  for (let before: number | null = end; before !== null; ) {
+  for (let before: number | null = end; before !== null;) {
     const page = await prefixMessagesBefore(log.streams, view, prefix, before, 7);
     if (page instanceof HttpError) return [page.code, ...lines];
     lines.unshift(...linesOf(page.messages));

@@ -187,7 +187,7 @@ export class TwoLogs {
 
   get judge(): Judge {
     const { table, keys, commitIndex: asOf } = this;
-    for (const sweep = sweepNamedParts(table, asOf + 1); ; ) {
+    for (const sweep = sweepNamedParts(table, asOf + 1); ;) {
       const { done, value: namedParts } = sweep.next();
       if (done) return { table, asOf, keys, namedParts };
     }

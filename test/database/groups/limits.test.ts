@@ -147,7 +147,7 @@ Limits('a new leader knows the recent starts, whether it began from an image or 
   world.claimAll();
   world.say('ack', 'a1');
   const from = world.log.length;
-  for (const checkpoint = new Checkpoint(world.table, 1); !checkpoint.isComplete; ) world.own(checkpoint.nextPart());
+  for (const checkpoint = new Checkpoint(world.table, 1); !checkpoint.isComplete;) world.own(checkpoint.nextPart());
   world.at(1_500).say('ack', 'b1');
   const [restored, loaded] = [new StreamTable(), new StreamTable()];
   for (const { steps, at } of world.log.slice(from)) restored.apply(steps, at);

@@ -72,7 +72,7 @@ Order('is the same after a start from a checkpoint, however few streams the grou
     const early = world.log.length;
     writeAtRandom(world, random, 30);
     const start = world.log.length;
-    for (const checkpoint = new Checkpoint(world.table, 1_000, newestFormat); !checkpoint.isComplete; ) {
+    for (const checkpoint = new Checkpoint(world.table, 1_000, newestFormat); !checkpoint.isComplete;) {
       world.own(checkpoint.nextPart());
       writeAtRandom(world, random, 4);
     }

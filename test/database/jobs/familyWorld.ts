@@ -102,7 +102,7 @@ export class FamilyWorld extends QueueWorld {
   async reports(): Promise<{ child: string; state: string; result?: unknown; error?: string }[]> {
     const reports = [];
     const row = this.table.named('jobs/q/steps/p');
-    for (let after = 0; row && after < row.tail; ) {
+    for (let after = 0; row && after < row.tail;) {
       const messages = (await this.read(this.at, row.name, after)) as [number, string][];
       after = messages.at(-1)![0];
       for (const { child, outcome: { attempt: _, ...outcome } = { attempt: 0 } } of messages.map(([, text]) =>

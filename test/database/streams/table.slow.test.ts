@@ -1,6 +1,6 @@
 /** The stream table can be rebuilt from any checkpoint that was written while clients went on writing (R49). */
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pointAfterLetter } from '../../../actors/database/decide/groups/leases.ts';
@@ -265,7 +265,7 @@ Table('has drafts that run ahead of it, and show all writes however many of them
   }
 });
 
-Table('has encodings in which damaged bytes are malformed, or decode to what encodes to those very bytes', () => {
+Table('has encodings in which damaged bytes are malformed, or decode to what encodes to those very bytes', async () => {
   const world = new StreamWorld({ producers: 2 });
   writeAtRandom(world, new SeededRandom('encodings'), 200);
   world.own(new Checkpoint(world.table).nextPart(), { kind: 'touch', id: 1, usedAt: 0 });
@@ -281,7 +281,7 @@ Table('has encodings in which damaged bytes are malformed, or decode to what enc
     if (asRequests !== 'malformed') assert.equal(requestCodec.encode(asRequests), contents);
     if (asOperations !== 'malformed') assert.equal(operationCodec.encode(asOperations), contents);
   });
-  holds(property, 5);
+  await holds(property, 5);
 });
 
 Table.run();

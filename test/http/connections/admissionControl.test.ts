@@ -266,7 +266,7 @@ AdmissionControl('spreads a burst of requests over several turns of the event lo
   const append = node.append.bind(node);
   node.append = (request) => {
     if (node.appends.length === 0) setImmediate(count);
-    for (const until = performance.now() + 2; performance.now() < until; );
+    for (const until = performance.now() + 2; performance.now() < until;);
     return append(request);
   };
   const client = new RawClient(port).say(write('burst').repeat(100));

@@ -1,5 +1,5 @@
 /** The fast path that parses a POST directly off the socket responds as Node's server does, and leaves anything unusual to it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { anyDamage, damaged, holds } from '../../fuzz/property.ts';
@@ -127,7 +127,7 @@ Plain("give the same result as Node's server, however they are corrupted", async
     .map(([text, what]) => damaged(Buffer.from(text), what));
   try {
     await holds(
-      fc.asyncProperty(anySaying, async (said) => {
+      fc.property(anySaying, async (said) => {
         assert.equal(await outcome(here, '', said), await outcome(there, health, said), JSON.stringify(`${said}`));
       }),
       isFull ? 1 : 0.2,

@@ -15,7 +15,7 @@ async function opened(port: number, path: string): Promise<RawClient> {
 /** Finds the code of the close frame in the received bytes. Server frames are not masked. */
 function closeCodeIn(received: string): number | undefined {
   const bytes = Buffer.from(received, 'latin1');
-  for (let at = bytes.indexOf('\r\n\r\n') + 4; at + 4 <= bytes.length; ) {
+  for (let at = bytes.indexOf('\r\n\r\n') + 4; at + 4 <= bytes.length;) {
     const length = (bytes[at + 1] as number) & 127;
     if (((bytes[at] as number) & 15) === 8) return bytes.readUInt16BE(at + 2);
     at += length === 126 ? 4 + bytes.readUInt16BE(at + 2) : 2 + length;

@@ -1,5 +1,5 @@
 /** Packing messages for the dashboard loses nothing and repeats little. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { MessageView } from '../../../actors/observation.ts';
@@ -38,8 +38,8 @@ const aMessage = fc
   )
   .map(([rest, text, cutFrom]): MessageView => ({ ...rest, content: text, bytes: cutFrom ?? Buffer.byteLength(text) }));
 
-Packed('survive a round trip in any order and with any content', () => {
-  holds(fc.property(fc.array(aMessage), (messages) => assert.equal(arrived(messages), messages)));
+Packed('survive a round trip in any order and with any content', async () => {
+  await holds(fc.property(fc.array(aMessage), (messages) => assert.equal(arrived(messages), messages)));
 });
 
 Packed('survive a round trip next to one whose timestamp is finer than a millisecond', () => {

@@ -27,7 +27,7 @@ async function open(world: HttpWorld, query = ''): Promise<{ client: StreamClien
 
 /** Waits until the server has read nothing for a while. */
 async function readingStopped(socket: Socket): Promise<number> {
-  for (let read = -1; read !== socket.bytesRead; ) {
+  for (let read = -1; read !== socket.bytesRead;) {
     read = socket.bytesRead;
     await turns(20);
     await pause(30);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { HttpError } from '../../../http/errors.ts';
@@ -14,11 +14,11 @@ function read(body: string): unknown {
 /** A trailing empty line changes nothing, but it disables the fast path, so the JSON parser handles the body. */
 const assertSame = (body: string): void => assert.equal(read(body), read(`${body}\n`));
 
-Lines('gives the same results and errors as the parser for NDJSON', () => {
+Lines('gives the same results and errors as the parser for NDJSON', async () => {
   const unit = fc.constantFrom(...'an !#[]{},é中😀\x7f\ufeff\u2028"\\\t\r\n\x1f');
   const lines = fc.array(fc.string({ unit, maxLength: 4 }), { minLength: 1, maxLength: 3 });
   const property = fc.property(lines, (texts) => assertSame(texts.map((text) => `"${text}"\n`).join('')));
-  fc.assert(property, { seed: 1, numRuns: isFull ? 3000 : 500 });
+  await fc.assert(property, { seed: 1, numRuns: isFull ? 3000 : 500 });
 });
 
 Lines('enforces the same limits', () => {

@@ -82,7 +82,7 @@ export class QueueCalls {
   }
   async pages(filter: string): Promise<Json[][]> {
     const pages: Json[][] = [];
-    for (let cursor: unknown = ''; cursor !== null; ) {
+    for (let cursor: unknown = ''; cursor !== null;) {
       const page = await this.get(`/jobs?${filter}${cursor && `&cursor=${cursor}`}`);
       pages.push(page.jobs as Json[]);
       cursor = page.cursor;

@@ -160,7 +160,7 @@ test('a room can be read from its end, and scrolled back', async ([one, two]) =>
   for (const values of ['[1,2,3]', '4', '[5,6]']) await post(one, 'room', values);
   assert.is(String((await get(two, 'room?offset=last')).body), '[6]');
   const pages: unknown[][] = [];
-  for (let before = ''; pages.at(-1)?.length !== 0; ) {
+  for (let before = ''; pages.at(-1)?.length !== 0;) {
     const page = await get(two, `room?envelope=true&last=4${before}`);
     pages.push(valuesIn(page));
     before = `&before=${envelopesIn(page)[0]?.offset}`;

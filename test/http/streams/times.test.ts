@@ -19,7 +19,7 @@ async function writeAt(node: Listening, ...times: number[]): Promise<void> {
 async function between(node: Listening, stream: string, since: number | null, until: number | null) {
   const values: number[] = [];
   const path = `/v1/stream/${stream}?envelope=true${until === null ? '' : `&until=${timeAt(until)}`}`;
-  for (let from = since === null ? '' : `&since=${timeAt(since)}`; ; ) {
+  for (let from = since === null ? '' : `&since=${timeAt(since)}`; ;) {
     const answer = await callAt(node, path + from);
     if (answer.status !== 200) return errorOf(answer);
     for (const { time, value } of JSON.parse(String(answer.body))) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { indexIn, maxKeysInRun } from '../../../actors/protocol/dedup/keys.ts';
@@ -11,7 +11,7 @@ const Keys = suite('runs of keys');
 
 const batchOf = (writes: readonly EncodedWrite[]) => aBatch(nothingBefore, e(1, 1), writes);
 
-Keys('a run leaves the same digests as its keys would individually', () => {
+Keys('a run leaves the same digests as its keys would individually', async () => {
   const table = new KeyTable({ volumes: 2, marks: 100, lastMs: 1 }, [1, 2]);
   const firsts = fc.oneof(fc.nat(12), fc.nat(1100), fc.constant(2 ** 52));
   const property = fc.property(
@@ -23,7 +23,7 @@ Keys('a run leaves the same digests as its keys would individually', () => {
       assert.equal(table.marksOf(batchOf([run])), table.marksOf(batchOf(partsOfRun(run))));
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 60 });
+  await fc.assert(property, { seed: 1, numRuns: 60 });
 });
 
 Keys('a key belongs to a run only if it is spelled exactly the same way', () => {

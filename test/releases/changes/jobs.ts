@@ -256,8 +256,7 @@ export const jobs: readonly Program[] = [
       const prepared = queue.prepare({ at: new Date(0) }, { id: 'a', sequence: 's', headers: { trace: 'ab12' } });
       await log.appendAll([JSON.parse(JSON.stringify(prepared))]);
       const digits = '1790000000000000123';
-      // Node 20 has no `rawJSON`.
-      const long = Object(JSON).rawJSON?.(digits) ?? digits;
+      const long = JSON.rawJSON(digits);
       await queue.addAll([{ toJSON: () => [long, 0.1 + 0.2] }]);
       const { status, body } = await call('/v1/queues/copied/jobs');
       assert.is(status, 200, `${body}`);

@@ -139,7 +139,7 @@ export class GeneratedWorkflows {
       const queued = tasks.map(({ key }) => ({ stream: `tasks/${name}/${id}/${key}`, values: [null] }));
       seen.restoredAt = Infinity;
       seen.states.clear();
-      for (let isRestored = false; !isRestored; ) {
+      for (let isRestored = false; !isRestored;) {
         await stream.delete(options);
         isRestored = await log.appendAll([copy, ...queued], options).then(
           () => true,

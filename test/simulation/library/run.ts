@@ -362,7 +362,7 @@ class Run implements Application, Target, AimedTarget {
     const { plan, random, journal } = this;
     const names = strikeNames.filter((name) => plan.faults.includes(name));
     for (const name of plan.faults) this.#faults.set(name, names.some((each) => each === name) ? 0 : 1);
-    for (const until = journal.now + plan.faultyMs; journal.now < until; ) {
+    for (const until = journal.now + plan.faultyMs; journal.now < until;) {
       await host.sleep(random.between(0, 2 * plan.faultEveryMs));
       if (names.length > 0) this.strikeIn(0, random.pick(names));
     }

@@ -135,7 +135,7 @@ export class World {
     const lastIndex = (): number => Math.max(...this.#facades.map((facade) => facade.status().lastIndex));
     for (let count = 0; count < this.plan.crashes; count++) {
       await this.#allServe();
-      for (const before = lastIndex(); goesOn() && lastIndex() === before; ) await this.sleep(4);
+      for (const before = lastIndex(); goesOn() && lastIndex() === before;) await this.sleep(4);
       await this.sleep(random.between(0, random.pick([5, 50, 500])));
       if (!goesOn()) break;
       const one = random.pick(cluster.nodes);

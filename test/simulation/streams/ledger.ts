@@ -67,7 +67,7 @@ class Replayed {
   /** The leader writes many deaths at once. Each is a position and its letter, and is checked as a write of its own (R90). */
   apply(write: LoggedWrite, appendedAt: number, now: number): void {
     if (!isFollowUp(write.tag)) return this.#apply(write, appendedAt, now);
-    for (let i = 0, { firstAt } = write; i < write.steps.length; ) {
+    for (let i = 0, { firstAt } = write; i < write.steps.length;) {
       const steps = write.steps.slice(i, i + (write.steps[i + 1]?.head.kind === 'append' ? 2 : 1));
       this.#apply({ tag: write.tag, steps, firstAt }, appendedAt, now);
       i += steps.length;

@@ -10,10 +10,7 @@ const fakes: Fakes = {
   uninstall: () => mock.timers.reset(),
   setSystemTime: (ms) => mock.timers.setTime(ms),
   advanceBy: (ms) => mock.timers.tick(ms),
-  runAll: () => {
-    setTimeout(() => {}, 1); // On Node 20, runAll throws if no timer is set.
-    mock.timers.runAll();
-  },
+  runAll: () => mock.timers.runAll(),
 };
 afterEach(() => cleanUp(fakes));
 

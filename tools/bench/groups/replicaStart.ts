@@ -70,8 +70,7 @@ async function run({ running, wanted, book, say }: Stage): Promise<void> {
         { stream: 'long', events: saved + unsaved, unsaved },
         { stream: 'empty', events: 0, unsaved: 0 },
       ];
-      for (const until = performance.now() + wanted.warmMs; performance.now() < until; )
-        await inTurns(sides, 1, timeOf);
+      for (const until = performance.now() + wanted.warmMs; performance.now() < until;) await inTurns(sides, 1, timeOf);
       const pairs = Math.ceil(wanted.runs * wanted.seconds * pairsPerSecond);
       const [long = [], empty = []] = await inTurns(sides, pairs, timeOf);
       for (const [what, samples] of Object.entries({ [name]: long, 'an empty stream': empty })) {

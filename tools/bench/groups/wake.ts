@@ -62,7 +62,7 @@ async function run({ running, wanted, book, say }: Stage): Promise<void> {
     const rounds = (count: number, rest: () => unknown): Promise<number[][]> =>
       inTurns(sides, count, (side) => timeOf(writer, side, sent++, rest));
     // The warm-up does not rest, because V8 only optimizes code that runs often.
-    for (const until = performance.now() + 3 * wanted.warmMs; performance.now() < until; ) await rounds(2, () => {});
+    for (const until = performance.now() + 3 * wanted.warmMs; performance.now() < until;) await rounds(2, () => {});
     const samples = await rounds(Math.ceil(wanted.runs * wanted.seconds * roundsPerSecond), () => pause(restMs));
     for (const { stream } of places) await finishGroup(leader, stream);
 

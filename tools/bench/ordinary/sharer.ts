@@ -3,8 +3,7 @@ import { openLog } from '../../../server/index.ts';
 import { inParallel } from '../shop/shop.ts';
 
 export type Request =
-  | { readonly kind: 'fill'; readonly jobs: number }
-  | { readonly kind: 'hang' | 'work' | 'call' | 'run' };
+  { readonly kind: 'fill'; readonly jobs: number } | { readonly kind: 'hang' | 'work' | 'call' | 'run' };
 
 const opening = openLog({ dir: process.argv[2]!, shared: true, notice: () => {} });
 let began = (): void => {};

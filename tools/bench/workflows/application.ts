@@ -92,16 +92,8 @@ async function onDbos(): Promise<RunWorkflow> {
   return checked((id, input) => DBOS.withNextWorkflowID(id, () => steps(input)));
 }
 
-/** Restate's SDK needs `Promise.withResolvers`, which Node 20 lacks. */
-function withResolvers(): object {
-  const resolvers = {};
-  const promise = new Promise((resolve, reject) => Object.assign(resolvers, { resolve, reject }));
-  return { promise, ...resolvers };
-}
-
 /** Restate's nodes call the workflow's code, which this process serves over HTTP/2. */
 async function serveToRestate(name: string): Promise<void> {
-  if (!('withResolvers' in Promise)) Object.assign(Promise, { withResolvers });
   process.env.RESTATE_LOGGING = 'ERROR'; // By default, the SDK prints two lines for each workflow.
   const sdk = await import('@restatedev/restate-sdk');
   const run = async (context: WorkflowContext, input: number): Promise<number> => {

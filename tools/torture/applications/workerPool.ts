@@ -91,7 +91,7 @@ export class WorkerPool {
       const worker = await this.#takeBusyWorker(random.chance(0.5) ? 0 : random.between(0, 40));
       if (!worker) return;
       await fault(worker, random);
-      for (const end = now() + random.between(500, 5_000); now() < end && !this.#crowd.stopping; ) await pause(50);
+      for (const end = now() + random.between(500, 5_000); now() < end && !this.#crowd.stopping;) await pause(50);
     }
   }
 

@@ -54,7 +54,7 @@ export function* recordDeaths(ports: BackgroundTaskPorts): Task {
       readings.push(deathAt(ports, group, group.positionIn(stream)));
     }
   const deaths: Death[] = [];
-  for (let bytes = 0; deaths.length < readings.length && bytes < sizes.partBytes; )
+  for (let bytes = 0; deaths.length < readings.length && bytes < sizes.partBytes;)
     for (const death of yield* all(readings.slice(deaths.length, deaths.length + readsAtOnce), run)) {
       if (bytes < sizes.partBytes) deaths.push(death);
       bytes += death.letter?.contents.length ?? 0;
@@ -84,7 +84,7 @@ function* deathAt({ committed, read, limits }: BackgroundTaskPorts, group: Group
 
 function* lastAttemptsIn(read: ReadMessages, row: StreamRow | undefined): Task<StreamMessage[]> {
   let messages: StreamMessage[] = [];
-  for (let after = row?.cut.offset ?? 0; row && after < row.tail; ) {
+  for (let after = row?.cut.offset ?? 0; row && after < row.tail;) {
     const more = yield* read(row.id, after, readBytes);
     messages = messages.concat(more).slice(-maxAttempts);
     after = more.at(-1)?.offset ?? row.tail;

@@ -59,7 +59,7 @@ export class FollowUps implements Journal {
     if (earlier.length + this.#transitions.length > 0) tellRelatives(this, [...earlier, ...this.#transitions]);
     const writes: EncodedWrite[] = [];
     let at = this.#firstAt;
-    for (let from = 0; from < this.#steps.length; ) {
+    for (let from = 0; from < this.#steps.length;) {
       const steps = this.#stepsOfWrite(from);
       const write = encodedWriteOf(followUp, undefined, steps, momentAt(this.moment, at));
       writes.push(write);

@@ -67,7 +67,7 @@ export class RestoredChildren {
   /** The link and the report share a batch, because a new leader does not look at linked children again. */
   *#linkLate(child: Child, parent: Parent): Task {
     const { committed, read, write } = this.#ports;
-    for (let isLinked = false; !isLinked; ) {
+    for (let isLinked = false; !isLinked;) {
       const tail = committed.get(child.id)?.tail ?? 0;
       const [last] = yield* read(child.id, tail - 1, 1);
       yield* write((journal) => {
@@ -104,7 +104,7 @@ export class RestoredChildren {
 
 function* readChildren({ read, sizes }: BackgroundTaskPorts, steps: StreamRow): Task<Map<string, unknown>> {
   const children = new Map<string, unknown>();
-  for (let after = steps.cut.offset; after < steps.tail; ) {
+  for (let after = steps.cut.offset; after < steps.tail;) {
     const messages = yield* read(steps.id, after, sizes.partBytes);
     for (const { value } of messages) {
       const { call, queue, jobs, child, outcome } = objectIn(value);

@@ -165,7 +165,7 @@ export class Sweep {
     let bytes = 0;
     for (const sequence of sequences) {
       yield* this.#linkTimers(sequence);
-      for (let after = 0; after < sequence.tail && !this.#isOutdated; ) {
+      for (let after = 0; after < sequence.tail && !this.#isOutdated;) {
         after = Math.max(after, this.#firstNeededIn(sequence.id));
         const messages = (yield* read(sequence.id, after, sizes.partBytes)).slice(0, jobsInStep(sizes));
         // A worker may have truncated the sequence during the read.
@@ -204,7 +204,7 @@ export class Sweep {
   *#linkTimers({ id }: StreamRow): Task {
     const { committed } = this.#ports;
     const prefix = prefixOf(this.#row.name);
-    for (let from: string | null = ''; from !== null && !this.#isOutdated; ) {
+    for (let from: string | null = ''; from !== null && !this.#isOutdated;) {
       const names: string[] = [];
       for (const { name } of timersOf(committed.timers.all, id, from))
         if (names.push(name) === timerLimits.inWrite) break;
@@ -233,7 +233,7 @@ export class Sweep {
     const ports = this.#ports;
     const group = this.#group;
     const dead = ports.committed.named(deadLettersOf(this.#row.name));
-    for (let after = from; dead && after < dead.tail && !this.#isOutdated; ) {
+    for (let after = from; dead && after < dead.tail && !this.#isOutdated;) {
       const recorded = recordedIn(ports.committed, this.#row.name, dead.id);
       const settled = Math.min(group.letters.passed.offset, recorded.offset);
       after = Math.max(after, settled, ports.committed.get(dead.id)?.cut.offset ?? 0);

@@ -32,7 +32,7 @@ function nextMatch(cron: string, timeZone: string, after: number): number | unde
   const pattern = new CronPattern(cron, undefined, { fixedTimeRule: 'no-wildcard', mode: '5-or-6-parts' });
   const wallTimeAfter = wallTimesOf(pattern, after);
   const offsetAt = offsetsIn(timeZone);
-  for (let from = Math.floor(after) + 1; ; ) {
+  for (let from = Math.floor(after) + 1; ;) {
     const offset = offsetAt(from);
     const shift = pattern.isFixedTime ? offset - offsetAt(from - dayMs) : 0;
     const changedAt = shift === 0 ? -Infinity : changeBetween(offsetAt, from - dayMs, from);

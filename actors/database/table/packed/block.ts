@@ -149,7 +149,7 @@ export class Block {
     let low = ids[near + 1] === id ? near + 1 : near;
     if (ids[low] !== id) {
       low = 0;
-      for (let high = this.used; low < high; ) {
+      for (let high = this.used; low < high;) {
         const middle = (low + high) >>> 1;
         if ((ids[middle] as StreamId) < id) low = middle + 1;
         else high = middle;

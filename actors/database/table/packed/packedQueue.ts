@@ -270,7 +270,7 @@ export class PackedQueue {
     let block = blocks[this.#at];
     if (!block || id < block.idAt(0) || id > block.idAt(block.used - 1)) {
       let low = 0;
-      for (let high = blocks.length; high - low > 1; ) {
+      for (let high = blocks.length; high - low > 1;) {
         const middle = (low + high) >>> 1;
         if ((blocks[middle] as Block).idAt(0) <= id) low = middle;
         else high = middle;

@@ -117,7 +117,7 @@ export class Copier {
   /** Yields the streams that are due, a page of the table at a time (R76). */
   *#dueIn(names: NameRange | null, start: Lamport): Iterable<StreamRow[]> {
     const { table, streamSizes } = this.#core.applier;
-    for (let range = names; range; ) {
+    for (let range = names; range;) {
       const { streams: found, rest } = table.streams.step(range, streamSizes.sweepRows);
       range = rest;
       yield found.map(({ row }) => row).filter((row) => needsCopy(row, start));

@@ -165,7 +165,7 @@ export function edited(before: Program, draw: Drawing, inUse: readonly number[])
   const applied: string[] = [];
   let parts = new Parts(program);
   let focus = random.pick(inUse);
-  for (const count = 1 + random.int(3); applied.length < count; ) {
+  for (const count = 1 + random.int(3); applied.length < count;) {
     if (random.chance(0.3)) focus = random.pick(inUse);
     const { state, machine } =
       (random.chance(0.9) && parts.placeOf(focus)) || parts.placeOf(random.pick(parts.states).uid)!;

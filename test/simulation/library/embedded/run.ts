@@ -192,7 +192,7 @@ export class EmbeddedRun implements Folder {
   async #strike(): Promise<void> {
     const { journal } = this;
     const random = this.#random;
-    for (const until = journal.now + this.#plan.faultyMs; journal.now < until; ) {
+    for (const until = journal.now + this.#plan.faultyMs; journal.now < until;) {
       await this.#supervisor.sleep(random.between(0, this.#plan.faultEveryMs));
       const name = random.pick([...this.#faults.keys()]);
       const living = [...this.openings.values()].filter(({ isAlive }) => isAlive);

@@ -268,7 +268,7 @@ class StepsRun implements Application, Target, AimedTarget {
   async #strike({ host }: AppProcess, forMs: number): Promise<void> {
     const { plan, random, journal } = this;
     const names = strikeNames.filter((name) => this.#has(name));
-    for (const until = journal.now + forMs; journal.now < until; ) {
+    for (const until = journal.now + forMs; journal.now < until;) {
       await host.sleep(random.between(0, plan.faultEveryMs / 2));
       if (names.length > 0) this.strikeIn(0, random.pick(names));
     }
