@@ -11,19 +11,16 @@ const isOfWorkflow = ({ name, value }: TimerRequest): boolean => Object(JSON.par
 const textOf = (time: number): string => new Date(time).toISOString();
 
 export class PastTimers {
+  readonly #outcome = Promise.withResolvers<string | undefined>();
   /** Resolves with a warning about the first such timer, or with undefined if the node stops without one. */
-  readonly warning: Promise<string | undefined>;
+  readonly warning: Promise<string | undefined> = this.#outcome.promise;
   readonly #streams: StreamsFacade;
   readonly #testNow: () => number;
-  #resolve: (warning?: string) => void = () => {};
 
   /** It wraps the node's writes in place, so it sees the timers and jobs of every client. */
   constructor(streams: StreamsFacade, testNow: () => number) {
     this.#streams = streams;
     this.#testNow = testNow;
-    this.warning = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
     const { write, writeJointly } = streams;
     streams.write = (steps, options) => {
       this.#check(steps);
@@ -36,7 +33,7 @@ export class PastTimers {
   }
 
   close(): void {
-    this.#resolve();
+    this.#outcome.resolve(undefined);
   }
 
   #check(steps: Part['steps']): void {
@@ -52,7 +49,7 @@ export class PastTimers {
     if (timer.ms <= testNow + marginMs || timer.ms >= nodeNow || isOfWorkflow(timer)) return;
     // A schedule that exists already ignores its `at`.
     if (timer.schedule && view.table.timers.get(view.table.named(stream)?.id ?? 0, timer.name)) return;
-    this.#resolve(
+    this.#outcome.resolve(
       `a timer or job on the stream "${stream}" is due at once, because its \`at\` of ${textOf(timer.ms)} is in the node's past. ` +
         `advance() has moved the node's clock to ${textOf(nodeNow)}, but Date.now() is still ${textOf(testNow)}. ` +
         'Use afterMs, or add the time that you have advanced.',

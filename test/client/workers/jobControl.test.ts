@@ -43,6 +43,8 @@ test('RetryLater keeps the earlier results and waits, until retry() ends the wai
     if (message.value === 2 && message.failures === 0) throw new RetryLater({ afterMs: 3_600_000, reason: 'HTTP 429' });
     return copyTo('busyOut')(message);
   });
+  // The group does not exist until its worker has declared it.
+  await untilTrue('the failure', () => sent('fail').length > 0);
   await untilTrue('the back-off', async () => (await log.describeGroup('busy')).backing_off === 1);
   const { max_backoff_ms, backoffs } = await log.describeGroup('busy');
   assert.equal([max_backoff_ms, backoffs[0]?.error, await values('busyOut')], [5, 'HTTP 429', [1]]);

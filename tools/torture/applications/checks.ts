@@ -20,19 +20,13 @@ import {
 
 const timeOf = ({ offset }: Envelope<unknown>): number => Number.parseInt(offset, 10);
 
-function groupBy<T>(values: readonly T[], keyOf: (value: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const value of values) groups.get(keyOf(value))?.push(value) ?? groups.set(keyOf(value), [value]);
-  return groups;
-}
-
 /** T15: each key is the complaint for a goal that was not reached. */
 const unmet = (goals: Readonly<Record<string, boolean>>): Violation[] =>
   Object.entries(goals).flatMap(([words, isReached]) => (isReached ? [] : [{ invariant: 'T15', words }]));
 
 /** A write is in the log once if it was done, at most once if its outcome is unknown, and otherwise not at all. */
 function wrongOutcomes(sent: readonly Sent[], logged: readonly string[]): string[] {
-  const copies = groupBy(logged, (id) => id);
+  const copies = Map.groupBy(logged, (id) => id);
   const outcomes = new Map(sent.map(({ id, outcome }) => [id, outcome]));
   return [...new Set([...outcomes.keys(), ...logged])].flatMap((id) => {
     const count = copies.get(id)?.length ?? 0;
@@ -78,11 +72,11 @@ function wrongEndings({ jobs, results, letters }: JobLog): string[] {
     stream,
     words: `${isDead ? 'a dead letter' : 'a result'} for ${id}`,
   });
-  const due = groupBy(
+  const due = Map.groupBy(
     jobs.map(({ stream, value }) => ending(resultsOf(stream), value.isPoison, value.id)),
     ({ stream }) => stream,
   );
-  const found = groupBy(
+  const found = Map.groupBy(
     [
       ...results.map((result) => ({ at: timeOf(result), ...ending(result.stream, false, result.value.id) })),
       ...letters.map((letter) => ({
