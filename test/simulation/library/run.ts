@@ -90,10 +90,15 @@ const smallStreamSizes = {
   imageGapBytes: 48 * 1024,
 };
 
-/** A segment must hold the largest batch, and only full ones are compacted. */
+/** Only full segments are compacted. */
+const hasSmallSegments = ({ faults, arrivals }: Plan): boolean =>
+  faults.includes('compaction') && !arrivals.includes('bulky');
+/** A part of a checkpoint must fit into a small segment too. */
+const partsForSmallSegments = { partBytes: 64 * 1024 };
+
+/** A segment must hold the largest batch. */
 function fileSizesFor(plan: Plan): { readonly segmentBytes: number; readonly tailBytes: number } {
-  const areSmall = plan.faults.includes('compaction') && !plan.arrivals.includes('bulky');
-  if (!areSmall) return { segmentBytes: 8 * 1024 * 1024, tailBytes: 2 * 1024 * 1024 };
+  if (!hasSmallSegments(plan)) return { segmentBytes: 8 * 1024 * 1024, tailBytes: 2 * 1024 * 1024 };
   // One transition of a generated machine can start so many tasks that its write has 200 KB.
   return { segmentBytes: (plan.hasGeneratedWorkflows ? 512 : 128) * 1024, tailBytes: 16 * 1024 };
 }
@@ -146,6 +151,7 @@ class Run implements Application, Target, AimedTarget {
       {
         ...fileSizesFor(this.plan),
         streamSizes: {
+          ...(hasSmallSegments(this.plan) && partsForSmallSegments),
           ...(this.plan.hasLimits && smallStreamSizes),
           ...(this.plan.hasSmallSteps && { sweepRows: 3 }),
           ...(compacts && drawCompactionSizes(root.fork('compaction'))),
