@@ -121,11 +121,14 @@ export class Actions {
       journal.report('L36', `job ${job.key} is cancelled, but nobody has asked for that`);
   }
 
-  #hasOtherCause(action: Action, { status, job, name }: View, after: View): boolean {
+  #hasOtherCause(action: Action, { status, job, name, from }: View, after: View): boolean {
     // A delay or a back-off also ends by itself.
     if (action === 'retry') return status.state !== 'dead' || this.#world.ledger.replays > 1;
     if (status.state === 'dead' && after.status.state === 'dead') return false;
-    return this.#callers.cancelledIds.has(name) || this.#isReplaced(job) || (!job.draft && this.#skipsRuns());
+    // A worker that took a run before the nodes were in charge may skip it, without calling the handler.
+    const wasTakenEarly = status.state === 'running' && from <= this.#world.model.ownedAt;
+    const mayBeSkipped = !job.draft && (wasTakenEarly || this.#skipsRuns());
+    return this.#callers.cancelledIds.has(name) || this.#isReplaced(job) || mayBeSkipped;
   }
 
   /** Whether a run of the schedule has ended in this batch in the way of 0.10.0. That skips the run that waits behind a replay. */
