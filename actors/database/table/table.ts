@@ -394,7 +394,9 @@ export class StreamTable {
     group?.move(before, position, finished);
     if (!group || !before) return;
     const row = group.row.queue ? rowAt(before.row, position, at) : before.row;
-    this.#replace(before, { row, positions: this.groups.positionsIn(before, position) });
+    // At the leader, a renewal brings the very object that the table has. But only a new one restarts the lease's age (R58).
+    const placed = position === group.held.get(position.stream) ? { ...position } : position;
+    this.#replace(before, { row, positions: this.groups.positionsIn(before, placed) });
   }
 
   #setMetadata(id: StreamId, job: JobMetadata): void {

@@ -8,6 +8,7 @@ import { SickWorld } from './sickWorld.ts';
 import {
   driftingClock,
   hangingReads,
+  leaseAtReturningLeader,
   leasesThroughFailovers,
   type Sick,
   slowDisk,
@@ -212,6 +213,10 @@ Fitness('is not one whose pauses grow slowly, because the timeout grows with the
 
 Fitness("renews no dead worker's lease by its failovers, and ends no living worker's (R58)", async () => {
   for (const seed of seeds(5)) assertNone(await leasesThroughFailovers({ seed, size: 5 }, 9000), { seed });
+});
+
+Fitness('counts the renewals that it has granted itself, when it leads again (R58)', async () => {
+  for (const seed of seeds(5)) assertNone(await leaseAtReturningLeader({ seed, size: 3 }), { seed });
 });
 
 Fitness.run();

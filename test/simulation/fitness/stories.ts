@@ -186,3 +186,25 @@ export async function leasesThroughFailovers(plan: Sick, termMs: number): Promis
   check(isHeld(living), 'R58: a living worker has lost its lease');
   return wrong;
 }
+
+/** A worker renews its lease under one leader for longer than the lease lasts. Then that leader is cut off, and returns. */
+export async function leaseAtReturningLeader(plan: Sick): Promise<string[]> {
+  const { world, sick: leader, wrong, check } = begin(plan);
+  const { cluster, scenario } = world;
+  await world.declare();
+  await world.ask(...jobSteps('long', 'long'));
+  const { stream, lease, offset, count } = (await world.claim())!;
+  const { leaseMs, id: group } = world.group.row;
+  for (let i = 0; i < 4; i++) {
+    await world.run(leaseMs / 3);
+    await world.ask(step({ kind: 'renew', group, receipt: { stream, lease: lease!.number, offset, count } }));
+  }
+  const renewedAt = scenario.now;
+  cluster.network.isolate(leader);
+  await world.run(2000);
+  cluster.network.heal();
+  await world.run(renewedAt + leaseMs - 1000 - scenario.now);
+  check(cluster.leader === leader && world.changesSince(renewedAt) >= 2, 'the leader has not left and returned');
+  check(world.group.held.get(stream)?.lease?.number === lease!.number, 'R58: a renewed lease has ended early');
+  return wrong;
+}
