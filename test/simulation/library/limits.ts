@@ -162,7 +162,14 @@ export function passedLimit(
 ): string | undefined {
   const lostLeaseOf = ({ stream, worker, at }: Start) =>
     lost.findLast((lease) => lease.stream === stream && lease.worker === worker && lease.grantedAt <= at);
-  const starts = all.filter((start) => start.at < (lostLeaseOf(start)?.grantedAt ?? Infinity) + leaseMs / 2);
+  const isInTime = (start: Start): boolean => {
+    const lease = lostLeaseOf(start);
+    if (!lease) return true;
+    // After an outage, a grant and the end of its lease can be committed together. Its worker still gets the job.
+    const hasRunOut = lease.end.how === 'ranOut' && lease.end.at <= start.at;
+    return !hasRunOut && start.at < lease.grantedAt + leaseMs / 2;
+  };
+  const starts = all.filter(isInTime);
   for (const [i, { at }] of starts.entries()) {
     if (rate && at - (starts[i - rate.max]?.at ?? -Infinity) < rate.perMs)
       return `${rate.max + 1} starts within ${rate.perMs} ms, up to ${at}`;
