@@ -28,10 +28,10 @@ RUN touch node_modules/.package-lock.json \
   && mkdir bin && cp scripts/command.mjs bin/distributed-log && cp scripts/nodeVersion.mjs bin/
 
 # The optional packages are a C++ tracer and the dependencies of the logger's command-line tool.
-# A node also has no use for the packages' types, source maps and browser bundles.
+# A node also has no use for the packages' types, source maps, browser bundles and changelogs.
 FROM packages AS production
 RUN --mount=type=secret,id=npmrc,target=/root/.npmrc npm ci --omit=dev --omit=optional \
-  && find node_modules -type f \( -name '*.d.*ts' -o -name '*.map' -o -name '*.umd.min.js' \) -delete \
+  && find node_modules -type f \( -name '*.d.*ts' -o -name '*.map' -o -name '*.umd.min.js' -o -iname history.md -o -iname 'change*.md' \) -delete \
   && mkdir /empty
 
 FROM ${BASE_IMAGE}
