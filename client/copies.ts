@@ -4,7 +4,7 @@
  */
 
 /** It must equal the version in package.json. A bundle cannot read that file. */
-export const release: string = '0.13.0';
+export const release: string = '0.14.0';
 
 /** Makes `instanceof` accept the instances of every copy's class of this name. A subclass still accepts only its own instances. */
 export function shareClass(type: abstract new (...args: never) => object, name: string): void {

@@ -142,7 +142,7 @@ export const getCluster = call({
             id: 8001,
             disk: '9f3b61d02c5e4a17',
             role: 'votes',
-            release: '0.13.0',
+            release: '0.14.0',
             format: 5,
             address: '127.0.0.1:9001',
             missing: 0,

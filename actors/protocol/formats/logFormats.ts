@@ -14,6 +14,9 @@
 /** The newest format that this release knows. */
 export const newestFormat = 10;
 
+/** The oldest format in which this release makes decisions. A leader raises an older log to it before it writes anything else. */
+export const floorFormat = 10;
+
 /** The log holds configurations, so the members can change. */
 export const formatOfChanges = 2;
 

@@ -22,7 +22,7 @@ const { json } = mediaTypes;
 type Json = Readonly<Record<string, unknown>>;
 
 /** The API version. It must equal the version in package.json. */
-export const version = '0.13.0';
+export const version = '0.14.0';
 
 const summary = 'A replicated message log. Any node can serve any request.';
 const description =
