@@ -179,15 +179,6 @@ def sleeps():
     assert queue.add("to a log that has been replaced").is_new
 
 
-def older():
-    """The node or the log format is that of 0.12.0."""
-    id = queue.add(1).id
-    stop_while_claiming()
-    assert queue.status(id)["state"] == "waiting"
-    assert outcomes_of([id], lambda job: job.value, keep_finished={"count": 200_000}) == [1]
-    assert not logged, logged
-
-
 def crash():
     queue.work(lambda job: os._exit(0), tries=1, lease_ms=2000, backoff_ms=100)
 

@@ -44,15 +44,4 @@ withPython('loses no job, progress or order without saying so', () =>
   }),
 );
 
-withPython('works with a node of 0.12.0, and with a current one on its log format', () =>
-  withRunningCluster({ nodes: 1, release: '0.12.0' }, async (cluster) => {
-    await play(cluster, 'older');
-    await cluster.kill(1);
-    cluster.node(1).release = undefined;
-    cluster.start();
-    await cluster.ready();
-    await play(cluster, 'older');
-  }),
-);
-
 Python.run();

@@ -10,7 +10,6 @@ import { run } from '../../command/running.ts';
 import { libraryOf } from '../../support/releases.ts';
 import { all, failureOf } from '../outcomes.ts';
 import { aGate, numbers } from '../workers/workers.ts';
-import { format7Tests } from './format7.ts';
 import { countsOf, namesIn, queueTests, refusal, withRequests } from './queues.ts';
 
 const Deleting = suite('deleting a queue');
@@ -55,16 +54,11 @@ async function deleteWhileWorking(log: TestLog, user: Log<string>): Promise<void
   assert.equal([job.isNew, await job.result()], [true, 'new']);
 }
 
-for (const release of [undefined, '0.12.0'])
+for (const release of [undefined, '0.13.0'])
   test(`a worker of ${release ?? 'today'} stops, and its client can use the name again`, async (log) => {
     const user = (release ? (await libraryOf(release)).connect : connect)(log.url, quiet);
     await deleteWhileWorking(log, user).finally(() => user.close({ timeoutMs: 0 }));
   });
-
-format7Tests(Deleting)('it stops a worker too', async (log) => {
-  const user = connect(log.url, quiet);
-  await deleteWhileWorking(log, user).finally(() => user.close({ timeoutMs: 0 }));
-});
 
 test('a producer that has not seen the deletion keeps its unique keys', async (log) => {
   const queue = log.queue('q');
@@ -127,7 +121,7 @@ async function interruptDeletion(log: TestLog): Promise<void> {
   await failureOf(deleteQueue(log, 'q', { signal: stop.signal, progress: () => stop.abort() }));
 }
 
-for (const release of [undefined, '0.12.0']) {
+for (const release of [undefined, '0.13.0']) {
   const userTest = (title: string, run: (log: TestLog, user: Log<string>) => Promise<void>): void =>
     test(`${title}, with the library of ${release ?? 'today'}`, async (log) => {
       const user = (release ? (await libraryOf(release)).connect : connect)(log.url, quiet);

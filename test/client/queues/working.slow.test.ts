@@ -1,4 +1,4 @@
-/** Running jobs: their order, their outcomes, and their cleanup. The library keeps these on log format 7, and the nodes after that. */
+/** Running jobs: their order, their outcomes, and their cleanup. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -6,15 +6,10 @@ import { PermanentFailure, RetryLater } from '../../../client/node.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { aGate, numbers } from '../workers/workers.ts';
-import { format7Tests } from './format7.ts';
 import { namesIn, queueTests } from './queues.ts';
 
 const Working = suite('working on jobs');
-const onFormat7 = format7Tests(Working);
-const test: ReturnType<typeof queueTests> = (name, run) => {
-  queueTests(Working)(name, run);
-  onFormat7(name, run);
-};
+const test = queueTests(Working);
 const dayMs = 86_400_000;
 
 test('jobs run in parallel, and any session gets their results', async (log) => {
@@ -214,27 +209,6 @@ for (const sequence of [undefined, 's']) {
   });
 }
 
-onFormat7('a cancelled job is cleaned up as usual, unless a replay of its dead letter could run it', async (log) => {
-  const queue = log.queue<string>('q', { keepFinished: { seconds: 60 } });
-  const runs: string[] = [];
-  queue.work(({ value }) => Promise.reject(new PermanentFailure(`${runs.push(value)}`)));
-  await log.advance(0);
-  await log.group('q.dead').pause();
-  const dying = await queue.addAll(['plain', 'in a sequence'], (_, i) => (i ? { sequence: 's' } : {}));
-  const calm = await queue.addAll(['plain', 'in a sequence'], (_, i) => ({
-    afterMs: dayMs,
-    ...(i && { sequence: 't' }),
-  }));
-  await log.advance(0);
-  for (const job of [...dying, ...calm]) assert.ok(await job.cancel());
-  await log.advance(120_000);
-  for (const job of calm) await untilTrue('the cleanup', async () => (await job.status()).state === 'unknown');
-  assert.is(await log.group('q').replay(), 2);
-  await log.advance(0);
-  assert.is(runs.length, 2);
-  for (const job of dying) assert.equal(await job.status(), { state: 'cancelled' });
-});
-
 test('cancelling a job that backs off lets its sequence go on at once', async (log) => {
   const queue = log.queue<string>('q');
   queue.work(({ value }) => (value === 'stuck' ? Promise.reject(new RetryLater({ afterMs: dayMs })) : value));
@@ -301,17 +275,6 @@ test('a sequence is cleaned up if its last job has attached a known one', async 
   await (await queue.add('x', { id: 'last', sequence: 's' })).result();
   await log.advance(10_000);
   await untilTrue('the cleanup', async () => (await namesIn(log, 'jobs/q/sequences/')).length === 0);
-});
-
-onFormat7('a large delayed job runs once, even if the message that wakes it dies', async (log) => {
-  const queue = log.queue<string, number>('q');
-  const job = await queue.add('x'.repeat(5_000), { afterMs: 1_000 });
-  const broken = log.consume('q', { streams: 'jobs/q/*' }, () => Promise.reject(new PermanentFailure('a crash')));
-  await log.advance(2_000);
-  await broken.stop();
-  assert.is((await log.describeGroup('q')).dead, 1);
-  queue.work(({ value }) => value.length);
-  assert.equal([await job.result(), (await log.describeGroup('q')).dead], [5_000, 0]);
 });
 
 test("the replay of a schedule's dead run has a due time", async (log) => {

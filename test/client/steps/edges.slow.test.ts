@@ -1,4 +1,4 @@
-/** Steps off their usual path: bad arguments, refused writes, lost responses, an old log format, and a runtime without turns. */
+/** Steps off their usual path: bad arguments, refused writes, lost responses, and a runtime without turns. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../../client/node.ts';
@@ -6,7 +6,6 @@ import { pageRuntime } from '../../../client/runtime/runtime.ts';
 import { connectIn } from '../../../client/session/full.ts';
 import { type StepJob, stepQueue } from '../../../client/steps/index.ts';
 import { failureOf } from '../outcomes.ts';
-import { format7Tests } from '../queues/format7.ts';
 import { queueTests, refusal, valuesOf, withRequests } from '../queues/queues.ts';
 
 const Edges = suite('steps off their usual path');
@@ -188,14 +187,6 @@ test('a worker without steps says once for each queue why it gets no jobs', asyn
   while (claims < 20 || (notices.length < 2 && claims < 1_000)) await new Promise((resolve) => setTimeout(resolve, 10));
   await log.close();
   assert.equal(notices.map((text) => /no jobs of the queue (\w+)/.exec(text)?.[1]).sort(), ['q1', 'q2']);
-});
-
-format7Tests(Edges)('a worker stops, and says how to upgrade', async (log) => {
-  const queue = stepQueue(log, 'q');
-  const { code, hint } = await failureOf(queue.work(() => {}).done);
-  assert.is(code, 'FORMAT_TOO_OLD');
-  assert.match(`${hint}`, 'distributed-log upgrade --dir');
-  assert.is((await failureOf(queue.send('17', 'go', null))).code, 'FORMAT_TOO_OLD');
 });
 
 Edges.run();

@@ -3,7 +3,6 @@ import { hostname } from 'node:os';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Append, Delivery } from '../../../client/node.ts';
-import { useFormat5 } from '../../formats/format5.ts';
 import { callAt } from '../../support/nodeCalls.ts';
 import { slow } from '../../support/seeds.ts';
 import { largeWrites } from '../../support/testCluster.ts';
@@ -180,24 +179,6 @@ test('results that a proxy finds too large are sent in smaller parts, and fail n
   await drained('bulky');
   assert.equal([await values('bulky/*'), sent('fail')], [numbers(9), []]);
 });
-
-test(
-  'in log format 5, keep on a stream that is not kept is reported once, for appends and for results',
-  async (world) => {
-    const { log, notices, values, cluster } = world;
-    await useFormat5(cluster);
-    await log.appendAll(['plain/a', 'plain/b', 'toKeep'].map((stream) => ({ stream, values: [0] })));
-    for (const value of [1, 2]) await log.stream('plain/a', { keep: true }).append([value]);
-    log.consume('toKeep', { streams: 'toKeep' }, () => [{ stream: 'plain/b', values: [1], keep: true }]);
-    await untilTrue('the result', async () => (await values('plain/b')).length === 2);
-    await log.close();
-    assert.equal(
-      notices.map((text) => text.split(',')[0]),
-      ['plain/a', 'plain/b'].map((name) => `${name} was created without keep`),
-    );
-  },
-  { nodes: 1, ...largeWrites },
-);
 
 test('a result without values is left out', async ({ log, drained, values }) => {
   await log.stream('baskets').append([[], ['tea']]);

@@ -138,8 +138,8 @@ for (const load of ['a loop of tasks', 'a fan-out'] as const)
     }),
   );
 
-Busy('the workers, replicas and callers of 0.12.0 ignore the requests', async () => {
-  const library = await loadOldLibrary('0.12.0');
+Busy('the workers, replicas and callers of the last release work beside the requests', async () => {
+  const library = await loadOldLibrary();
   const load = 'a loop of tasks';
   await play(async (scenario) => {
     const { own, start } = scenario;

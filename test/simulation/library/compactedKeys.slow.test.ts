@@ -5,7 +5,6 @@ import { LogError } from '../../../client/common/errors.ts';
 import type { CallOptions, Session } from '../../../client/types.ts';
 import type { AppProcess } from './machine.ts';
 import type { NodesOptions } from './nodes.ts';
-import { loadOldLibrary } from './oldLibrary.ts';
 import { play, type Scenario } from './scenario.ts';
 
 const Keys = suite('the library: idempotency keys beside compaction');
@@ -116,7 +115,6 @@ Keys('every route answers a repeat as it has answered the original, after compac
 Keys(
   'a write whose response is lost until its batch is compacted is never doubled, and fails only if its key is short-lived',
   async () => {
-    const library = await loadOldLibrary('0.12.0');
     await play(async (scenario) => {
       const { own } = scenario;
       const outcomes: Record<string, Promise<string>> = {};
@@ -147,7 +145,6 @@ Keys(
       await fallAsleep('a busy session', await aBusyClient(scenario), {});
       await fallAsleep('a key of its own', await aBusyClient(scenario), { key: 'own' });
       await fallAsleep('a long timeout', await aBusyClient(scenario), { timeoutMs: hourMs });
-      await fallAsleep('an older library', await aBusyClient(scenario, { library }), {});
       const app = await aBusyClient(scenario);
       await fallAsleep('a new session', app, {}, app.log.session());
 

@@ -11,12 +11,12 @@ const Large = suite('a state with many invocations');
 const count = 40;
 
 for (const [test, kind, turns] of [
-  [Large, 'named', ['today', '0.12.0', 'today', '0.12.0']],
-  [heavy(Large), 'inline', ['today', '0.12.0', 'today', '0.12.0']],
-  [heavy(Large), 'named', ['0.12.0', 'today', '0.12.0', 'today']],
+  [Large, 'named', ['today', '0.13.0', 'today', '0.13.0']],
+  [heavy(Large), 'inline', ['today', '0.13.0', 'today', '0.13.0']],
+  [heavy(Large), 'named', ['0.13.0', 'today', '0.13.0', 'today']],
 ] as const)
   test(`each ${kind} one gets its own outcome from the workers of ${turns.join(', ')}`, async () => {
-    const library = await loadOldLibrary('0.12.0');
+    const library = await loadOldLibrary();
     await play(async ({ own, start, until }) => {
       const flowOf = ({ log, host, workflows }: AppProcess) =>
         workflows(

@@ -108,8 +108,6 @@ export class Leases {
     } else if (lease) {
       const how = !isDeadline ? 'settled' : isRevoked(lease) ? 'revoked' : 'ranOut';
       if (how === 'ranOut') track.crashes++;
-      // A worker of 0.10.0 runs a suspect alone sooner. Once it has crashed alone, it runs alone in any worker.
-      if (how === 'ranOut' && ranAlone(lease)) track.crashes = Math.max(track.crashes, crashesBeforeAlone);
       this.#end(track, { how, position });
     } else if (position.lease && !position.lease.isRevoked) this.#grant(track, position, position.lease.worker);
   }

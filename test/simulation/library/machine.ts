@@ -83,9 +83,7 @@ export class AppProcess {
   readonly random: SeededRandom;
   /** The function of its own library. */
   readonly workflows: typeof workflows;
-  /** The release of that library, unless it is the current one. */
-  readonly release: Library['release'] | undefined;
-  /** Whether it has the library of 0.10.0, which promises less. */
+  /** Whether that is the library of the last release. */
   readonly isOld: boolean;
   isClosing = false;
   readonly #journal: Journal;
@@ -99,14 +97,12 @@ export class AppProcess {
     this.machine = machine;
     this.random = random;
     this.workflows = oldLibrary?.workflows ?? workflows;
-    this.release = oldLibrary?.release;
-    this.isOld = this.release === '0.10.0';
+    this.isOld = oldLibrary !== undefined;
     this.#journal = journal;
     journal.lives.set(name, {
       machine: machine.name,
       startedAt: journal.now,
       isOld: this.isOld,
-      isReleased: !!oldLibrary,
     });
     this.host = new Host(new SimulatedProcess(nodes.cluster.clock));
     const dice = random.fork('library');

@@ -53,9 +53,6 @@ export class Nodes {
   readonly #watch: NodesWatch;
   readonly #running = new Map<NodeId, { readonly host: Host; http?: HttpServer; isLeaving?: true }>();
   #commit = 0;
-  #elected: (leader: NodeId) => void = () => {};
-  /** The node that `startInFormat` keeps down. */
-  #absent: NodeId | undefined;
 
   constructor({ tokens, ...options }: NodesOptions, watch: NodesWatch) {
     this.apiToken = tokens && 'owner';
@@ -68,7 +65,6 @@ export class Nodes {
       watch: {
         began: (id) => this.#began(id),
         ended: (id, how) => this.#ended(id, how),
-        line: ({ event, node, fields }) => event === 'leader_elected' && fields.leader === node && this.#elected(node),
         event: (id, target, event) => {
           this.expansion.event(id, target, event);
           if (target === 'ingress' && event.type === 'commit.advanced')
@@ -77,31 +73,6 @@ export class Nodes {
       },
     });
     this.urls = this.cluster.nodes.map((id) => `http://127.0.0.1:${firstPort + id}`);
-  }
-
-  /** Needs an older `foundersFormat`. Such a cluster chooses no format while a founder is down, so one is until it has a message. */
-  async startInFormat(format: number, host: Host): Promise<void> {
-    const { cluster } = this;
-    const leader = await new Promise<NodeId>((resolve) => {
-      this.#elected = resolve;
-      cluster.start();
-    });
-    const absent = cluster.nodes.find((id) => id !== leader) as NodeId;
-    this.#absent = absent;
-    await host.sleep(0);
-    cluster.kill(absent);
-    await this.upgrade(format, host);
-    await new Promise((resolve) => cluster.append(leader, 'the first message', resolve));
-    await host.sleep(0);
-    const { agreed } = cluster.node(leader).facade.cluster().format;
-    if (agreed !== format) throw new Error(`the cluster has started in format ${agreed}`);
-    this.#absent = undefined;
-    cluster.start(absent);
-  }
-
-  /** Asks for this log format until a leader has agreed. */
-  upgrade(format: number, host: Host): Promise<void> {
-    return this.order({ format }, host);
   }
 
   /** Asks for this change until a leader has made it. */
@@ -158,7 +129,7 @@ export class Nodes {
     for (const { connections } of this.links)
       for (const connection of connections)
         if (connection.server === host && how !== 'power') connection.resetBy('server');
-    if (id !== this.#absent) this.#watch.ended(id, how);
+    this.#watch.ended(id, how);
   }
 
   #committed(batch: Batch): void {

@@ -2,7 +2,6 @@
  * A running handler takes up a *place*: in the order of its stream, and under the limits on concurrency. Nothing can stop a handler
  * that ignores its signal, so it keeps its place for one more lease time after its worker has given up on it, and no longer.
  */
-import { hasOldTerms } from './leaseChecks.ts';
 import type { Lease } from './leases.ts';
 import type { AppProcess } from './machine.ts';
 import type { Journal } from './promises.ts';
@@ -24,7 +23,6 @@ export function keepsPlace(
   const { abortsAt = Infinity } = journal.lifeOf(process.name);
   // A worker that is paused or cut off goes on without its lease. leaseChecks.ts makes sure that there was such a fault.
   if (end?.how === 'ranOut') return false;
-  if (hasOldTerms(journal, lease)) return !end;
   const withdrawnAt = end?.how === 'withdrawn' ? end.at : Infinity;
   return journal.now < Math.min(grantedAt + handlerMs, abortsAt, withdrawnAt) + leaseMs;
 }

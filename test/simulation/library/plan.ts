@@ -98,8 +98,6 @@ export type LibraryFaultName = (typeof libraryFaultNames)[number];
 export const arrivals = ['trickle', 'burst', 'backlog', 'bulky'] as const;
 export type Arrival = (typeof arrivals)[number];
 
-export type Format = 7 | 8 | 9 | 10;
-
 export interface Plan {
   readonly faults: readonly LibraryFaultName[];
   readonly faultEveryMs: number;
@@ -123,22 +121,16 @@ export interface Plan {
   readonly hasShop: boolean;
   /** Overrides parts of what the seed chooses for that shop. */
   readonly shop?: Partial<ShopPlan>;
-  /** The run starts in the first log format, and is upgraded to the others while the faults strike. Only a queue, a shop or the outbox meets one before 9. */
-  readonly formats: readonly [Format, ...Format[]];
   /** Whether a web server adds jobs to that queue in bursts. The nodes then need tokens. */
   readonly hasBursts: boolean;
-  /** Whether a producer, a caller and half of the workers of that queue have the library of 0.10.0, or the shop's second worker that of 0.11.0. */
+  /** Whether a producer, a caller and some workers of that queue, or the shop's second worker, have the library of the last release. */
   readonly hasOldLibrary: boolean;
+  /** The chance that a worker of the queue then starts with that library. */
+  readonly oldWorkerShare: number;
   /** Whether the nodes take only a few of its jobs in one step of a sweep, or of a call on many jobs. */
   readonly hasSmallSteps: boolean;
   /** The latency between the nodes. */
   readonly peerLatencyMs: number;
-}
-
-function drawFormats(random: SeededRandom): Plan['formats'] {
-  const formats = random.pick([[7], [7, 10], [7, 8, 10], [8], [8, 10], [10], [10], [10]] as const);
-  const ofLastRelease = random.fork('format 9');
-  return ofLastRelease.chance(0.25) ? ofLastRelease.pick([[9], [9, 10]] as const) : formats;
 }
 
 /** Some promises of the outbox hold only while nothing fails, so many of its runs are calm. */
@@ -190,7 +182,7 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasGeneratedWorkflows: random.chance(0.3),
     hasLimits: random.chance(0.3),
     hasQueue: random.chance(0.4),
-    formats: drawFormats(random),
+    oldWorkerShare: random.pick([0.25, 0.5, 0.75]),
     hasOldLibrary: random.chance(0.35),
     hasSmallSteps: random.chance(0.6),
     hasBursts: random.chance(0.7),
@@ -228,23 +220,19 @@ export const hasSteps = ({ faults }: Plan): boolean => stepFaultNames.some((name
 const onlyQueue = { hasReplicas: false, hasWorkflows: false, hasGeneratedWorkflows: false, hasLimits: false };
 
 /**
- * A queue's streams are below `jobs/` too, so the plain group must look elsewhere. Only the queue's checks know what an old library or
- * format promises, so with those, the workers have no other work. A shop has a queue too, and its workers never have other work.
+ * A queue's streams are below `jobs/` too, so the plain group must look elsewhere. A shop has a queue too, and its workers never have
+ * other work.
  */
 export function withRoomForQueue(plan: Plan): Plan {
   const noPlainJobs = { arrivals: [], settings: { ...plan.settings, streams: 'unused/*' } };
-  const isMixed = plan.formats[0] === 7 || plan.hasOldLibrary;
-  if (plan.hasQueue) return { ...plan, ...(isMixed && onlyQueue), ...noPlainJobs, hasShop: false };
+  if (plan.hasQueue) return { ...plan, ...noPlainJobs, hasShop: false };
   const plain = { ...plan, hasSmallSteps: false, hasBursts: false };
-  const isRecent = plan.formats[0] >= 9;
-  if (!plan.hasShop) return { ...plain, formats: isRecent ? plan.formats : [10], hasOldLibrary: false };
-  const olderFormats: Plan['formats'] = plan.formats.length > 1 ? [8, 10] : [10];
+  if (!plan.hasShop) return { ...plain, hasOldLibrary: false };
   return {
     ...plain,
     ...onlyQueue,
     ...noPlainJobs,
     workers: Math.max(plan.workers, plan.hasOldLibrary ? 2 : 1),
     hasJointWrites: false,
-    formats: isRecent ? plan.formats : olderFormats,
   };
 }

@@ -126,7 +126,7 @@ export const noCounts = {
   /** The runs of jobs that were replayed after their cleanup, and those of them whose id a newer job had taken. */
   queueLateReplays: 0,
   queueRenamedReplays: 0,
-  /** The runs in workers with the library of 0.10.0. */
+  /** The runs in workers with the library of the last release. */
   queueOldRuns: 0,
   queueCancels: 0,
   /** The cancellations that were committed between a job's lease and its start, those during its run, and those that lost. */
@@ -153,7 +153,7 @@ export const noCounts = {
   ownResults: 0,
   statesCompared: 0,
   foreignMessages: 0,
-  /** The runs of jobs in workers with the library of 0.11.0, which also run the tasks of the same instances. */
+  /** The runs of jobs in workers with the library of the last release, which also run the tasks of the same instances. */
   shopOldRuns: 0,
   closes: 0,
   takeovers: 0,
@@ -242,10 +242,8 @@ const recoveryMs = {
 export interface Life {
   readonly machine: string;
   readonly startedAt: number;
-  /** Whether it has the library of 0.10.0. */
+  /** Whether it has the library of the last release. */
   readonly isOld: boolean;
-  /** Whether it has the library of any release, instead of the current one. */
-  readonly isReleased?: boolean;
   /** When its `close()` stops waiting for handlers. It is set when that call begins. */
   abortsAt?: number;
   closedAt?: number;
@@ -262,8 +260,6 @@ export class Journal {
   hash = 0;
   /** By the name of the process. */
   readonly lives = new Map<string, Life>();
-  /** When the operator learned that the cluster is in log format 8 or later. */
-  upgradedAt = -Infinity;
   readonly #clock: VirtualClock;
   readonly #disturbances: Disturbance[] = [];
 

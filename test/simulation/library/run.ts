@@ -158,7 +158,6 @@ class Run implements Application, Target, AimedTarget {
         },
         seed: this.#root.seed,
         latencyMs: this.plan.peerLatencyMs,
-        foundersFormat: this.plan.formats[0],
         ...(this.plan.hasBursts && { tokens: [narrowToken] }),
         ...(this.plan.hasShop && { tokens: narrowTokens }),
       },
@@ -182,7 +181,6 @@ class Run implements Application, Target, AimedTarget {
       },
     );
     this.journal = new Journal(this.nodes.cluster.clock, options.story ?? 0);
-    if (this.plan.formats[0] === 7) this.journal.upgradedAt = Infinity;
     this.#supervisor = new Host(new SimulatedProcess(this.nodes.cluster.clock));
     this.jobs = new Jobs(this.plan, this.journal);
     this.replicas = new Replicas(this.journal);
@@ -193,7 +191,7 @@ class Run implements Application, Target, AimedTarget {
     if (this.plan.hasQueue && !this.queues.plan.hasWideSkew) this.nodes.narrowSkew();
     this.shop = new Shop(this.plan, this.journal, this.#root.fork('shop'));
     this.#shortcutRules = new ShortcutRules(this.journal, this.shop);
-    this.#states = new States(this.journal, this.plan.hasOldLibrary);
+    this.#states = new States(this.journal);
     this.#jointWrites = new JointWrites(this.journal);
     this.#aimedFaults = new AimedFaults(this, this.#root.fork('batch faults'));
     this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
@@ -205,16 +203,14 @@ class Run implements Application, Target, AimedTarget {
 
   drawLibrary({ name }: Machine): Library | undefined {
     if (this.plan.hasShop) return name === 'worker2' ? this.#oldLibrary : undefined;
-    return this.#oldLibrary && this.random.chance(0.5) ? this.#oldLibrary : undefined;
+    return this.#oldLibrary && this.random.chance(this.plan.oldWorkerShare) ? this.#oldLibrary : undefined;
   }
 
   async run(): Promise<LibraryResult> {
     const { cluster } = this.nodes;
     this.journal.tell(`the plan is ${JSON.stringify(this.plan)}`);
-    if (this.plan.hasOldLibrary) this.#oldLibrary = await loadOldLibrary(this.plan.hasShop ? '0.11.0' : '0.10.0');
-    this.#supervisor.soon(() =>
-      this.plan.formats[0] === 7 ? this.nodes.startInFormat(7, this.#supervisor) : cluster.start(),
-    );
+    if (this.plan.hasOldLibrary) this.#oldLibrary = await loadOldLibrary();
+    this.#supervisor.soon(() => cluster.start());
     return resultOf(this.#options, this.#faults, this.#machine('observer'), (observer) => this.#play(observer));
   }
 
@@ -241,7 +237,7 @@ class Run implements Application, Target, AimedTarget {
     const { how } = lease.end;
     if (how === 'revoked') checkRevokedLease(this.journal, lease);
     if (how === 'ranOut') {
-      checkLostLease(this.journal, lease, this.plan.settings.leaseMs, this.nodes.leases);
+      checkLostLease(this.journal, lease, this.plan.settings.leaseMs);
       this.#shortcutRules.ranOut(lease);
       this.limits.ranOut(lease);
       this.#checks.ranOut(lease);
@@ -305,7 +301,6 @@ class Run implements Application, Target, AimedTarget {
     const reading = reader?.readWhile(goesOn, 200);
     if (reader)
       new GarbageWriter(this.nodes.cluster, this.#root.fork('garbage')).writeWhile(goesOn, reader.host.setTimer);
-    const upgrading = this.#upgrade();
     await this.#strike(observer);
 
     this.isBusy = false;
@@ -315,7 +310,6 @@ class Run implements Application, Target, AimedTarget {
     await operating;
     await pausing;
     await restoring;
-    await upgrading;
     while (
       isProducing ||
       this.queues.isOperating ||
@@ -350,18 +344,6 @@ class Run implements Application, Target, AimedTarget {
     this.machines.push(machine);
     this.#aimedFaults.aimAt(machine);
     this.queues.bursts.start(machine, goesOn);
-  }
-
-  async #upgrade(): Promise<void> {
-    const { plan, journal } = this;
-    const formats = plan.formats.slice(1);
-    for (const format of formats) {
-      await this.#supervisor.sleep(this.random.between(0, plan.faultyMs / formats.length));
-      journal.tell('the operator upgrades the cluster');
-      await this.nodes.upgrade(format, this.#supervisor);
-      journal.tell(`the cluster is in format ${format}`);
-      journal.upgradedAt = Math.min(journal.upgradedAt, journal.now);
-    }
   }
 
   async #strike({ host }: AppProcess): Promise<void> {

@@ -45,14 +45,13 @@ Scenarios('a seed replays exactly', async () => {
 });
 
 Scenarios(
-  'a queue agrees with its model beside the library of 0.10.0 and across upgrades, sends batches after them, and that run replays',
+  'a queue agrees with its model beside the library of the last release, sends batches, and that run replays',
   async () => {
     const quick = { hasWideSkew: false, isSlow: false, longJobs: 0, holdingJobs: 0, hasPauses: false };
     const queue = { ...quick, ...noLimits, concurrency: 10, keepFinished: {} };
     const mixed = {
       hasQueue: true,
       hasOldLibrary: true,
-      formats: [7, 8, 10],
       hasBursts: true,
       workers: 3,
       faultyMs: 2500,
@@ -214,7 +213,7 @@ Scenarios('behind proxies that refuse batches, jobs are added and completed alth
     let done = 0;
     start(async ({ log }) => {
       const queue = log.queue('proxied');
-      await queue.add(0); // Its response tells the client the log format.
+      await queue.add(0);
       await Promise.all(numbers(9).map((n) => queue.add(n)));
       queue.work(() => {}, { onDone: () => void done++ });
     }, refusingProxy);

@@ -29,18 +29,9 @@ heavy(Sick)('stay away from a disk that hangs', moves(long, hangMs));
 heavy(Sick)('stay away from a disk that hangs, without sockets', moves({ ...long, link }, hangMs));
 heavy(Sick)('stay away from a slow disk, without sockets', moves({ ...long, link }, 700));
 
-/** These use no socket, so only a failure moves a released library. */
-const except = ['an append', 'a live tail'];
-for (const [test, release, story, writeMs] of [
-  [Sick, '0.11.0', brief, hangMs],
-  [heavy(Sick), '0.11.0', long, 700],
-  [heavy(Sick), '0.10.0', brief, 200],
-  [heavy(Sick), '0.10.0', long, hangMs],
-] as const)
-  test(`leave a disk that takes ${writeMs} ms with the library of ${release}`, async () => {
-    const { wrong } = await sickDisk({ ...story, library: await loadOldLibrary(release), except }, writeMs);
-    assert.equal(wrong, []);
-  });
+Sick('leave a disk that hangs with the library of the last release', async () => {
+  assert.equal((await sickDisk({ ...brief, library: await loadOldLibrary() }, hangMs)).wrong, []);
+});
 
 heavy(Sick)('wait for a disk that hangs for a while, if they know no other node', async () => {
   assert.equal((await onlySickNode({ victim: 1 }, 6_000, 1_000)).wrong, []);

@@ -50,7 +50,7 @@ export class LibraryTotals {
       `shortcuts    ${n('takenByStarts')} leases taken by starts, ${n('takenAfterTasks')} after tasks (${n('takenOutOfTurn')} out of turn) and ` +
         `${n('takenByAdds')} by adds, ${n('stepsHandled')} steps handled by their write, ${n('ownResults')} results known without a call`,
       `beside them  ${n('takeAnswersLost')} answers lost on purpose (${n('leasesFoundAgain')} repeats found their lease), ` +
-        `${n('foreignMessages')} foreign messages, ${n('statesCompared')} states compared, ${n('shopOldRuns')} runs with the library of 0.11.0`,
+        `${n('foreignMessages')} foreign messages, ${n('statesCompared')} states compared, ${n('shopOldRuns')} runs with the library of the last release`,
       `embedded     ${n('takeovers')} takeovers; leases ended: ${n('leasesOfCrashed')} of crashed openings, ${n('leasesOfStopped')} of stopped ones, ` +
         `${n('leasesUnanswered')} without an answer; ${n('namesShown')} names of workers shown`,
       `not renewed  ${n('leasesKept')} leases kept (${n('leasesKeptInVain')} to the end); run out as usual: ${n('leasesOfOutsider')} of outside workers, ` +
@@ -62,7 +62,7 @@ export class LibraryTotals {
         `${n('stepEvents')} events, ${n('stepRaces')} races, ${n('stepAttachments')} attachments, ${n('stepRepeats')} functions run again`,
       `their jobs   ${n('stepFailuresStored')} failures stored, ${n('stepDeaths')} deaths, ${n('stepReplays')} replays, ` +
         `${n('stepOrphansCancelled')} cancelled with their parent, ${n('stepJobsRestored')} restored, ${n('stepPlainRuns')} run without steps`,
-      `rare runs    ${n('queueLateReplays')} after a cleanup (${n('queueRenamedReplays')} with a reused id), ${n('queueOldRuns')} with the library of 0.10.0`,
+      `rare runs    ${n('queueLateReplays')} after a cleanup (${n('queueRenamedReplays')} with a reused id), ${n('queueOldRuns')} with the library of the last release`,
       describeCompaction(n),
       `faults       ${faults.join(', ') || 'none'}`,
     ];

@@ -43,7 +43,7 @@ export class WorkerMachine extends SupervisedMachine {
     const goesOn = (): boolean => this.#application.isBusy && !process.isClosing;
     const watch = ({ done }: Consumer): unknown =>
       done.catch((error) => process.isClosing || journal.report('L14', `${process.name} has ended: ${error.stack}`));
-    journal.tell(`${process.name} starts with version ${this.version}${process.release ? ' and the old library' : ''}`);
+    journal.tell(`${process.name} starts with version ${this.version}${process.isOld ? ' and the old library' : ''}`);
     // The second version also handles more streams at once.
     const settings = { ...plan.settings, concurrency: plan.settings.concurrency * this.version };
     watch(process.log.consume<JobValue>(group, settings, (job) => jobs.handle(process, job, () => this.kill(process))));

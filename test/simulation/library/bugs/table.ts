@@ -156,7 +156,7 @@ export const libraryBugs: readonly LibraryBug[] = [
     replaces: 'client/queues/layout',
     breaks: 'L20',
     measured: 1,
-    plan: { faults: [], hasQueue: true, formats: [7] },
+    plan: { faults: [], hasQueue: true },
     settings: {},
   },
   {
@@ -306,7 +306,7 @@ export const libraryBugs: readonly LibraryBug[] = [
     replaces: 'actors/database/decide/jobs/unstarted',
     breaks: 'L37',
     measured: 2,
-    plan: { ...calm, formats: [10], hasOldLibrary: false, queue: { ...plainQueue, concurrency: 1, longJobs: 4 } },
+    plan: { ...calm, hasOldLibrary: false, queue: { ...plainQueue, concurrency: 1, longJobs: 4 } },
     settings: {},
   },
   {
@@ -785,7 +785,6 @@ const small = {
   hasJointWrites: false,
   hasQueue: false,
   hasShop: false,
-  formats: [10],
   hasBursts: false,
   hasOldLibrary: false,
 } as const;

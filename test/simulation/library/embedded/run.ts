@@ -2,7 +2,7 @@
  * One run of the embedded world (R105). Several instances share a folder, and one of them runs its node, which has no peers. Another
  * worker connects from outside. Faults end and pause the instances, and a supervisor starts a new one for each that ends.
  *
- * Of the library's plan, it takes the faults, their timing and the log formats.
+ * Of the library's plan, it takes the faults and their timing.
  */
 
 import type { LeaseHolders } from '../../../../actors/ports.ts';
@@ -41,7 +41,6 @@ export class EmbeddedRun implements Folder {
   readonly #root: SeededRandom;
   readonly #random: SeededRandom;
   readonly #terms: Terms;
-  readonly #format: number;
   readonly #application: Application;
   readonly #supervisor: Host;
   readonly #faults: Map<EmbeddedFaultName, number>;
@@ -62,14 +61,12 @@ export class EmbeddedRun implements Folder {
     this.#root = root;
     this.#random = random;
     this.#terms = { leaseMs: random.pick([1000, 1000, 3000]), handlerMs: random.pick([1500, 4000]) };
-    this.#format = Math.max(8, plan.formats[0]);
     this.#faults = new Map(embeddedFaultsOf(plan).map((name) => [name, 0]));
     this.nodes = new Nodes(
       {
         voters: [nodeId],
         seed: root.seed,
         segmentBytes: 8 * 1024 * 1024,
-        foundersFormat: this.#format,
         leaseHolders: () => this.owner?.keeper as LeaseHolders,
       },
       {
@@ -93,7 +90,7 @@ export class EmbeddedRun implements Folder {
 
   run(): Promise<LibraryResult> {
     const faults = [...this.#faults.keys()];
-    this.journal.tell(`the embedded world has ${JSON.stringify({ ...this.#terms, format: this.#format, faults })}`);
+    this.journal.tell(`the embedded world has ${JSON.stringify({ ...this.#terms, faults })}`);
     return resultOf(this.#options, this.#faults, this.#machine('observer'), (observer) => this.#play(observer));
   }
 
@@ -114,18 +111,12 @@ export class EmbeddedRun implements Folder {
     for (let i = 0; i <= this.#plan.workers; i++) this.#open(this.#placeFor(`app${i + 1}`));
     this.#startOutsider(this.#machine('outside'));
     await host.sleep(startMs);
-    const { agreed } = this.nodes.cluster.node(nodeId).facade.cluster().format;
-    if (agreed !== this.#format) throw new Error(`the log has started in format ${agreed}`);
-
-    const lastFormat = Math.max(...this.#plan.formats);
-    const upgrading = lastFormat > 8 && this.#upgrade(lastFormat);
     const striking = this.#strike();
     while (application.isBusy) {
       await application.look(observer).catch(unlessBug);
       await host.sleep(300);
     }
     await striking;
-    await upgrading;
     await host.sleep(Math.max(0, this.#pausesEndAt - journal.now));
     await application.check(observer);
   }
@@ -133,11 +124,6 @@ export class EmbeddedRun implements Folder {
   #tick(): void {
     if (this.owner?.runsNode) this.rules.tick();
     this.#supervisor.setTimer(tickMs, () => this.#tick());
-  }
-
-  async #upgrade(format: number): Promise<void> {
-    await this.#supervisor.sleep(this.#random.between(0, this.#plan.faultyMs));
-    await this.nodes.upgrade(format, this.#supervisor);
   }
 
   // ------------------------------------------------------------------------------------------------------ processes

@@ -21,14 +21,11 @@ const flaws = [{ id: 'x'.repeat(300) }, { priority: 99 }, { tenant: {} }, { prio
 export class Drafts {
   readonly #process: AppProcess;
   readonly #isNarrow: boolean;
-  readonly #hasUniqueKeys: boolean;
   readonly #ids: string[] = [];
 
-  constructor(process: AppProcess, isNarrow: boolean, format: number) {
+  constructor(process: AppProcess, isNarrow: boolean) {
     this.#process = process;
     this.#isNarrow = isNarrow;
-    // A job with a unique key cannot have an id, which the narrow token needs.
-    this.#hasUniqueKeys = format >= 8 && !isNarrow;
   }
 
   draw(kind: Kind, bytes = 0): Draft {
@@ -53,9 +50,10 @@ export class Drafts {
       case 'ordered':
         return this.#isNarrow ? {} : { sequence: this.#drawSequence() };
       case 'unique':
-        return this.#hasUniqueKeys ? { unique: `${name}-kept-${random.int(5)}` } : {};
+        // A job with a unique key cannot have an id, which the narrow token needs.
+        return this.#isNarrow ? {} : { unique: `${name}-kept-${random.int(5)}` };
       case 'replacing':
-        return this.#hasUniqueKeys ? { unique: `${name}-replaced-${random.int(2)}`, replace: true } : {};
+        return this.#isNarrow ? {} : { unique: `${name}-replaced-${random.int(2)}`, replace: true };
       default:
         return {};
     }

@@ -2,7 +2,7 @@
  * One run of the outbox's world. On a web server, one process follows another, and each adds jobs in one of the ways of workloads.ts.
  * No worker takes those jobs, so the checks need only the calls, the bytes on the link and the committed log.
  *
- * Of the library's plan, this world takes the faults, the log formats and the latency between the nodes.
+ * Of the library's plan, this world takes the faults and the latency between the nodes.
  */
 import type { SeededRandom } from '../../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../../support/simulatedProcess.ts';
@@ -41,11 +41,6 @@ const visits: Readonly<Record<OutboxFaultName, number>> = {
 /** Jobs share appends too, so the aimed faults hit those as well. */
 const sharedWrites = { requests: ['-many?', '/v1/append?'], answers: ['"left_out"', '"offsets"'] };
 
-/** Renames the header `Log-Format`, because nodes up to 0.9.0 do not send it. */
-function hideFormat(bytes: Buffer): void {
-  for (const { index } of bytes.toString('latin1').matchAll(/log-format/gi)) bytes.write('old', index);
-}
-
 export class OutboxRun implements Target, AimedTarget {
   readonly plan: Plan;
   readonly random: SeededRandom;
@@ -76,7 +71,6 @@ export class OutboxRun implements Target, AimedTarget {
         segmentBytes: 8 * 1024 * 1024,
         seed: root.seed,
         latencyMs: plan.peerLatencyMs,
-        foundersFormat: plan.formats[0],
         tokens: [narrowToken],
       },
       {
@@ -119,13 +113,10 @@ export class OutboxRun implements Target, AimedTarget {
   run(): Promise<LibraryResult> {
     const { nodes, plan } = this;
     const [web] = this.machines;
-    this.journal.tell(`the faults are ${plan.faults.join(', ')}, and the log formats ${plan.formats.join(', ')}`);
+    this.journal.tell(`the faults are ${plan.faults.join(', ')}`);
     this.#traffic.watch(web);
-    if (plan.formats.at(-1) === 7) web.link.listeners.add(hideFormat);
     new AimedFaults(this, this.#root.fork('batch faults'), sharedWrites).aimAt(web);
-    this.#supervisor.soon(() =>
-      plan.formats[0] === 7 ? nodes.startInFormat(7, this.#supervisor) : nodes.cluster.start(),
-    );
+    this.#supervisor.soon(() => nodes.cluster.start());
     return resultOf(this.#options, this.#faults, this.#machine('observer'), (observer) => this.#play(observer));
   }
 
@@ -152,10 +143,7 @@ export class OutboxRun implements Target, AimedTarget {
     const names = random.shuffle(
       outboxFaultsOf(plan).flatMap((name) => Array<OutboxFaultName>(visits[name]).fill(name)),
     );
-    const upgrades = plan.formats.slice(1);
     for (const name of names) {
-      const format = random.chance(0.3) && upgrades.shift();
-      if (format) void this.nodes.upgrade(format, this.#supervisor);
       // Most workloads take only a few round trips.
       if (this.#strikeNames.length > 0 && random.chance(0.5))
         this.strikeIn(random.between(0, random.pick([20, 200, 600])), random.pick(this.#strikeNames));
@@ -173,14 +161,13 @@ export class OutboxRun implements Target, AimedTarget {
 
   #visit(name: OutboxFaultName, observer: AppProcess): Promise<void> {
     const { journal } = this;
-    const [format] = this.plan.formats;
     const isNarrow = name !== 'busySequence' && this.random.chance(0.25);
     const records = { journal, calls: this.#calls, stored: this.#stored, traffic: this.#traffic };
     return new Promise((resolve, reject) => {
       const main = async (process: AppProcess): Promise<void> => {
         journal.tell(`${process.name} begins ${name}${isNarrow ? ' with the narrow token' : ''}`);
-        const drafts = new Drafts(process, isNarrow, format);
-        await workloads[name]({ ...records, process, observer, drafts, format, isNarrow, isCalm: this.#isCalm });
+        const drafts = new Drafts(process, isNarrow);
+        await workloads[name]({ ...records, process, observer, drafts, isNarrow, isCalm: this.#isCalm });
         if (!process.isClosing) await process.close(longMs);
       };
       this.machines[0].start((process) => main(process).then(resolve, reject), {

@@ -16,8 +16,6 @@ export interface Visit {
   readonly isNarrow: boolean;
   /** Whether no fault strikes in this run. Only then can the checks count writes, and rely on the order of sending. */
   readonly isCalm: boolean;
-  /** The log format in which the run began. */
-  readonly format: number;
   readonly journal: Journal;
   readonly calls: Calls;
   readonly stored: Stored;
@@ -29,13 +27,13 @@ const long: Bounds = { timeoutMs: longMs };
 const maxSequenceWrites = 10;
 /** A client has no more bytes of jobs in flight. The last job may pass the window of 4 MiB. */
 const maxBytesInFlight = 4_200_000;
-/** A write of gathered calls holds about 38,000 characters, or 100 jobs before log format 9. These leave room for small ones. */
+/** A write of gathered calls holds about 38,000 characters, or 100 jobs in a joint append. These leave room for small ones. */
 const leastBatch = { bytes: 15_000, jobs: 40 };
 
 const jobsOf = (calls: readonly Call[]): Job[] => calls.flatMap(({ jobs }) => jobs);
 const listOf = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
 
-/** A warm client has had a response, so it knows the log format and has a socket. */
+/** A warm client has had a response, so it has a socket. */
 async function warmUp({ process, calls, drafts }: Visit): Promise<void> {
   await calls.add(process, process.log, drafts.draw('plain'), long);
   await process.host.sleep(100);
@@ -207,12 +205,12 @@ async function workMeanwhile(visit: Visit): Promise<() => Promise<void>> {
 
 /** A warm client adds more than its link carries in seconds, and awaits none of it. Sometimes the last calls run out of time (L59). */
 async function addFlood(visit: Visit): Promise<void> {
-  const { process, calls, drafts, traffic, stored, journal, isCalm, isNarrow, format } = visit;
+  const { process, calls, drafts, traffic, stored, journal, isCalm, isNarrow } = visit;
   const { random, log, machine } = process;
   const { shape } = machine.link;
   const bytes = 6_000;
   await warmUp(visit);
-  const stopWorking = isNarrow || format < 8 ? undefined : await workMeanwhile(visit);
+  const stopWorking = isNarrow ? undefined : await workMeanwhile(visit);
   machine.link.shape = { ...shape, bytesPerSecond: 5_000_000 };
   traffic.peakBytes = 0;
   const bounds = { timeoutMs: random.pick([longMs, 800]) };

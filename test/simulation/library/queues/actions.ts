@@ -131,12 +131,11 @@ export class Actions {
     return this.#callers.cancelledIds.has(name) || this.#isReplaced(job) || mayBeSkipped;
   }
 
-  /** Whether a run of the schedule has ended in this batch in the way of 0.10.0. That skips the run that waits behind a replay. */
+  /** Whether a run of the schedule that was taken before the queue was ready has ended in this batch. That skips the run that waits behind a replay. */
   #skipsRuns(): boolean {
     const { runs, model, journal } = this.#world;
     return runs.all.some(
-      ({ entry, process, lease }) =>
-        !entry && lease.end?.at === journal.now && (process.isOld || lease.grantedAt <= model.ownedAt),
+      ({ entry, lease }) => !entry && lease.end?.at === journal.now && lease.grantedAt <= model.ownedAt,
     );
   }
 

@@ -5,7 +5,6 @@
 import type { PositionOperation } from '../../../../actors/database/schema/groupOperations.ts';
 import type { AppendOperation, Operation } from '../../../../actors/database/schema/operations.ts';
 import type { Step } from '../../../../actors/database/schema/steps.ts';
-import { hasOldTerms } from '../leaseChecks.ts';
 import type { EndedLease, Lease } from '../leases.ts';
 import type { Journal } from '../promises.ts';
 import { prefix, queueName, type WorkSettings } from './drafts.ts';
@@ -113,7 +112,7 @@ export class Board {
     const isLimited = limit.concurrency ?? (row?.tenant && tenantLimit.concurrency);
     // No worker gets the lease of a job that has used all its tries (R56).
     const keepsPlace = lease.end.how === 'withdrawn' && row && isLimited && !isDead && failures < tries;
-    if (!keepsPlace || hasOldTerms(this.#journal, lease)) this.#placed.delete(lease);
+    if (!keepsPlace) this.#placed.delete(lease);
   }
 
   /** Call it for each committed write. */

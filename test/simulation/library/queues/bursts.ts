@@ -74,7 +74,7 @@ export class Bursts {
         calls.push(this.#add(process, random.pick([...sessions, fresh]), add, timeoutMs));
       }
     };
-    // The first response tells the client the log format.
+    // The first job goes alone, so that the bursts find a client that has a socket.
     calls.push(this.#add(process, log, this.#draw(process, isNarrow)[0] as Add, ampleMs));
     for (let left = random.pick([1, 3, 6]); left > 0 && goesOn(); left--) {
       await host.sleep(random.pick([0, 2, 500, 1500]));

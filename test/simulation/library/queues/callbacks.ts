@@ -70,7 +70,7 @@ export class Callbacks {
     for (const run of runs.all) {
       const due = this.#dueFor(run);
       const call = this.#calls.get(run);
-      if (due && !run.process.isOld && call !== due && !this.#mayNotKnow(run))
+      if (due && call !== due && !this.#mayNotKnow(run))
         journal.report('L32', `${run.id} has called ${call ?? 'nothing'} in ${run.worker}, instead of ${due}`);
     }
   }

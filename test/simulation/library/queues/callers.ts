@@ -40,7 +40,7 @@ export class Callers {
     this.#compare(`cancel() says ${answer}`, id, at, (view) =>
       answer
         ? view?.status.state === 'cancelled'
-        : view?.status.state === 'done' || this.#errorOfDead(process, at, view) !== undefined,
+        : view?.status.state === 'done' || this.#errorOfDead(at, view) !== undefined,
     );
   }
 
@@ -64,19 +64,19 @@ export class Callers {
       job.status(options),
     );
     if (status instanceof LogError) return this.#compareError(process, 'status()', id, at, status);
-    const fits = this.#joins(process, at) ? isJoinedFrom : isExact;
+    const fits = this.#joins(at) ? isJoinedFrom : isExact;
     const isRight = (view: View | undefined): boolean => fits(this.#world, status, view, at);
     this.#compare(`status() of ${process.name} says ${describeStatus(status)}`, id, at, isRight, 'L33');
   }
 
   /** Whether a call that began then may have joined its answer from several reads, instead of asking the nodes for it. */
-  #joins({ isOld }: AppProcess, at: number): boolean {
-    return isOld || at <= this.#world.model.ownedAt;
+  #joins(at: number): boolean {
+    return at <= this.#world.model.ownedAt;
   }
 
   /** The error with which a call may say that the job is dead. */
-  #errorOfDead(process: AppProcess, at: number, view: View | undefined): string | undefined {
-    if (this.#joins(process, at) && view?.outcome) return view.outcome.error;
+  #errorOfDead(at: number, view: View | undefined): string | undefined {
+    if (this.#joins(at) && view?.outcome) return view.outcome.error;
     return view?.status.state === 'dead' ? view.status.error : undefined;
   }
 
@@ -85,7 +85,7 @@ export class Callers {
     if (code === 'JOB_NOT_FOUND') this.#compare(words, id, at, (view) => !view);
     else if (code === 'JOB_CANCELLED') this.#compare(words, id, at, (view) => view?.status.state === 'cancelled');
     else if (code === 'JOB_DEAD')
-      this.#compare(words, id, at, (view) => message.endsWith(`${this.#errorOfDead(process, at, view)}`));
+      this.#compare(words, id, at, (view) => message.endsWith(`${this.#errorOfDead(at, view)}`));
     else if (/^(STREAM_|OFFSET_|GROUP_|QUEUE_NOT_FOUND|FORMAT_)/.test(code))
       this.#world.journal.report('L21', `${words} for ${id}: ${message}`);
   }

@@ -11,7 +11,7 @@ export function checkCleanup({ model, journal }: QueueWorld, { job, name, hasRec
 }
 
 /** Says which streams should have been cleaned up, once all jobs have finished. A schedule's stream stays for a day. */
-export function leftOver({ plan, ledger, model }: QueueWorld): string | false {
+export function leftOver({ plan, ledger }: QueueWorld): string | false {
   const { seconds, count = Infinity } = plan.keepFinished;
   const kept = seconds === undefined ? count : 0;
   if (kept < Infinity && ledger.hasDefaultKeep) return "the queue has not stored its workers' keepFinished";
@@ -28,8 +28,7 @@ export function leftOver({ plan, ledger, model }: QueueWorld): string | false {
     ...limited.filter((name) => ledger.runs.has(name)).slice(kept),
     ...inFolder('sequences'),
     ...inFolder('attempts').filter(lacksRecord),
-    // Before log format 8, progress is cleaned up by the same limits as jobs, but apart from them.
-    ...(model.isOwned ? inFolder('progress').filter(lacksRecord) : inFolder('progress').slice(kept)),
+    ...inFolder('progress').filter(lacksRecord),
   ];
   return left.length > 0 && `${left.join(', ')} should have been cleaned up`;
 }

@@ -130,18 +130,14 @@ export class Drafts {
     this.#left = { crashing: mayCrash ? 2 : 0, long: plan.longJobs, holding: plan.holdingJobs };
   }
 
-  draw(
-    { random, host, isOld, machine }: AppProcess,
-    given: Pick<JobOptions, 'sequence' | 'id' | 'unique' | 'replace'> = {},
-  ): Draft {
-    const { journal } = machine.world;
+  draw({ random, host }: AppProcess, given: Pick<JobOptions, 'sequence' | 'id' | 'unique' | 'replace'> = {}): Draft {
     const now = host.now();
     const n = this.all.length;
     const upTo = (max: number): number => Math.floor(random.between(0, max));
     const delay = random.chance(0.5) ? { afterMs: upTo(3000) } : { at: new Date(now + upTo(3000)) };
     const isDelayed = random.chance(0.3);
     const kind = this.#drawKind(random);
-    const isUnique = !isOld && journal.now > journal.upgradedAt && random.chance(0.2);
+    const isUnique = random.chance(0.2);
     const options = {
       ...(isUnique
         ? { unique: `key-${upTo(3)}`, replace: random.chance(0.4) }

@@ -1,6 +1,5 @@
 /** Checks that no slot of a worker stays empty for long while a job may run (L28). */
-import { crashesBeforeAloneIn } from '../leaseChecks.ts';
-import { crashesOfSuspect, type Lease, type Leases } from '../leases.ts';
+import { crashesBeforeAlone, crashesOfSuspect, type Lease, type Leases } from '../leases.ts';
 import type { AppProcess } from '../machine.ts';
 import type { Row } from './board.ts';
 import { prefix } from './drafts.ts';
@@ -88,7 +87,7 @@ export class IdleSlots {
     const { journal } = this.#world;
     if (!isAlive || isClosing || journal.lifeOf(name).startedAt > from - pickUpMs) return true;
     const needsProcess = (lease: Lease): boolean =>
-      lease.crashes >= crashesBeforeAloneIn(journal, lease) && (lease.end?.at ?? Infinity) > from;
+      lease.crashes >= crashesBeforeAlone && (lease.end?.at ?? Infinity) > from;
     return journal.aftermaths(machine.name, from).length > 0 || this.#leases.of(name).some(needsProcess);
   }
 }

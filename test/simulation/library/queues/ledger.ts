@@ -42,10 +42,10 @@ export class Ledger {
   readonly streams = new Map<number, string>();
   /**
    * The records to which the workers' `keepFinished` does not apply. Either they ended before a worker had stored that in the queue, or
-   * the `cancel()` of 0.10.0 could not rule out a dead letter, and keeps them for 30 days.
+   * a `cancel()` before the queue was ready could not rule out a dead letter, and keeps them for 30 days.
    */
   readonly lingering = new Set<string>();
-  /** The records of the runs that are counted apart from the other jobs, as all are from log format 9. */
+  /** The records of the runs of schedules, which are counted apart from the other jobs. */
   readonly runs = new Set<string>();
   /** Whether the queue is declared, and has the default limits for its cleanup. */
   hasDefaultKeep = false;
@@ -167,7 +167,7 @@ export class Ledger {
     if (!finish && !earlier) this.#released(draft.n, time);
   }
 
-  /** Without a sequence, the nodes deliver a large job in place of its wake. Before log format 8, a worker copies it. */
+  /** Without a sequence, the nodes deliver a large job in place of its wake. */
   #woken(entry: Entry, time: number): void {
     if (!entry.isWoken) this.#checkDue(entry, time);
     entry.isWoken = true;

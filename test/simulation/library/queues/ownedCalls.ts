@@ -5,7 +5,7 @@ import type { AppProcess } from '../machine.ts';
 import type { RunId, Value } from './drafts.ts';
 import type { QueueWorld } from './world.ts';
 
-/** Resolves with undefined if the call fails. Only a fault or the log format may cause that. */
+/** Resolves with undefined if the call fails. Only a fault, or a queue that is not yet ready, may cause that. */
 export async function callOwnedQueue<T>(
   world: QueueWorld,
   process: AppProcess,
@@ -17,10 +17,7 @@ export async function callOwnedQueue<T>(
   const since = journal.now;
   const answer = await process.call(what, timeoutMs, (options) => call(world.queueOf(process), options));
   if (!(answer instanceof LogError)) return answer;
-  const isTooEarly =
-    answer.code === 'FORMAT_TOO_OLD'
-      ? since <= journal.upgradedAt
-      : /^QUEUE_/.test(answer.code) && since <= model.ownedAt;
+  const isTooEarly = /^QUEUE_/.test(answer.code) && since <= model.ownedAt;
   if (!isTooEarly && journal.aftermaths(process.machine.name, since).length === 0)
     journal.report('L8', `${what} has failed with ${answer.code}: ${answer.message}`);
   return undefined;

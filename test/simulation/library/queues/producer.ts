@@ -35,7 +35,7 @@ export class Producer {
       const given = way === 'inSequence' ? { sequence: `busy-${random.pick([0, 1])}` } : {};
       const count = way === 'add' ? 1 : random.pick([1, 2, 3, way === 'addAll' ? 12 : 3]);
       const drafts = Array.from({ length: count }, () => this.#world.drafts.draw(process, given));
-      if (way === 'inSequence' && !process.isOld && random.chance(0.5)) await this.#race(process, drafts, timeoutMs);
+      if (way === 'inSequence' && random.chance(0.5)) await this.#race(process, drafts, timeoutMs);
       else if (way === 'prepare') await this.#prepare(process, drafts, timeoutMs);
       else if (way === 'addAll') await this.#addAll(process, drafts, timeoutMs);
       else {
@@ -49,13 +49,13 @@ export class Producer {
 
   /** Adds each job in another way, and two more that replace each other. */
   async #race(process: AppProcess, inSequence: readonly Draft[], timeoutMs: number): Promise<void> {
-    const { journal, drafts, plan } = this.#world;
+    const { drafts, plan } = this.#world;
     const { log, host, random } = process;
     // On a calm network, writes keep their order anyway. A schema that takes a moment lets later calls catch up.
     const validate = (value: unknown) => host.sleep(5).then(() => ({ value: value as Value }));
     const settings = { keepFinished: plan.keepFinished, schema: { '~standard': { validate } } };
     const replacing = { id: undefined, unique: 'key-0', replace: true };
-    const replaced = journal.now > journal.upgradedAt ? [1, 2].map(() => drafts.draw(process, replacing)) : [];
+    const replaced = [1, 2].map(() => drafts.draw(process, replacing));
     const send = async (draft: Draft): Promise<Draft[]> => {
       const way = random.pick(['add', 'addAll', 'prepare'] as const);
       if (way === 'addAll') return (await this.#addAll(process, [draft], timeoutMs)) ? [draft] : [];

@@ -1,9 +1,8 @@
 /**
  * An application with a job queue (L20 to L39, L45, L46): starts its parts, aims the cancellations, and makes the final checks.
  *
- * Some queues stay in log format 7, 8 or 9, and some are upgraded from those while the faults strike. In about a third, a producer, a
- * caller and half of the workers use the library of 0.10.0. That library and format 7 are held to what 0.10.0 promised: a status may
- * be joined from several reads (statusChecks.ts), and leases are not supervised (../leaseChecks.ts).
+ * In about a third of the runs, a producer, a caller and some of the workers use the library of the last release. It is held to the
+ * same promises. Until the queue is ready, a status may be joined from several reads (statusChecks.ts).
  */
 import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
 import type { Consumer, Queue } from '../../../../client/types.ts';
@@ -108,7 +107,7 @@ export class Queues implements QueueWorld {
     this.#workers.push(process);
     const options = {
       ...this.settings,
-      ...(this.plan.hasCallbacks && !process.isOld && this.#callbacks.optionsFor(process)),
+      ...(this.plan.hasCallbacks && this.#callbacks.optionsFor(process)),
     };
     return this.queueOf(process).work((job) => this.#handler.handle(process, job, crash), options);
   }
@@ -145,26 +144,29 @@ export class Queues implements QueueWorld {
     const { host, random } = process;
     const queue = this.queueOf(process);
     this.#clerks.add(process);
-    const otherWork = process.isOld ? this.#producer.produce(process, goesOn) : this.#survey(process, goesOn);
+    const otherWork = Promise.all([
+      this.#survey(process, goesOn),
+      process.isOld && this.#producer.produce(process, goesOn),
+    ]);
     this.journal.tell(`the queue's plan is ${JSON.stringify(this.plan)}`);
     await process.call('schedule()', operatorTimeoutMs, (options) =>
       queue.schedule(schedule.name, {}, { everyMs: 700, tenant: schedule.tenant, ...options }),
     );
     while (goesOn()) {
       await host.sleep(random.between(0, 200));
-      const ids = this.#idsFor(process).slice(-random.pick([2, 10, 100]));
+      const ids = this.#ids().slice(-random.pick([2, 10, 100]));
       const call = random.pick(['result', 'result', 'status', 'status', 'cancel'] as const);
       if (ids.length > 0) this.#callers.later(process, 0, call, random.pick(ids));
       if (random.chance(this.plan.replaysLate ? 0.005 : 0.05)) await this.#replay(process);
+      // The checks of actions follow one call at a time, so only one clerk makes them.
       if (this.plan.hasActions && !process.isOld && random.chance(0.1)) await this.#actions.act(process);
     }
     await otherWork;
     this.#clerks.delete(process);
   }
 
-  /** The library of 0.10.0 has no handles for the runs of a schedule. */
-  #idsFor({ isOld }: AppProcess): string[] {
-    return [...this.model.jobs.values()].filter(({ draft }) => draft || !isOld).map(({ name }) => name);
+  #ids(): string[] {
+    return [...this.model.jobs.values()].map(({ name }) => name);
   }
 
   async #survey(process: AppProcess, goesOn: () => boolean): Promise<void> {
@@ -261,33 +263,30 @@ export class Queues implements QueueWorld {
     await this.#replay(process);
     if (!(await this.#finishes(process))) return;
     if (!(await this.#until(process, 'L21', () => !this.#callers.isIdle && 'a result() has not ended'))) return;
-    for (const id of new Set(this.#idsFor(process))) {
+    for (const id of new Set(this.#ids())) {
       this.#callers.later(process, 0, 'status', id);
       if (process.random.chance(0.2)) this.#callers.later(process, 0, 'result', id);
     }
     if (!(await this.#until(process, 'L21', () => !this.#callers.isIdle && 'a result() has not ended'))) return;
     await this.#checkLetters(process);
-    if (journal.upgradedAt < Infinity)
-      await this.#until(process, 'L38', () => !this.model.isOwned && 'the nodes have not taken charge of the queue');
+    await this.#until(process, 'L38', () => !this.model.isOwned && 'the nodes have not taken charge of the queue');
     await checkCounts(this, process);
     for (const filter of [{}, { state: process.random.pick(states) }]) await checkListing(this, process, filter);
     this.#producer.check();
     checkRuns(this, this.#lost);
     if (this.plan.hasCallbacks) this.#callbacks.check();
-    // A released library has no `onDead`, so the deaths wait if all living workers use one.
-    const isListening = (): boolean => this.#workers.some(({ isAlive, isOld }) => isAlive && !isOld);
-    if (this.plan.hasCallbacks) await this.#until(process, 'L46', () => isListening() && this.#callbacks.untoldDeath());
+    if (this.plan.hasCallbacks) await this.#until(process, 'L46', () => this.#callbacks.untoldDeath());
     this.#count();
     await this.#until(process, 'L26', () => leftOver(this));
   }
 
-  /** Waits until no job lacks an outcome, and neither of the queue's groups has work. */
+  /** Waits until no job lacks an outcome, and the queue's group has no work. */
   #finishes(process: AppProcess): Promise<boolean> {
     return this.#until(process, 'L20', async () => {
       const open = [...this.ledger.entries.values()].find(({ outcomes }) => outcomes.length === 0);
       if (open) return `job ${open.draft.n} (${open.id}) has no outcome`;
       const groups = await process.log.listGroups();
-      const busy = groups.find(({ group, lag }) => [queueName, `${queueName}.dead`].includes(group) && lag > 0);
+      const busy = groups.find(({ group, lag }) => group === queueName && lag > 0);
       return !!busy && `the group ${busy.group} still has work`;
     });
   }

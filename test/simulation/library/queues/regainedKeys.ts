@@ -7,7 +7,7 @@ import type { QueueWorld } from './world.ts';
 
 export class RegainedKeys {
   readonly #world: QueueWorld;
-  /** The jobs whose current lease has freed their key, in a log format that can return it. */
+  /** The jobs whose current lease has freed their key. */
   readonly #leased = new Set<Job>();
   /** Those that this batch has released unstarted, and that have not regained their key yet. */
   readonly #due = new Set<Job>();
@@ -43,13 +43,12 @@ export class RegainedKeys {
   }
 
   leaseEnded(lease: EndedLease): void {
-    const { model, journal, runs } = this.#world;
+    const { model, runs } = this.#world;
     const job = model.jobs.get(model.grants.get(lease.position.lease?.number ?? 0)?.key ?? '');
     if (!job || !this.#leased.delete(job)) return;
     const keepsPlace = lease.end.how === 'settled' && !isRevoked(lease) && !!lease.end.position?.place;
     const hasBegun = runs.all.some(({ entry }) => entry?.draft === job.draft);
-    // A released library cannot say that it never began a job.
-    if (keepsPlace && !hasBegun && !journal.lifeOf(lease.worker).isReleased) this.#due.add(job);
+    if (keepsPlace && !hasBegun) this.#due.add(job);
   }
 
   /** Call it after each committed batch. */

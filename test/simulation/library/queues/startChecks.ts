@@ -48,10 +48,9 @@ export function checkDelivery({ model, journal }: QueueWorld, { process }: Run, 
   );
   check('value', isDeepStrictEqual(given.value, job.draft?.value ?? {}));
   check('headers', isDeepStrictEqual({ ...given.headers }, { ...job.draft?.options.headers }));
-  // The library of 0.10.0 takes the id from the name of the record, and has no `addedAt`.
-  check('id', given.id === job.id || (process.isOld && given.id === job.name));
+  check('id', given.id === job.id);
   check('tenant', given.tenant === job.tenant || mayLackTenant(job));
-  check('addedAt', process.isOld || +given.addedAt === job.addedAt || mayLackTenant(job));
+  check('addedAt', +given.addedAt === job.addedAt || mayLackTenant(job));
   journal.counts.queueOldRuns += Number(process.isOld);
   journal.counts.queueLateReplays += Number(job.history.some(({ hasRecord }) => !hasRecord));
   journal.counts.queueRenamedReplays += Number(job.name !== job.id);

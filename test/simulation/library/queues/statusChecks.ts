@@ -22,7 +22,7 @@ export function isExact(
 }
 
 function hasStatus(answer: JobStatus, { status }: View): boolean {
-  // A job that backs off during a pause counts as retrying, but `status()` says that it waits for the pause, as in 0.10.0.
+  // A job that backs off during a pause counts as retrying, but `status()` says that it waits for the pause.
   if (answer.state === 'waiting' && answer.waitsFor === 'pause') return status.waitsFor === 'pause';
   const said: Record<string, unknown> = { ...answer };
   if (said.state === 'retrying') said.waitsFor = status.waitsFor;
@@ -39,7 +39,7 @@ function hasAttempts(attempts: readonly JobAttempt[], view: View): boolean {
 }
 
 /**
- * The library of 0.10.0, and the current one in log format 7, join a status from several reads. That has these known limits:
+ * Until the queue is ready, the library joins a status from several reads. That has these known limits:
  *
  * - A dead job looks unfinished until it has its outcome, and a replayed one can still look dead.
  * - A job of a sequence can get the position of another one, and counts as delayed by the caller's clock.

@@ -1,5 +1,5 @@
 /** Checks what the end of each lease costs its job (L2, L3, L30, L31). */
-import { hasOldTerms, isLostToFault } from '../leaseChecks.ts';
+import { isLostToFault } from '../leaseChecks.ts';
 import { crashesBeforeAlone, type EndedLease, triesUsedBy } from '../leases.ts';
 import { prefix } from './drafts.ts';
 import type { Entry } from './ledger.ts';
@@ -22,7 +22,7 @@ export class Tries {
     const { journal, runs } = this.#world;
     const { stream, worker, end } = lease;
     const run = runs.under(lease);
-    if (run?.ending === 'stopped' && !run.process.isOld) this.#checkGivenBack(lease, run);
+    if (run?.ending === 'stopped') this.#checkGivenBack(lease, run);
     if (run?.ending === 'crashed' && run.entry) this.#checkCrashes(run.entry, run);
     if (triesUsedBy(lease) === 0) return;
     this.#unlucky.delete(stream);
@@ -54,9 +54,8 @@ export class Tries {
   #isBadLuck(lease: EndedLease): boolean {
     const { journal, settings, runs } = this.#world;
     const { worker, grantedAt, end } = lease;
-    const { machine, killedAt, abortsAt } = journal.lifeOf(worker);
+    const { machine, killedAt } = journal.lifeOf(worker);
     if (end.how !== 'ranOut') return this.#hasTimedOut(lease) && journal.aftermaths(machine, grantedAt).length > 0;
-    if (abortsAt !== undefined && hasOldTerms(journal, lease)) return true;
     const isCulprit = ({ process, ending }: Run): boolean => process.name === worker && ending === 'crashed';
     return (killedAt !== undefined && !runs.all.some(isCulprit)) || isLostToFault(journal, lease, settings.leaseMs);
   }

@@ -94,7 +94,7 @@ export class Shop {
     const flow = this.flowOf(process);
     const labels: Labels = log.queue(queueName);
     const print = async (): Promise<number> => {
-      if (process.release) this.#journal.counts.shopOldRuns++;
+      if (process.isOld) this.#journal.counts.shopOldRuns++;
       await host.sleep(random.pick([0, 0, 2, 20, 20, 150]));
       if (random.chance(0.05)) throw new RetryLater({ afterMs: 100 });
       return ++this.#runs;

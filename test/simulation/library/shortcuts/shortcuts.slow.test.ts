@@ -19,10 +19,10 @@ function callsOf({ machine }: AppProcess): string[] {
 }
 
 Shortcuts(
-  'a shop takes each of them beside workers of 0.11.0, although answers are lost and leaders fail',
+  'a shop takes each of them beside workers of the last release, although answers are lost and leaders fail',
   async () => {
     const shop = { concurrency: 8, finishedTtlSeconds: 3600, isLimited: false, hasPauses: false, hasFanOut: false };
-    const mixed = { hasQueue: false, hasShop: true, hasOldLibrary: true, formats: [10], workers: 2 } as const;
+    const mixed = { hasQueue: false, hasShop: true, hasOldLibrary: true, workers: 2 } as const;
     const { broken, counts } = await runLibrary({
       seed: 1,
       faults: ['takeAnswerLost', 'takeFailover'],

@@ -10,21 +10,15 @@ const isInstance = (stream: string): boolean => stream.startsWith(`${workflowNam
 
 export class States {
   readonly #journal: Journal;
-  readonly #hasOldLibrary: boolean;
   /** For each instance, the JSON of the states that have not been reported yet. */
   readonly #due = new Map<string, string[]>();
 
-  constructor(journal: Journal, hasOldLibrary: boolean) {
-    this.#hasOldLibrary = hasOldLibrary;
+  constructor(journal: Journal) {
     this.#journal = journal;
   }
 
   /** Call it for each committed write. */
   wrote({ steps, firstAt }: LoggedWrite): void {
-    // To give a missing stream of states its time to live, 0.11.0 creates it with an extra copy of the last state.
-    const first = steps[0]?.head;
-    const createsExpiring = first?.kind === 'append' && first.name.startsWith(prefix) && first.settings?.ttlSeconds;
-    if (this.#hasOldLibrary && createsExpiring) return;
     let at = firstAt;
     for (const { head, messages } of steps) {
       const name = head.kind === 'append' ? head.name : '';

@@ -58,7 +58,7 @@ interface Backup {
 
 export async function runStepsWorld(options: LibraryOptions, plan: Plan, root: SeededRandom): Promise<LibraryResult> {
   const faults = new Map(plan.faults.map((name) => [name, strikeNames.some((each) => each === name) ? 0 : 1]));
-  const oldLibrary = plan.hasOldLibrary ? await loadOldLibrary('0.12.0') : undefined;
+  const oldLibrary = plan.hasOldLibrary ? await loadOldLibrary() : undefined;
   const setting = { options, plan, root, faults, oldLibrary, memory: new Memory() };
   if (!faults.has('restore')) return new StepsRun(setting).run();
   return withBackupFile(root.fork('command'), async (path) => {

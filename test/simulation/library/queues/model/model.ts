@@ -46,7 +46,7 @@ export class Model {
   readonly streams = new Streams();
   /** By the number of the lease. */
   readonly grants = new Map<number, Grant>();
-  /** When the nodes took charge of the queue. Until then, the workers record deaths, and runs of the schedule have no records. */
+  /** When the nodes took charge of the queue. Until then, runs of the schedule have no records. */
   ownedAt = Infinity;
   group: GroupState & { readonly id: number } = { id: 0, isPaused: false, tries: Infinity };
   /** Called for each lease. */
@@ -271,10 +271,8 @@ export class Model {
     job.hasOldTries ||= !grant.isOwned;
     if (isExhausted(before, this.group) || job.outcome?.state === 'cancelled') return;
     const note = (error?: string): void => noteAttempt(job, worker, error);
-    if (finished || position.count > before.count) {
-      // A worker of 0.10.0 writes the outcome itself, without the try.
-      if (!this.#journal.lifeOf(worker).isOld) note();
-    } else if (isDeadline) note(crashError);
+    if (finished || position.count > before.count) note();
+    else if (isDeadline) note(crashError);
     else if (position.failures > before.failures) note(position.error ?? '');
   }
 
