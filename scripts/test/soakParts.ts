@@ -52,7 +52,7 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
   },
   releases: {
     about:
-      'upgrading from each release and rolling back, its programs with all seeds, every compared request, and installing from git and with other package managers',
+      'upgrading from the last release and rolling back, its programs with all seeds, every compared request, and installing from git and with other package managers',
     files: /\/(?:upgrade\.real|differential\.slow|programs\/programs\.real|installed\.slow|managers\.soak)\./,
   },
   frameworks: { about: 'the recipes for NestJS and Next.js, in real projects', files: /\/frameworks\.soak\./ },

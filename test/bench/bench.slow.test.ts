@@ -11,7 +11,7 @@ import { result, row } from './aResult.ts';
 
 const choice: Choice = {
   scenarios: [
-    { name: 'single', words: 'one each', formerNames: ['lone'], rows: ['few', 'many'] },
+    { name: 'single', words: 'one each', rows: ['few', 'many'] },
     { name: 'peaks', words: 'the most' },
     { name: 'soak', words: 'for long', isLong: true },
   ],
@@ -70,7 +70,7 @@ Arguments('that are invalid are all reported at once', () => {
   );
   assert.equal(found, {
     faults: [
-      '--only: nope; accepted: any of single, peaks, soak, lone',
+      '--only: nope; accepted: any of single, peaks, soak',
       '--systems: needs a value; accepted: any of ours, etcd, redis',
       '--runs: 0; accepted: integer 1..100',
       '--seconds: x; accepted: a number from 0.1 to 3600',
@@ -79,10 +79,6 @@ Arguments('that are invalid are all reported at once', () => {
       '--out: needs a value; accepted: a folder',
     ],
   });
-});
-Arguments('accept a former name for the scenario that has replaced it', () => {
-  assert.equal(wantedOf('--only', 'lone').scenarios, ['single']);
-  assert.equal(wantedOf('--only', 'lone,single').scenarios, ['single']);
 });
 Arguments('select rows among those of the chosen scenarios, and exact sizes', () => {
   const wanted = wantedOf('--only', 'single', '--rows', 'many', '--sizes', '2000,100,2000');
@@ -99,11 +95,11 @@ Arguments('select rows among those of the chosen scenarios, and exact sizes', ()
   });
 });
 Arguments('of --publish choose among its scenarios, and cannot change the sizes of a whole run', () => {
-  assert.equal(understood('--publish', '--quick', '--only', 'lone', '--runs', '2'), {
+  assert.equal(understood('--publish', '--quick', '--only', 'single', '--runs', '2'), {
     ok: { only: ['single'], isTrial: true, overrides: { runs: '2' }, dir: 'results', out: 'results' },
   });
   assert.equal(understood('--publish', '--runs', '0', '--only', 'soak'), {
-    faults: ['--only: soak; accepted: any of single, lone', '--runs: 0; accepted: integer 1..100'],
+    faults: ['--only: soak; accepted: any of single', '--runs: 0; accepted: integer 1..100'],
   });
   assert.equal(understood('--publish', '--runs', '1'), {
     faults: ['--runs: 1; accepted: only with --only, because a whole run has fixed sizes'],

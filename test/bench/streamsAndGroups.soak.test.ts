@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { comparedRelease } from '../../tools/bench/badDays/libraries.ts';
 import { SampleStore } from '../../tools/bench/book.ts';
 import { type Contest, compare } from '../../tools/bench/comparison/compare.ts';
 import { oneNode, ours, startOurs } from '../../tools/bench/ours.ts';
@@ -34,7 +35,7 @@ const sizes = {
 };
 const wanted = {
   ...sizes,
-  systems: ['ours', '0.12.0'],
+  systems: ['ours', comparedRelease],
   scenarios: [],
   clients: [],
   tryMs: 0,

@@ -25,11 +25,12 @@ async function freeFirstPort(): Promise<number> {
 export async function withExample(
   words: string,
   body: (example: ScriptProcess, ports: readonly number[]) => Promise<void>,
+  script = runner,
 ): Promise<void> {
   const first = await freeFirstPort();
   const ports = [first, first + 1, first + 2];
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
-  const example = run(runner, [...words.split(' '), '--port', `${first}`], { TMPDIR: folder });
+  const example = run(script, [...words.split(' '), '--port', `${first}`], { TMPDIR: folder });
   try {
     await body(example, ports);
     assert.equal(readdirSync(folder), []);

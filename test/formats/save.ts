@@ -1,6 +1,6 @@
 /**
  * `node dist/test/formats/save.js` saves a data folder of the newest log format for the tests, with its archive, a backup and the
- * responses of the node that wrote it. It replaces the saved folder, unless a kept release has that format.
+ * responses of the node that wrote it. It replaces the saved folder, unless that format is released, as the floor always is.
  *
  *   the first segments: compacted before the archive was turned on, and then trimmed and deleted, so only the archive has them
  *   the next ones: compacted and merged, with a summary and a stream index; they hold the copies of the kept streams
@@ -18,7 +18,7 @@ import { gzipSync } from 'node:zlib';
 import * as assert from 'uvu/assert';
 import { keyMemory } from '../../actors/node.ts';
 import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
-import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
+import { floorFormat, newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 import { connect } from '../../client/node.ts';
@@ -35,8 +35,6 @@ import {
 } from '../support/realCluster.ts';
 import type { Envelope, Lease } from '../support/shopLoad.ts';
 import { segmentsIn } from '../support/storedLog.ts';
-import { newestFormatOf } from '../support/upgrade.ts';
-import { automaticUses, usesOfFormat9 } from '../support/usesOfFormat9.ts';
 import { until } from '../support/waiting.ts';
 import { forwards, ok } from '../support/wholeReads.ts';
 import { saveQueue, saveWorkflow } from './applicationOfFormat7.ts';
@@ -57,6 +55,7 @@ import {
   type SavedReports,
   settingsOf,
 } from './recording.ts';
+import { automaticUses, usesOfFormat9 } from './usesOfFormat9.ts';
 import { missingUses, usesOfBatches, usesOfFiles } from './usesOfFormat10.ts';
 
 type Headers = Readonly<Record<string, string>>;
@@ -426,7 +425,7 @@ async function saveEmbedded(dir: string): Promise<void> {
 }
 
 const folder = folderOf(newestFormat);
-if (existsSync(folder) && Object.values(newestFormatOf).includes(newestFormat))
+if (existsSync(folder) && newestFormat <= floorFormat)
   throw new Error(`Format ${newestFormat} is released, so ${folder} must stay as that release wrote it.`);
 // Attempts store their stacks, which would put this machine's paths into the saved data.
 Error.stackTraceLimit = 0;

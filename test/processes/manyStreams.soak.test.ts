@@ -1,8 +1,9 @@
-/** A cluster of 0.8.0 that is nearly full of streams is upgraded while a shop works on it. */
+/** A cluster of the last release that has many streams is upgraded while a shop works on it. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { succeeds } from '../support/operator.ts';
 import { type RealNode, withCluster } from '../support/realCluster.ts';
+import { lastRelease } from '../support/releases.ts';
 import { createGroup, type Envelope, postJson, startShop } from '../support/shopLoad.ts';
 import { ok } from '../support/wholeReads.ts';
 
@@ -15,13 +16,13 @@ const hundredFrom = (first: number) => ({
 const listingAt = async (node: RealNode): Promise<string> =>
   String((await ok(node.call(`/v1/streams?prefix=many/&limit=${count}`))).body);
 
-/** A trim writes a checkpoint of the table, in the format of that moment. */
+/** A trim writes a checkpoint of the table. */
 async function trim(node: RealNode): Promise<void> {
   const { id } = (await ok(node.post('the new start'))).json;
   await succeeds([node], ['trim', `${id}`, '--yes']);
 }
 
-Many('keeps every row, position and kept message, and then has room for more', () =>
+Many('keeps every row, position and kept message, and then takes more', () =>
   withCluster({}, async (cluster) => {
     const [first, , third] = cluster.nodes as [RealNode, RealNode, RealNode];
     const restart = async (node: RealNode): Promise<void> => {
@@ -30,7 +31,7 @@ Many('keeps every row, position and kept message, and then has room for more', (
       await cluster.ready();
       await cluster.leads(3);
     };
-    for (const node of cluster.nodes) node.release = '0.8.0';
+    for (const node of cluster.nodes) node.release = lastRelease;
     cluster.start();
     await cluster.ready();
     await cluster.leads(3);
@@ -51,18 +52,13 @@ Many('keeps every row, position and kept message, and then has room for more', (
       assert.is(String((await ok(node.call('/v1/stream/many/99800'))).body), '[99800]');
     };
     try {
-      // A node of 0.8.0 starts from the checkpoint of a new leader.
+      // A node of the last release starts from the checkpoint of a new leader.
       third.release = undefined;
       await restart(third);
       await trim(third);
       await restart(first);
       await hasAll(first);
-      for (const node of cluster.nodes.slice(0, 2)) {
-        node.release = undefined;
-        await restart(node);
-      }
-      assert.is((await postJson(first, '/v1/append', hundredFrom(-100))).json.code, 'STREAM_LIMIT');
-      await succeeds(cluster.nodes, ['upgrade', '--yes']);
+      for (const node of cluster.nodes) node.release = undefined;
       await trim(third);
       for (const node of cluster.nodes) await restart(node);
       for (const node of cluster.nodes) await hasAll(node);

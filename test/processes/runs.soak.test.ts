@@ -1,4 +1,4 @@
-/** Runs of keys (R10e) are written only once all nodes can read them, and a stream does not notice the switch. */
+/** A session's keys are written as runs (R10e), which must keep its lines from being repeated after a crash. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
@@ -7,10 +7,9 @@ import { untilTrue, withCluster } from '../support/realCluster.ts';
 
 const Runs = suite('a stream with a session');
 
-Runs('survives an older leader, the format upgrade and kill -9, with each line once and in order', async () => {
+Runs('survives kill -9 of its node and of the leader, with each line once and in order', async () => {
   await withCluster({}, async (cluster) => {
     const [first, leader] = [cluster.node(1), cluster.node(3)];
-    leader.release = '0.1.0';
     cluster.start();
     await cluster.ready();
     await cluster.leads(3);
@@ -30,16 +29,7 @@ Runs('survives an older leader, the format upgrade and kill -9, with each line o
       },
     });
     const goesOn = (upTo = sent + 2000): Promise<unknown> => untilTrue('the stream to go on', () => answered >= upTo);
-    const upgrade = async (): Promise<number> =>
-      (await first.call('/cluster', { method: 'PATCH', body: '{"format":4}' })).status;
 
-    await goesOn();
-    assert.is.not(await upgrade(), 200);
-    await leader.kill('SIGTERM');
-    leader.release = undefined;
-    leader.start();
-    await cluster.leads(3);
-    assert.is(await upgrade(), 200);
     for (const node of [first, leader]) {
       await goesOn();
       await node.kill();

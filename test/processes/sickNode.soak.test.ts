@@ -4,19 +4,19 @@ import * as assert from 'uvu/assert';
 import { reported } from '../../tools/torture/report.ts';
 import { sickFaults } from '../../tools/torture/sick/faults.ts';
 import type { SickFigures } from '../../tools/torture/sick/figures.ts';
+import { lastRelease } from '../support/releases.ts';
 
 const Sick = suite('a sick node');
-const release = '0.11.0';
 
 async function run(fault: string, node: number, releaseAt: readonly number[] = []) {
-  const mixed = releaseAt.length > 0 ? ` --release ${release} --release-at ${releaseAt}` : '';
+  const mixed = releaseAt.length > 0 ? ` --release ${lastRelease} --release-at ${releaseAt}` : '';
   const { violations, sick } = await reported({
     seed: '1',
     nodes: 3,
     clients: 4,
     thinkMs: 200,
     faults: sickFaults({ node }).filter(({ name }) => name === fault),
-    release: { version: release, at: releaseAt },
+    release: { version: lastRelease, at: releaseAt },
     length: { rounds: 1 },
     say: (line) => process.stdout.write(`    ${line}\n`),
     out: 'results',
@@ -47,13 +47,8 @@ for (const [name, node] of [
   Sick(`${name}: the follower ${node} harms no work`, async () => assert.equal((await run(name, node)).violations, []));
 
 for (const name of ['sick clock steps 2 hours ahead', 'sick disk takes 700 ms', 'sick crashes every 20 s'])
-  Sick(`${name}: the highest node harms no work beside a node of ${release}`, async () => {
+  Sick(`${name}: the highest node harms no work beside a node of ${lastRelease}`, async () => {
     assert.equal((await run(name, 3, [1])).violations, []);
   });
-
-Sick(`is found by the checks to fire timers early in ${release}`, async () => {
-  const { violations } = await run('sick clock steps 2 hours ahead', 3, [1, 2, 3]);
-  assert.ok(violations.some(({ invariant, words }) => invariant === 'T18' && words.endsWith('early')));
-});
 
 Sick.run();

@@ -13,6 +13,7 @@ import {
   untilTrue,
   withRunningCluster,
 } from '../support/realCluster.ts';
+import { lastRelease, refusedRelease } from '../support/releases.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { Application, checkKept, garbageKinds, keptKinds } from '../support/space/application.ts';
 import { followHints, type Terminal } from '../support/space/operator.ts';
@@ -75,9 +76,9 @@ for (const nodes of [1, 3])
 for (const nodes of [1, 3])
   for (const ledgerItems of [0, 300])
     OnDisks(
-      `${nodes} folders that 0.10.0 has filled, with ${ledgerItems} kept messages, need no more room than the hints say`,
+      `${nodes} folders that ${refusedRelease} has filled, with ${ledgerItems} kept messages, need no more room than the hints say`,
       () =>
-        withDisks({ nodes, diskMib: 512, release: '0.10.0', env: longTimeouts }, async (cluster, disks) => {
+        withDisks({ nodes, diskMib: 512, release: refusedRelease, env: longTimeouts }, async (cluster, disks) => {
           for (const id of cluster.ids) await disks.fill(id, 250 * mib);
           cluster.start();
           await cluster.ready();
@@ -91,20 +92,21 @@ for (const nodes of [1, 3])
             for (const kind of keptKinds) await application.write(kind, 1_000);
             for (let i = 0; i < ledgerItems; i++) await application.write('ledgers', 100_000);
             await writeGarbage(cluster.node(1));
-            for (const id of cluster.ids) await restart(cluster, id);
+            await cluster.stop();
+            for (const node of cluster.nodes) node.release = undefined;
+            cluster.start();
             await untilTrue('the disk to be reported', () => saysFull(cluster, 1));
             const addRoom = (bytes: number) => Promise.all(cluster.ids.map((id) => disks.free(id, bytes)));
             await followHints(terminalAt(cluster), { addRoom });
             assert.ok(await writeGarbage(cluster.node(1), 20), 'writes have not resumed');
-            await succeeds(cluster.nodes, ['upgrade', '--yes']);
             await checkKept(log, application.receipts);
             await application.checkWork();
           });
         }),
     );
 
-WayOut('nodes of 0.10.0 read the streams that a new leader has copied in part, and trim them again', () =>
-  withRunningCluster({ release: '0.10.0', env: longTimeouts }, (cluster) =>
+WayOut('nodes of the last release read the streams that a new leader has copied in part, and trim them again', () =>
+  withRunningCluster({ release: lastRelease, env: longTimeouts }, (cluster) =>
     withClient(cluster.nodes, async (log) => {
       const application = new Application(log);
       const ids: number[] = [];
@@ -116,7 +118,7 @@ WayOut('nodes of 0.10.0 read the streams that a new leader has copied in part, a
       const checkEachNode = async (): Promise<void> => {
         for (const node of cluster.nodes) await withClient([node], (one) => checkKept(one, application.receipts));
       };
-      for (const [turn, release] of [undefined, undefined, '0.10.0', undefined, '0.10.0'].entries()) {
+      for (const [turn, release] of [undefined, undefined, lastRelease, undefined, lastRelease].entries()) {
         await restart(cluster, 3, release);
         await cluster.leads(3);
         await application.write('ledgers', 50_000);
@@ -124,7 +126,7 @@ WayOut('nodes of 0.10.0 read the streams that a new leader has copied in part, a
         const id = turn < 3 ? ids[10 * (turn + 1)] : (await log.append('the end')).id;
         await succeeds(cluster.nodes, ['trim', `${id}`, '--yes']);
         await checkEachNode();
-        await restart(cluster, 1, '0.10.0');
+        await restart(cluster, 1, lastRelease);
         await checkEachNode();
       }
     }),

@@ -1,5 +1,5 @@
 /** Bundles the node and the library of a built checkout, each into one file. The node's includes its dependencies and their licences. */
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build, type Plugin } from 'esbuild';
@@ -43,17 +43,11 @@ function licences(folders: readonly string[]): string {
   return [...owners].map(([text, names]) => `${[...names].join('\n')}\n\n${text}\n`).join('\n');
 }
 
-/** Up to 0.10.0, the node's entry point lay in scripts/. */
-function mainOf(checkout: string): string {
-  const folder = existsSync(join(checkout, 'server')) ? 'server' : 'scripts/node';
-  return join(checkout, 'dist', folder, 'main.js');
-}
-
 /** Writes VERSION.mjs into this folder and returns its path. */
 export async function bundleNode(checkout: string, folder: string): Promise<string> {
   const { version } = manifestOf(checkout);
   const { metafile, outputFiles } = await build({
-    entryPoints: [mainOf(checkout)],
+    entryPoints: [join(checkout, 'dist', 'server', 'main.js')],
     absWorkingDir: checkout,
     bundle: true,
     minify: true,
@@ -77,10 +71,10 @@ export async function bundleNode(checkout: string, folder: string): Promise<stri
   return file;
 }
 
-/** Writes library-VERSION.mjs into this folder and returns its path. It exports the client and the workflows, and imports its packages. */
+/** Writes library-VERSION.mjs into this folder and returns its path. It exports the client, the workflows and the steps, and imports its packages. */
 export async function bundleLibrary(checkout: string, folder: string): Promise<string> {
   const outfile = join(folder, `library-${manifestOf(checkout).version}.mjs`);
-  const contents = "export * from './node.js'; export * from './xstate.js';";
+  const contents = "export * from './node.js'; export * from './xstate.js'; export * from './steps/index.js';";
   await build({
     stdin: { contents, resolveDir: join(checkout, 'dist', 'client') },
     bundle: true,
@@ -103,10 +97,7 @@ export async function keepEmbedded(checkout: string, folder: string): Promise<st
     /^(?:index|client|chunk-.*)\.mjs$/.test(name),
   );
   const threadEntry = 'dist/server/embedded/threadEntry.js';
-  // Up to 0.12.0, that file contained the node itself.
-  if (readFileSync(join(checkout, threadEntry), 'utf8').includes('library/serveNode.cjs'))
-    modules.push('serveNode.cjs');
-  const paths = ['package.json', threadEntry, ...modules.map((name) => `dist/library/${name}`)];
+  const paths = ['package.json', threadEntry, ...[...modules, 'serveNode.cjs'].map((name) => `dist/library/${name}`)];
   const files = Object.fromEntries(paths.map((path) => [path, readFileSync(join(checkout, path), 'utf8')]));
   const file = join(folder, `embedded-${manifestOf(checkout).version}.json.gz`);
   writeFileSync(file, gzipSync(JSON.stringify(files), { level: 9 }));

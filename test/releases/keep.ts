@@ -1,6 +1,6 @@
 /**
  * `npm run keep -- REF` bundles a release's node for the tests, as one file that plain Node runs: `test/releases/VERSION.mjs`.
- * Its library goes into `library-VERSION.mjs`, its `openLog` into `embedded-VERSION.json.gz`, and its examples, manual and tests
+ * Its library goes into `library-VERSION.mjs`, its `openLog` into `embedded-VERSION.json.gz`, and its examples and manual
  * into `programs-VERSION.json.gz`.
  *
  * REF is a tag, branch or commit of this repository. It is installed from its lock file and built in a temporary folder.

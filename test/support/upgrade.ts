@@ -1,7 +1,5 @@
 /** Clients for a cluster whose nodes run different releases, and the checks to make at the end. */
-import { hash } from 'node:crypto';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { statSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
 import { isDone } from '../history/facts.ts';
@@ -9,7 +7,7 @@ import type { Append, Event, Read } from '../history/history.ts';
 import { LiveClient } from './liveClient.ts';
 import { startLoad } from './loadClient.ts';
 import { startReading } from './readers.ts';
-import { printNote, type RealCluster, type RealNode, until, untilTrue } from './realCluster.ts';
+import { printNote, type RealCluster, type RealNode, untilTrue } from './realCluster.ts';
 import { ok } from './wholeReads.ts';
 
 export interface Clients {
@@ -70,46 +68,9 @@ export function startClients({ targets, nodes }: RealCluster, mayGoOn?: Breaks['
   };
 }
 
-/** The newest log format that each kept release knows. */
-export const newestFormatOf: Readonly<Record<string, number>> = {
-  '0.1.0': 1,
-  '0.7.1': 4,
-  '0.8.0': 5,
-  '0.9.0': 6,
-  '0.10.0': 7,
-  '0.11.0': 8,
-  '0.12.0': 9,
-};
-export const hasStreams = (release: string): boolean => (newestFormatOf[release] as number) >= 5;
-
-/** The cluster's log format, according to a node of this release. */
+/** The cluster's log format, according to this node. */
 export const agreedFormat = async (node: RealNode): Promise<number> =>
   ((await node.call('/cluster')).json.format as { readonly agreed: number }).agreed;
-
-/** Asserts that each node of this release answers stream calls with 409 FORMAT_TOO_OLD, and that all nodes keep running. */
-export async function refusesStreams({ nodes }: RealCluster, query = ''): Promise<void> {
-  const calls = [
-    ['POST', '/v1/append', '{"appends":[{"stream":"chat/tea","values":["too early"]}]}'],
-    ['PUT', '/v1/stream/chat/tea', '[]'],
-    ['POST', '/v1/stream/chat/tea', '["too early"]'],
-    ['DELETE', '/v1/stream/chat/tea'],
-    ['GET', '/v1/stream/chat/tea'],
-    ['GET', '/v1/stream/chat/*'],
-    ['GET', '/v1/streams'],
-  ] as const;
-  const refuses = async (node: RealNode, [method, path, body]: (typeof calls)[number]): Promise<void> => {
-    // A node may answer 503 while the leader changes.
-    const { status, json } = await until(`${node.id} to answer ${method} ${path}`, async () => {
-      const answer = await node.call(path + query, { method, ...(body && { body }) });
-      return answer.status === 503 ? undefined : answer;
-    });
-    assert.equal([status, json.code], [409, 'FORMAT_TOO_OLD'], `${method} ${path} at ${node.id}`);
-    if (method !== 'GET') assert.is(json.outcome, 'not_done');
-  };
-  const current = nodes.filter(({ release }) => release === undefined);
-  await Promise.all(current.flatMap((node) => calls.map((call) => refuses(node, call))));
-  for (const { id, running } of nodes) assert.ok(running, `node ${id} has exited`);
-}
 
 /** Waits until this node's dashboard shows all nodes. */
 export async function showsAll(port: number): Promise<void> {
@@ -119,9 +80,8 @@ export async function showsAll(port: number): Promise<void> {
   page.hangUp();
 }
 
-/** Waits until all nodes that keep an incident history, whatever their release, report the given number of starts for each of them. */
+/** Waits until all nodes, whatever their release, report the given number of starts for each of them. */
 export async function remembersStarts({ nodes }: RealCluster, starts: ReadonlyMap<number, number>): Promise<void> {
-  const keepers = nodes.filter(({ release }) => release !== '0.1.0');
   const remembers = (node: RealNode): Promise<void> =>
     untilTrue(`${node.id} to report all starts`, async () => {
       const answer = node.call('/incidents').catch((error) => {
@@ -129,29 +89,9 @@ export async function remembersStarts({ nodes }: RealCluster, starts: ReadonlyMa
       });
       const histories = ((await ok(answer)).json as unknown as IncidentsView).nodes;
       const eventsOf = (id: number) => histories.find((history) => history.id === id)?.events ?? [];
-      return keepers.every(({ id }) => eventsOf(id).filter(({ kind }) => kind === 'started').length === starts.get(id));
+      return nodes.every(({ id }) => eventsOf(id).filter(({ kind }) => kind === 'started').length === starts.get(id));
     });
-  await Promise.all(keepers.map(remembers));
-}
-
-/** A release that knows the incident history adds its failed start to it, so `diary` counts only for 0.1.0. */
-const filesIn = (folder: string, release: string): readonly (readonly [string, string])[] =>
-  readdirSync(folder)
-    .filter((name) => !name.startsWith('.') && (name !== 'diary' || release === '0.1.0'))
-    .sort()
-    .map((name) => [name, hash('sha256', readFileSync(join(folder, name)))]);
-
-/** Starts a stopped node with an earlier release, and asserts that it fails without changing the data. Returns what it printed. */
-export async function failedStart(node: RealNode, release: string): Promise<string> {
-  const files = filesIn(node.dataDir, release);
-  node.release = release;
-  node.start();
-  node.release = undefined;
-  await untilTrue(`${release} to refuse the folder of ${node.id}`, () => !node.running);
-  const end = await node.process?.ended;
-  assert.ok(end?.code, `it ended without an error: ${JSON.stringify(end)}`);
-  assert.equal(filesIn(node.dataDir, release), files);
-  return node.process?.stderr ?? '';
+  await Promise.all(nodes.map(remembers));
 }
 
 /** Asserts that no acknowledged write was lost, duplicated or moved, and that no start found a damaged log. */

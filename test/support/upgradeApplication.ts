@@ -1,8 +1,8 @@
 /**
- * An application that is half way through a deploy: one process has the library of an earlier release, and another has the current one.
+ * An application that is half way through a deploy: one process has the library of the last release, and another has the current one.
  *
- * Each process places orders, bills the orders of both in one consumer group, and counts in a replica that both share. Once the log
- * format allows it, both also start, pay and run workflows, and share several job queues. The libraries hide every outage, so any call
+ * Each process places orders, bills the orders of both in one consumer group, and counts in a replica that both share. Both also
+ * start, pay and run workflows, and share several job queues. The libraries hide every outage, so any call
  * that fails is a fault.
  */
 import * as assert from 'uvu/assert';
@@ -13,17 +13,18 @@ import { all, failureOf } from '../client/outcomes.ts';
 import { aGate } from '../client/workers/workers.ts';
 import { urlsOf } from './operator.ts';
 import { pause, type RealNode, untilTrue } from './realCluster.ts';
-import { libraryOf } from './releases.ts';
+import { lastRelease, libraryOf } from './releases.ts';
 import { Breaks } from './upgrade.ts';
 import { type Counter, checkoutMachine, counter, tasks } from './upgradeMachines.ts';
-import { usesOfFormat9 } from './usesOfFormat9.ts';
 import { forwards, valuesOf } from './wholeReads.ts';
 
-const todaysLibrary = { ...xstate, connect, PermanentFailure, RetryLater };
+const todaysLibrary = { ...xstate, connect, PermanentFailure, RetryLater, stepQueue };
 type Library = typeof todaysLibrary;
 type Log = ReturnType<typeof connect>;
 
 const today = 'today';
+/** As in a deploy, the current build starts last. */
+const releases = [lastRelease, today];
 const load = async (release: string): Promise<Library> => (release === today ? todaysLibrary : libraryOf(release));
 
 /** Together, the two processes try to place 300 orders a second, each in a write of its own. */
@@ -86,7 +87,6 @@ export class Application {
   /** The instances whose task waits for `#change`. */
   readonly #held = new Set<string>();
   readonly #change = aGate();
-  #isChanged = false;
   /** The rounds of jobs that have ended. */
   readonly #rounds: string[] = [];
   #isStopped = false;
@@ -95,10 +95,18 @@ export class Application {
     this.#nodes = nodes;
   }
 
-  /** Starts the writers, workers and replicas of this release and of the current build. */
-  async startOrders(oldRelease: string): Promise<void> {
+  async start(): Promise<void> {
+    await this.#startOrders();
+    await this.#startWorkflows();
+    await this.#startJobs();
+    await this.#startPlainJobs();
+    await this.#startSteps();
+  }
+
+  /** Starts the writers, workers and replicas of both libraries. */
+  async #startOrders(): Promise<void> {
     const replicas: Counter[] = [];
-    for (const release of [oldRelease, today]) {
+    for (const release of releases) {
       const library = await load(release);
       const log = this.#connect(library);
       this.#bill(log, release);
@@ -109,32 +117,31 @@ export class Application {
   }
 
   /**
-   * Starts the workflows of this release and of the current build. Both work on one workflow, and pay each other's instances
+   * Starts the workflows of both libraries. Both work on one workflow, and pay each other's instances
    * there. The current build's worker takes over each instance that it touches, so each process also has a workflow to itself.
    */
-  async startWorkflows(oldRelease: string): Promise<void> {
+  async #startWorkflows(): Promise<void> {
     const shared: Checkouts[] = [];
-    for (const release of [oldRelease, today]) {
+    for (const release of releases) {
       const library = await load(release);
       const log = this.#connect(library);
       const own = this.#workOnCheckouts(library, log, release, `checkouts-${release === today ? 'new' : 'old'}`);
       this.#checkOut(`own-${release}`, own, [own]);
       this.#ownCheckouts.set(release, own);
-      if (!this.#isChanged) for (const id of [`held-${release}`, `idle-${release}`]) await this.#start(own, id);
+      for (const id of [`held-${release}`, `idle-${release}`]) await this.#startInstance(own, id);
       shared.push(this.#workOnCheckouts(library, log, release, 'checkouts'));
-      // As in a deploy, the current build's worker starts last, and so decides the settings of the groups.
+      // The current build's worker must start last, so that it decides the settings of the groups.
       await this.#until('the groups of the shared workflow', async () => {
         const names = (await log.listGroups()).map(({ group }) => group);
         return names.includes('checkouts') && names.includes('checkouts.tasks');
       });
     }
-    for (const [i, release] of [oldRelease, today].entries())
-      this.#checkOut(`shared-${release}`, shared[i] as Checkouts, shared);
+    for (const [i, release] of releases.entries()) this.#checkOut(`shared-${release}`, shared[i] as Checkouts, shared);
   }
 
-  /** Starts the producers and workers of one queue, with this release and with the current build. */
-  async startJobs(oldRelease: string): Promise<void> {
-    for (const release of [oldRelease, today]) {
+  /** Starts the producers and workers of one queue, with both libraries. */
+  async #startJobs(): Promise<void> {
+    for (const release of releases) {
       const library = await load(release);
       const queue = this.#connect(library).queue<string, string>('mails');
       this.#runJobs(library, queue, release);
@@ -144,10 +151,10 @@ export class Application {
     }
   }
 
-  /** Starts the producers and workers of a queue that has only plain jobs, with this release and with the current build. */
-  async startPlainJobs(oldRelease: string): Promise<void> {
+  /** Starts the producers and workers of a queue that has only plain jobs, with both libraries. */
+  async #startPlainJobs(): Promise<void> {
     const ids: string[] = [];
-    for (const release of [oldRelease, today]) {
+    for (const release of releases) {
       const queue = this.#connect(await load(release)).queue<string, string>('thumbnails');
       const countRun = this.#counter(`${release} runs plain jobs`);
       const handle = async ({ value }: RunningJob<string>): Promise<string> => {
@@ -172,33 +179,32 @@ export class Application {
     this.#checks.push(() => this.#checkPlainJobs(ids));
   }
 
-  /**
-   * Call this in the newest format. The current build runs jobs with steps. Both libraries add those and wait for their results, and
-   * each has a queue in which it runs their children.
-   */
-  async startSteps(oldRelease: string): Promise<void> {
-    const log = this.#connect(todaysLibrary);
-    const trips = stepQueue<string, string[], { paid: string }>(log, 'trips');
+  /** Both libraries run the jobs with steps of one queue, add them and wait for their results. Each has a queue for their children. */
+  async #startSteps(): Promise<void> {
     const ids: string[] = [];
     const childQueueOf = (release: string): string => `tickets-${release === today ? 'new' : 'old'}`;
-    const worker = trips.work(
-      async ({ id, value: release, step, sleep, waitFor, callAll }) => {
-        await step('book', ({ attach }) => attach({ stream: 'booked', values: [id] }));
-        await sleep('pause', { afterMs: 100 });
-        const { data } = await waitFor('payment', 'paid');
-        return [data, ...(await callAll('print', log.queue<string, string>(childQueueOf(release)), ['out', 'back']))];
-      },
-      { leaseMs },
-    );
-    void this.#watch(worker.done);
+    for (const release of releases) {
+      const library = await load(release);
+      const log = this.#connect(library);
+      const trips = library.stepQueue<string, string[], { paid: string }>(log, 'trips');
+      const countStep = this.#counter(`${release} runs steps`);
+      const worker = trips.work(
+        async ({ id, value: owner, step, sleep, waitFor, callAll }) => {
+          countStep();
+          await step('book', ({ attach }) => attach({ stream: 'booked', values: [id] }));
+          await sleep('pause', { afterMs: 100 });
+          const { data } = await waitFor('payment', 'paid');
+          return [data, ...(await callAll('print', log.queue<string, string>(childQueueOf(owner)), ['out', 'back']))];
+        },
+        { concurrency: 1, leaseMs },
+      );
+      void this.#watch(worker.done);
 
-    for (const release of [oldRelease, today]) {
-      const ownLog = this.#connect(await load(release));
-      const tickets = ownLog.queue<string, string>(childQueueOf(release));
+      const tickets = log.queue<string, string>(childQueueOf(release));
       void this.#watch(tickets.work(({ value }) => `${value} by ${release}`, { leaseMs }).done);
       const count = this.#counter(`jobs with steps of ${release} end`);
       this.#repeat(jobsEveryMs, async () => {
-        const job = await ownLog.queue('trips').add(release);
+        const job = await log.queue('trips').add(release);
         ids.push(job.id);
         await trips.send(job.id, 'paid', 'cash');
         assert.equal(await job.result(patience), ['cash', `out by ${release}`, `back by ${release}`]);
@@ -211,27 +217,11 @@ export class Application {
     });
   }
 
-  /** Waits until every node has stored writes with all of these features of log format 9. */
-  async uses(features: readonly string[]): Promise<void> {
-    for (const { id, dataDir } of this.#nodes) {
-      let uses = usesOfFormat9(dataDir);
-      for (const feature of features)
-        await this.#until(`node ${id} to store a write with ${feature}`, async () => {
-          if (uses.has(feature)) return true;
-          // Reading the whole log is expensive, and holds up the clients in this process.
-          await pause(500);
-          uses = usesOfFormat9(dataDir);
-          return uses.has(feature);
-        });
-    }
-  }
-
   /** Makes a change while each process is in the middle of a task, and has an idle instance from the start. Both must then finish. */
   async across<T>(change: () => Promise<T>): Promise<T> {
     for (const [release, own] of this.#ownCheckouts) await own.send(`held-${release}`, { type: 'pay' });
     await this.#until('each process to begin its task', () => this.#held.size === this.#ownCheckouts.size);
     const result = await change();
-    this.#isChanged = true;
     this.#change.open();
     for (const [release, own] of this.#ownCheckouts) {
       await own.send(`idle-${release}`, { type: 'pay' });
@@ -356,14 +346,14 @@ export class Application {
     const count = this.#counter(`instances of ${name} finish`);
     this.#repeat(workflowEveryMs, async (n) => {
       const id = `${name}-${n}`;
-      await this.#start(starter, id);
+      await this.#startInstance(starter, id);
       await customers[n % customers.length]?.send(id, { type: 'pay' });
       for (const customer of customers) await hasOutput(customer, id);
       count();
     });
   }
 
-  async #start(checkouts: Checkouts, id: string): Promise<void> {
+  async #startInstance(checkouts: Checkouts, id: string): Promise<void> {
     assert.ok(await checkouts.start(id, id), `${id} was started before`);
     this.#instances.push(id);
   }
@@ -379,9 +369,7 @@ export class Application {
       attach({ stream: value === 'scheduled' ? 'digests' : 'mailed', values: [id] });
       return id;
     };
-    // Later libraries print each death unless there is a callback.
-    const quiet = release !== '0.10.0' && { onFailed: () => {} };
-    void this.#watch(queue.work(handle, { concurrency: 2, leaseMs, worker: release, ...quiet }).done);
+    void this.#watch(queue.work(handle, { concurrency: 2, leaseMs, worker: release, onFailed: () => {} }).done);
   }
 
   #addJobs(queue: Queue<string, string>, release: string): void {
@@ -404,7 +392,7 @@ export class Application {
 
   async #checkJobs(queue: Queue<string, string>): Promise<void> {
     const runs = async () => (await all(queue.jobs())).filter(({ schedule }) => schedule);
-    await this.#until('the schedule to run in the newest format', async () => (await runs()).length > 0);
+    await this.#until('the schedule to run', async () => (await runs()).length > 0);
     assert.ok(await queue.unschedule('digest'));
     await this.#until('its last run', async () => (await runs()).every(({ status }) => status.state === 'done'));
 

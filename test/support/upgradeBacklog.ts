@@ -1,13 +1,12 @@
 /**
  * The work that an old release leaves in every state before an upgrade. Its nodes and its library make all of it, and one of its workers
- * holds the running jobs until the log has the newest format.
+ * holds the running jobs until all nodes are upgraded.
  */
 import * as assert from 'uvu/assert';
 import { type Consumer, connect, type JobOptions, type Log, type Queue, type RunningJob } from '../../client/node.ts';
 import { all } from '../client/outcomes.ts';
 import { aGate } from '../client/workers/workers.ts';
-import { libraryOf } from './releases.ts';
-import { newestFormatOf } from './upgrade.ts';
+import type { libraryOf } from './releases.ts';
 import { finishPausedQueue, leavePausedQueue } from './upgradePausedQueue.ts';
 import { untilTrue } from './waiting.ts';
 
@@ -32,41 +31,119 @@ const fateOf = (name: string): Fate => name.split('-')[0] as Fate;
 
 type Library = Awaited<ReturnType<typeof libraryOf>>;
 
-export abstract class Backlog {
-  protected readonly oldLog: Log<string>;
-  protected readonly log: Log<string>;
-  protected readonly names: string[] = [];
-  protected readonly running: string[] = [];
-  /** The newest log format of the old release. */
-  protected readonly oldFormat: number;
+const tenantOptions = { tenant: 'acme', priority: 2, headers: { trace: 'ab12' } };
+const isRun = (name: string): boolean => name.endsWith('-schedule');
+
+const uniqueJobs = ['waiting-unique', 'delayed-unique'];
+
+/**
+ * Each fate has a plain job, a job of a tenant, one in a sequence and, where that is possible, the run of a schedule. Two more jobs hold
+ * a unique key.
+ */
+export class Backlog {
   readonly #library: Library;
+  readonly #oldLog: Log<string>;
+  readonly #log: Log<string>;
+  readonly #oldQueue: Queue<string, string>;
+  readonly #queue: Queue<string, string>;
+  readonly #names: string[] = [];
+  readonly #running: string[] = [];
   readonly #gate = aGate();
   readonly #failed = new Set<string>();
+  /** A job's id is its name, unless it has a unique key. */
+  readonly #ids = new Map<string, string>();
+  #before: readonly unknown[] = [];
 
-  constructor(library: Library, oldFormat: number, urls: string[]) {
-    this.oldFormat = oldFormat;
-    this.#library = library;
-    this.oldLog = library.connect(urls, { notice: () => {} });
-    this.log = connect(urls);
+  constructor(oldLibrary: Library, urls: string[]) {
+    this.#library = oldLibrary;
+    this.#oldLog = oldLibrary.connect(urls, { notice: () => {} });
+    this.#log = connect(urls);
+    this.#oldQueue = this.#oldLog.queue('backlog');
+    this.#queue = this.#log.queue('backlog');
   }
 
   /** Call this while all nodes run the old release. */
-  abstract create(): Promise<void>;
+  async create(): Promise<void> {
+    const kinds = 4;
+    const worker = this.#work(this.#oldQueue, kinds);
+    await Promise.all((['done', 'revived', 'dead', 'replayed', 'retrying'] as const).map((fate) => this.#add(fate)));
+    await this.#reach('dead', this.#named('revived', 'dead', 'replayed'));
+    await this.#reach('retrying', this.#named('retrying'));
+    await this.#settles(kinds, 3 * kinds);
+    await this.#replay('revived');
+    await this.#settles(kinds, 2 * kinds);
+    await worker.stop();
+    await this.#add('running');
+    this.#work(this.#oldQueue, kinds);
+    await untilTrue('the running jobs', () => this.#running.length === kinds);
+    await this.#replay('replayed');
+    await Promise.all((['waiting', 'delayed', 'cancelled'] as const).map((fate) => this.#add(fate)));
+    for (const id of this.#named('cancelled')) assert.ok(await this.#oldQueue.job(id).cancel());
+    for (const fate of ['running', 'retrying'])
+      await this.#addJob(`waiting-behind-${fate}`, { sequence: `${fate}-sequence` });
+    for (const id of uniqueJobs)
+      await this.#addJob(id, { unique: id, ...(fateOf(id) === 'delayed' && { afterMs: hourMs }) });
+    await leavePausedQueue(this.#oldLog);
+
+    const before = await this.#look(this.#oldQueue);
+    for (const { id, state } of before) assert.is(state, stateByFate[fateOf(id)], id);
+    this.#before = before;
+  }
+
   /** Asserts that both libraries see everything as the old release left it. */
-  abstract isUnchanged(): Promise<void>;
-  /** Call this in the newest format. Lets workers of both libraries run what is unfinished, and asserts that each job ends once. */
-  abstract finish(): Promise<void>;
+  async isUnchanged(): Promise<void> {
+    for (const queue of [this.#oldQueue, this.#queue])
+      for (const [i, job] of (await this.#look(queue)).entries()) assert.equal(job, this.#before[i], job.id);
+    for (const queue of [this.#oldQueue, this.#queue])
+      for (const unique of uniqueJobs) assert.is((await queue.add('again', { unique })).id, this.#ids.get(unique));
+  }
+
+  /** Lets workers of both libraries run what is unfinished, and asserts that each job ends once. */
+  async finish(): Promise<void> {
+    const queue = this.#queue;
+    const counts = { delayed: 4, waiting: 11, running: 4, retrying: 4, done: 8, dead: 4, cancelled: 3 };
+    assert.equal(await queue.counts(), counts);
+    assert.equal(
+      (await all(queue.jobs())).map(({ value, status }) => `${value} ${status.state}`).sort(),
+      this.#names.map((name) => `${name} ${stateByFate[fateOf(name)]}`).sort(),
+    );
+    assert.equal(
+      (await all(queue.jobs({ tenant: 'acme' }))).map(({ id }) => id).sort(),
+      this.#names.filter((name) => name.endsWith('-tenant')).sort(),
+    );
+    await this.isUnchanged();
+
+    this.#work(queue, 1);
+    for (const state of ['delayed', 'retrying', 'dead'] as const)
+      assert.is(await queue.retry({ state }), counts[state]);
+    const ended = await this.#drain();
+    for (const fate of ['running', 'retrying'])
+      assert.ok(ended.indexOf(`${fate}-sequence`) < ended.indexOf(`waiting-behind-${fate}`), `the order in ${fate}`);
+    const none = { delayed: 0, waiting: 0, running: 0, retrying: 0, dead: 0 };
+    assert.equal(await queue.counts(), { ...none, done: this.#names.length - 3, cancelled: 3 });
+    for (const each of [this.#oldQueue, queue])
+      for (const { id, ...status } of await this.#look(each)) {
+        const result = id.endsWith('-tenant') ? `${id} acme ab12` : id;
+        assert.equal(status, fateOf(id) === 'cancelled' ? { state: 'cancelled' } : { state: 'done', result }, id);
+      }
+    for (const name of this.#names.filter(isRun)) assert.ok(await queue.unschedule(name), `${name} is gone`);
+    for (const unique of uniqueJobs) {
+      const job = await queue.add('again', { unique, afterMs: hourMs });
+      assert.ok(job.isNew && (await job.cancel()), `the key ${unique} is still held`);
+    }
+    await finishPausedQueue(this.#log, this.#oldLog);
+  }
 
   async close(): Promise<void> {
     this.#gate.open();
-    await Promise.all([this.oldLog, this.log].map((log) => log.close({ timeoutMs: 0 })));
+    await Promise.all([this.#oldLog, this.#log].map((log) => log.close({ timeoutMs: 0 })));
   }
 
   /** A job meets its fate in its first run, and succeeds in the next. */
-  protected async run(name: string): Promise<void> {
+  async #run(name: string): Promise<void> {
     const fate = fateOf(name);
     if (fate === 'running') {
-      this.running.push(name);
+      this.#running.push(name);
       await this.#gate.opened;
     }
     if (this.#failed.has(name) || !['dead', 'revived', 'replayed', 'retrying'].includes(fate)) return;
@@ -75,192 +152,35 @@ export abstract class Backlog {
     throw fate === 'retrying' ? new RetryLater({ afterMs: hourMs }) : new PermanentFailure('no use');
   }
 
-  protected named(...fates: Fate[]): string[] {
-    return this.names.filter((name) => fates.includes(fateOf(name)));
+  #named(...fates: Fate[]): string[] {
+    return this.#names.filter((name) => fates.includes(fateOf(name)));
   }
 
-  protected async replay(fate: Fate): Promise<void> {
-    const group = this.oldLog.group('backlog');
+  async #replay(fate: Fate): Promise<void> {
+    const group = this.#oldLog.group('backlog');
     const letters = (await all(group.deadLetters())).filter(({ stream }) => stream?.includes(`/${fate}-`));
     await Promise.all(letters.map(async ({ letter }) => assert.is(await group.replay({ letter }), 1)));
   }
 
   /** Waits until the group has this many unfinished messages and dead letters, and no replays. */
-  protected settles(lag: number, dead: number): Promise<void> {
+  #settles(lag: number, dead: number): Promise<void> {
     return untilTrue(`a backlog with a lag of ${lag} and ${dead} dead letters`, async () => {
-      const group = await this.oldLog.describeGroup('backlog');
+      const group = await this.#oldLog.describeGroup('backlog');
       return group.lag === lag && group.dead === dead && group.leased === 0 && !group.replaying;
     });
   }
 
   /** Lets the running jobs end. Resolves with the names of all jobs in the order in which they have succeeded. */
-  protected async drain(): Promise<string[]> {
+  async #drain(): Promise<string[]> {
     this.#gate.open();
-    const expected = this.names.filter((name) => fateOf(name) !== 'cancelled');
-    const ended = async () => (await all(this.log.stream<string>('ended').read())).map(({ value }) => value);
+    const expected = this.#names.filter((name) => fateOf(name) !== 'cancelled');
+    const ended = async () => (await all(this.#log.stream<string>('ended').read())).map(({ value }) => value);
     await untilTrue('the backlog to end', async () => (await ended()).length >= expected.length);
-    await this.settles(0, 0);
+    await this.#settles(0, 0);
     const names = await ended();
     assert.equal(names.toSorted(), expected.sort());
-    assert.equal(this.running.sort(), this.named('running').sort(), 'each running job must keep its lease');
+    assert.equal(this.#running.sort(), this.#named('running').sort(), 'each running job must keep its lease');
     return names;
-  }
-}
-
-/** Before queues, a job was a message of a consumer group, and a delayed job was a timer. */
-class GroupBacklog extends Backlog {
-  #before: unknown;
-
-  async create(): Promise<void> {
-    const worker = this.#work(this.oldLog);
-    await untilTrue('the group', async () => (await this.oldLog.listGroups()).some(({ group }) => group === 'backlog'));
-    for (const fate of ['done', 'revived', 'dead', 'replayed', 'retrying'] as const) await this.#add(fate);
-    await untilTrue('the back-off', async () => (await this.oldLog.describeGroup('backlog')).backing_off === 1);
-    await this.settles(1, 3);
-    await this.replay('revived');
-    await this.settles(1, 2);
-    // A worker whose jobs were quick claims ahead, and would take the waiting jobs too. A new one does not.
-    await worker.stop();
-    await this.#add('running');
-    this.#work(this.oldLog);
-    await untilTrue('the running job', () => this.running.length === 1);
-    await this.replay('replayed');
-    for (const fate of ['waiting', 'delayed', 'cancelled'] as const) await this.#add(fate);
-    await this.oldLog.stream('backlog/cancelled-1').cancel('run');
-    const before = await this.#look(this.oldLog);
-    assert.equal(before.counts, { lag: 4, leased: 1, backing_off: 1, dead: 1, replaying: 1 });
-    this.#before = before;
-  }
-
-  async isUnchanged(): Promise<void> {
-    for (const log of [this.oldLog, this.log]) assert.equal(await this.#look(log), this.#before);
-  }
-
-  async finish(): Promise<void> {
-    await this.isUnchanged();
-    this.#work(this.log);
-    await this.replay('dead');
-    await this.log.group('backlog').retry({ stream: 'backlog/retrying-1' });
-    // This replaces the old release's timer.
-    await this.log.stream('backlog/delayed-1').schedule('delayed-1', { name: 'run', afterMs: 0 });
-    await this.drain();
-    assert.equal((await this.#look(this.log)).timers, []);
-  }
-
-  #add(fate: Fate): Promise<unknown> {
-    const name = `${fate}-1`;
-    this.names.push(name);
-    const stream = this.oldLog.stream(`backlog/${name}`);
-    const isTimer = fate === 'delayed' || fate === 'cancelled';
-    return isTimer ? stream.schedule(name, { name: 'run', afterMs: hourMs }) : stream.append([name]);
-  }
-
-  #work(log: Log<string>): Consumer {
-    return log.consume<string>('backlog', { ...settings, streams: 'backlog/*', concurrency: 1 }, async ({ value }) => {
-      await this.run(value);
-      return [{ stream: 'ended', values: [value] }];
-    });
-  }
-
-  async #look(log: Log<string>) {
-    const { lag, leased, backing_off, dead, replaying, leases, backoffs } = await log.describeGroup('backlog');
-    const letters = await all(log.group('backlog').deadLetters());
-    const timers = await Promise.all(this.names.map((name) => log.stream(`backlog/${name}`).timers()));
-    return {
-      counts: { lag, leased, backing_off, dead, replaying },
-      leases: leases.map(({ stream, worker, failures }) => ({ stream, worker, failures })),
-      backoffs: backoffs.map(({ stream, failures, error, retry_at }) => ({ stream, failures, error, retry_at })),
-      letters: letters.map(({ letter, value, failures, error }) => ({ letter, value, failures, error })),
-      timers: timers.flat().map(({ name, at, value }) => ({ name, at, value })),
-    };
-  }
-}
-
-const tenantOptions = { tenant: 'acme', priority: 2, headers: { trace: 'ab12' } };
-const isRun = (name: string): boolean => name.endsWith('-schedule');
-
-/** Each fate has a plain job, a job of a tenant, one in a sequence and, where that is possible, the run of a schedule. From log format 8, two more jobs hold a unique key. */
-class QueueBacklog extends Backlog {
-  readonly #oldQueue: Queue<string, string> = this.oldLog.queue('backlog');
-  readonly #queue: Queue<string, string> = this.log.queue('backlog');
-  readonly #uniqueJobs = this.oldFormat >= 8 ? ['waiting-unique', 'delayed-unique'] : [];
-  /** A job's id is its name, unless it has a unique key. */
-  readonly #ids = new Map<string, string>();
-  #before: readonly unknown[] = [];
-
-  async create(): Promise<void> {
-    const kinds = 4;
-    const worker = this.#work(this.#oldQueue, kinds);
-    await Promise.all((['done', 'revived', 'dead', 'replayed', 'retrying'] as const).map((fate) => this.#add(fate)));
-    await this.#reach('dead', this.named('revived', 'dead', 'replayed'));
-    await this.#reach('retrying', this.named('retrying'));
-    await this.settles(kinds, 3 * kinds);
-    await this.replay('revived');
-    await this.settles(kinds, 2 * kinds);
-    await worker.stop();
-    await this.#add('running');
-    this.#work(this.#oldQueue, kinds);
-    await untilTrue('the running jobs', () => this.running.length === kinds);
-    await this.replay('replayed');
-    await Promise.all((['waiting', 'delayed', 'cancelled'] as const).map((fate) => this.#add(fate)));
-    for (const id of this.named('cancelled')) assert.ok(await this.#oldQueue.job(id).cancel());
-    for (const fate of ['running', 'retrying'])
-      await this.#addJob(`waiting-behind-${fate}`, { sequence: `${fate}-sequence` });
-    for (const id of this.#uniqueJobs)
-      await this.#addJob(id, { unique: id, ...(fateOf(id) === 'delayed' && { afterMs: hourMs }) });
-    if (this.oldFormat >= 8) await leavePausedQueue(this.oldLog);
-
-    const before = await this.#look(this.#oldQueue);
-    for (const { id, state } of before) assert.is(state, stateByFate[fateOf(id)], id);
-    this.#before = before;
-  }
-
-  async isUnchanged(): Promise<void> {
-    for (const queue of [this.#oldQueue, this.#queue])
-      for (const [i, job] of (await this.#look(queue)).entries()) assert.equal(job, this.#before[i], job.id);
-    for (const queue of [this.#oldQueue, this.#queue])
-      for (const unique of this.#uniqueJobs)
-        assert.is((await queue.add('again', { unique })).id, this.#ids.get(unique));
-  }
-
-  async finish(): Promise<void> {
-    const queue = this.#queue;
-    // Log format 7 keeps no record of a schedule's run, so the two that were completed in it are not counted.
-    const recordsRuns = this.oldFormat >= 8;
-    const known = this.names.filter((name) => recordsRuns || !isRun(name) || stateByFate[fateOf(name)] !== 'done');
-    const done = recordsRuns ? 8 : 6;
-    const [delayed, waiting] = this.#uniqueJobs.length > 0 ? [4, 11] : [3, 10];
-    const counts = { delayed, waiting, running: 4, retrying: 4, done, dead: 4, cancelled: 3 };
-    assert.equal(await queue.counts(), counts);
-    assert.equal(
-      (await all(queue.jobs())).map(({ value, status }) => `${value} ${status.state}`).sort(),
-      known.map((name) => `${name} ${stateByFate[fateOf(name)]}`).sort(),
-    );
-    assert.equal(
-      (await all(queue.jobs({ tenant: 'acme' }))).map(({ id }) => id).sort(),
-      known.filter((name) => name.endsWith('-tenant')).sort(),
-    );
-    await this.isUnchanged();
-
-    this.#work(queue, 1);
-    for (const state of ['delayed', 'retrying', 'dead'] as const)
-      assert.is(await queue.retry({ state }), counts[state]);
-    const ended = await this.drain();
-    for (const fate of ['running', 'retrying'])
-      assert.ok(ended.indexOf(`${fate}-sequence`) < ended.indexOf(`waiting-behind-${fate}`), `the order in ${fate}`);
-    const none = { delayed: 0, waiting: 0, running: 0, retrying: 0, dead: 0 };
-    assert.equal(await queue.counts(), { ...none, done: known.length - 3, cancelled: 3 });
-    for (const each of [this.#oldQueue, queue])
-      for (const { id, ...status } of await this.#look(each)) {
-        const result = id.endsWith('-tenant') ? `${id} acme ab12` : id;
-        assert.equal(status, fateOf(id) === 'cancelled' ? { state: 'cancelled' } : { state: 'done', result }, id);
-      }
-    for (const name of this.names.filter(isRun)) assert.ok(await queue.unschedule(name), `${name} is gone`);
-    for (const unique of this.#uniqueJobs) {
-      const job = await queue.add('again', { unique, afterMs: hourMs });
-      assert.ok(job.isNew && (await job.cancel()), `the key ${unique} is still held`);
-    }
-    if (this.oldFormat >= 8) await finishPausedQueue(this.log, this.oldLog);
   }
 
   async #add(fate: Fate): Promise<void> {
@@ -270,12 +190,12 @@ class QueueBacklog extends Backlog {
       await this.#addJob(`${fate}-${kind}`, isDelayed ? { ...options, afterMs: hourMs } : options);
     if (isDelayed) return;
     const name = `${fate}-schedule`;
-    this.names.push(name);
+    this.#names.push(name);
     await this.#oldQueue.schedule(name, name, { everyMs: hourMs, at: new Date() });
   }
 
   async #addJob(name: string, options: JobOptions): Promise<void> {
-    this.names.push(name);
+    this.#names.push(name);
     const job = await this.#oldQueue.add(name, options.unique ? options : { ...options, id: name });
     this.#ids.set(name, job.id);
   }
@@ -283,7 +203,7 @@ class QueueBacklog extends Backlog {
   #work(queue: Queue<string, string>, concurrency: number): Consumer {
     const handle = async ({ value, tenant, headers, progress, attach }: RunningJob<string>): Promise<string> => {
       if (fateOf(value) === 'running') await progress('half');
-      await this.run(value);
+      await this.#run(value);
       attach({ stream: 'ended', values: [value] });
       return [value, tenant, headers.trace].join(' ').trim();
     };
@@ -298,11 +218,4 @@ class QueueBacklog extends Backlog {
   #look(queue: Queue<string, string>) {
     return Promise.all([...this.#ids].map(async ([name, id]) => ({ id: name, ...(await queue.job(id).status()) })));
   }
-}
-
-/** The releases before log format 6 have no timers or replays, and get no backlog. */
-export async function backlogOf(release: string, urls: string[]): Promise<Backlog | undefined> {
-  const format = newestFormatOf[release] as number;
-  if (format < 6) return undefined;
-  return new (format === 6 ? GroupBacklog : QueueBacklog)(await libraryOf(release), format, urls);
 }

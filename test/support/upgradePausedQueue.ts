@@ -1,4 +1,4 @@
-/** A queue that an old release pauses with plain jobs in it, which 0.12.0 packs. After the upgrade, its handler has steps. */
+/** A queue that an old release pauses with plain jobs in it, which the nodes pack. After the upgrade, its handler has steps. */
 import * as assert from 'uvu/assert';
 import type { Log } from '../../client/node.ts';
 import { stepQueue } from '../../client/steps/index.ts';
@@ -14,7 +14,7 @@ export async function leavePausedQueue(oldLog: Log): Promise<void> {
   await queue.pause();
 }
 
-/** Call this in the newest format. Asserts that each step runs once, and that an old worker gets no job while one has steps. */
+/** Asserts that each step runs once, and that an old worker gets no job while one has steps. */
 export async function finishPausedQueue(log: Log, oldLog: Log): Promise<void> {
   const queue = stepQueue<string, string, { signed: string }>(log, name);
   const oldQueue = oldLog.queue<string, string>(name);

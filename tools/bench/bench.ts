@@ -76,7 +76,6 @@ async function runAll(wanted: BenchOptions, book: SampleStore): Promise<void> {
     });
   };
   for (const scenario of scenarios.filter(({ name }) => wanted.scenarios.includes(name))) {
-    if (scenario.notice) say(`${scenario.name}: ${scenario.notice}`);
     if ('parts' in scenario) {
       for (const { name, run } of scenario.parts(wanted)) await attempt(scenario.name, name, run);
       continue;

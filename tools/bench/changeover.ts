@@ -1,9 +1,9 @@
 /**
- * Measures what clients notice while a cluster of the first release moves to TLS and to a new secret through rolling restarts. It
+ * Measures what clients notice while a cluster of the last release moves to required TLS and to a new secret through rolling restarts. It
  * reports each step's longest gap in acknowledged writes, next to that of a rolling restart that changes nothing.
  */
 import { encrypted, oldSecret, roll, type Step, steps } from '../../test/support/changeover.ts';
-import { keptReleases } from '../../test/support/releases.ts';
+import { lastRelease } from '../../test/support/releases.ts';
 import { rowMaker } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours, startOurs } from './ours.ts';
@@ -18,13 +18,12 @@ const afterMs = 4_000;
 
 export const changeover = {
   name: 'changeover',
-  words: 'a cluster of the first release switches to TLS and a new secret: longest gap in acknowledged writes',
+  words: 'a cluster of the last release switches to required TLS and a new secret: longest gap in acknowledged writes',
   isLong: true,
   systems: [ours],
   run: async ({ system, folder, wanted, book, say }: Stage): Promise<void> => {
-    const release = keptReleases[0];
     const old = await startOurs(folder, { envOf: () => ({ CLUSTER_SECRET: oldSecret }) }, undefined, ({ nodes }) => {
-      for (const node of nodes) node.release = release;
+      for (const node of nodes) node.release = lastRelease;
     });
     const judge = new VerdictBuilder();
     try {
@@ -38,7 +37,7 @@ export const changeover = {
           await roll(old.cluster, step, () => pause(afterMs));
           await pause(afterMs);
           const { longestGapMs, acknowledged } = await load.look();
-          const name = `from ${release}, ${step.words}`;
+          const name = `from ${lastRelease}, ${step.words}`;
           const row = gapRow(`${1 + steps.indexOf(step)}`, `${name}: longest gap`, 'ms');
           book.add(row, system.name, longestGapMs);
           const isDone = step === calm || (await encrypted(old.cluster)).every((links) => links === '11');

@@ -6,10 +6,6 @@ export interface Described {
   readonly words: string;
   /** A long scenario runs only if it is selected by name. */
   readonly isLong?: boolean;
-  /** Printed before the scenario runs, if its name used to mean another measurement. */
-  readonly notice?: string;
-  /** The names of the scenarios that it has replaced. `--only` still accepts them. */
-  readonly formerNames?: readonly string[];
   /** The names by which `--rows` selects its parts. */
   readonly rows?: readonly string[];
 }
@@ -151,15 +147,14 @@ function foldersOf(given: Arguments): Pick<BenchOptions, 'dir' | 'out'> {
   return { dir: given.matching('dir', 'a folder') ?? out, out };
 }
 
-/** The scenarios of `--only` among `names`. A former name stands for the scenario that has replaced it. */
-function scenariosIn(given: Arguments, { scenarios }: Choice, names: readonly string[]): readonly string[] | undefined {
-  const formerNamesOf = (name: string) => scenarios.find((each) => each.name === name)?.formerNames ?? [];
-  const chosen = given.someOf('only', [...names, ...names.flatMap(formerNamesOf)]);
-  return chosen && names.filter((name) => [name, ...formerNamesOf(name)].some((each) => chosen.includes(each)));
+/** The scenarios of `--only`, in the order of `names`. */
+function scenariosIn(given: Arguments, names: readonly string[]): readonly string[] | undefined {
+  const chosen = given.someOf('only', names);
+  return chosen && names.filter((name) => chosen.includes(name));
 }
 
 function publishOptionsOf(given: Arguments, choice: Choice): PublishOptions {
-  const only = scenariosIn(given, choice, choice.published);
+  const only = scenariosIn(given, choice.published);
   const names = settings.filter((name) => given.has(name));
   if (!only) for (const name of names) given.refuse(name, 'only with --only, because a whole run has fixed sizes');
   // Each scenario's process parses these again, but a mistake should show before the first one starts.
@@ -171,7 +166,7 @@ function publishOptionsOf(given: Arguments, choice: Choice): PublishOptions {
 function optionsOf(given: Arguments, choice: Choice): BenchOptions {
   const names = choice.scenarios.map(({ name }) => name);
   const scenarios =
-    scenariosIn(given, choice, names) ?? choice.scenarios.filter(({ isLong }) => !isLong).map(({ name }) => name);
+    scenariosIn(given, names) ?? choice.scenarios.filter(({ isLong }) => !isLong).map(({ name }) => name);
   return { scenarios, ...settingsOf(given, choice, scenarios), ...foldersOf(given) };
 }
 

@@ -9,7 +9,6 @@ import {
   type RealNode,
   until,
 } from '../../test/support/realCluster.ts';
-import { baselineRelease } from '../../test/support/releases.ts';
 import { comparedRelease } from './badDays/libraries.ts';
 import { said } from './machine.ts';
 import { conditional, toStreams } from './streams/ways.ts';
@@ -241,7 +240,8 @@ export const comparedReleaseNodes = (options: ClusterOptions = {}): System => ({
   }),
 });
 
-export const baselineReleaseNodes: System = {
+/** The same nodes, for scenarios that also write to them without the library. */
+export const writableReleaseNodes: System = {
   ...ours,
-  start: (folder) => startOurs(folder, { release: baselineRelease }),
+  start: (folder) => startOurs(folder, { release: comparedRelease }),
 };

@@ -33,11 +33,9 @@ interface CallBounds {
   readonly withinMs: number;
 }
 
-/** The error that a node of an earlier release returns for `last`. It reaches the user if no other node responds. */
-const ofOlderNode = 'UNKNOWN_PARAMETER';
 /** Whether a fault can explain this error code, which may come from a node or from the library itself. */
 export const isTrouble = (code: string): boolean =>
-  code !== 'BUFFER_FULL' && (['REQUEST_TIMEOUT', ofOlderNode].includes(code) || (statusOf(code) ?? 503) >= 500);
+  code !== 'BUFFER_FULL' && (code === 'REQUEST_TIMEOUT' || (statusOf(code) ?? 503) >= 500);
 const statusOf = (code: string): number | undefined =>
   (errors as Readonly<Record<string, { readonly status: number }>>)[code]?.status;
 

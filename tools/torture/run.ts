@@ -43,7 +43,7 @@ import type { FaultWindow, FinalLogs, History, ShownMessage, Violation } from '.
 import { judgeStreams } from '../../test/history/streamCheckers.ts';
 import { now } from '../../test/support/loadClient.ts';
 import { pause, productionDefaults, RealCluster, type RealNode, until } from '../../test/support/realCluster.ts';
-import { keptReleases } from '../../test/support/releases.ts';
+import { lastRelease } from '../../test/support/releases.ts';
 import { SeededRandom } from '../../test/support/seededRandom.ts';
 import {
   judgeAnswers,
@@ -224,9 +224,9 @@ class Run {
     const random = this.#random.fork(`releases of ${node.id}`);
     const start = node.start.bind(node);
     node.start = () => {
-      // A new cluster agrees on the newest format that all its nodes know, and that would lock the older releases out.
+      // A new cluster agrees on the newest format that all its nodes know, and that could lock the last release out.
       const isFounder = node.id === 1 && node.process === undefined;
-      node.release = isFounder ? keptReleases[0] : random.pick([undefined, ...keptReleases]);
+      node.release = isFounder ? lastRelease : random.pick([undefined, lastRelease]);
       start();
     };
   }

@@ -15,10 +15,10 @@
  * the nodes' data and logs there. The seed reproduces the fault schedule and the clients' choices, but not the machine's timing.
  */
 import { type Arguments, optionsOrExit, parse } from '../../server/program/arguments.ts';
-import { keptReleases } from '../../test/support/releases.ts';
+import { lastRelease } from '../../test/support/releases.ts';
 import type { Fault } from './fault.ts';
 import { allFaults, faultsWithCables, faultsWithPackets, isOfCables, isOfPackets } from './faults.ts';
-import { isUsual, sickMsOf, usualUsers } from './options.ts';
+import { sickMsOf, usualUsers } from './options.ts';
 import { sickFaults } from './sick/faults.ts';
 
 const usage = `npm run torture -- [--minutes 1] [--nodes 3] [--clients 16] [--library 0] [--streams 4] [--workers 3] [--tellers 3] [--releases] [--no-trim] [--no-churn] [--faults kill,cut,…] [--seed S] [--out results] [--keep]
@@ -31,8 +31,7 @@ npm run torture -- --faults sick… [--node ID] [--seconds S] [--release V] [--r
   --streams n    number of users of named streams (default: ${usualUsers.streams})
   --workers n    number of worker processes in a consumer group, which are killed and paused throughout (default: ${usualUsers.workers})
   --tellers n    number of clients that transfer money between replicated accounts (default: ${usualUsers.tellers})
-  --releases     each time a node starts, it runs either this release or an earlier one, at random. This rules out streams,
-                 workers, tellers, trims and churn
+  --releases     each time a node starts, it runs either this release or the last one, at random
   --no-trim      runs the nodes without an archive, and never trims the log
   --no-churn     writes and deletes no large streams, so that the nodes have next to nothing to compact
   --faults a,b   injects only these faults. A prefix selects all that start with it, and 'packets' those for the kernel
@@ -47,7 +46,7 @@ four slow plain clients, and no trims, churn, streams, workers or tellers.
 
   --node ID      the sick node (default: the leader half of the time, and otherwise any)
   --seconds S    how long each fault lasts (default: 20 for a clock, 45 for a disk, and 120 for crashes and pauses)
-  --release V    runs the nodes and the library of this earlier release, from 0.11.0 on
+  --release V    runs the nodes and the library of the last release, which is ${lastRelease}
   --release-at a,b  runs that release only at these nodes, with the current library
 
 Exit code: 0 all guarantees held, 1 one was violated, 2 the arguments were invalid.
@@ -85,9 +84,8 @@ function optionsOf(given: Arguments) {
     if (!isSick && given.has(name)) given.faults.push(`--${name} needs a fault of a sick node`);
   if (isSick && releases) given.faults.push('a sick node cannot be used with --releases; use --release');
   const users = (option: keyof typeof usualUsers): number => {
-    if (isUsual({ releases, faults })) return given.integer(option) ?? usualUsers[option];
-    const accepted = releases ? '0 with --releases, because earlier releases have no streams' : '0 with a sick node';
-    return given.number(option, accepted, (n) => n === 0) ?? 0;
+    if (!isSick) return given.integer(option) ?? usualUsers[option];
+    return given.number(option, '0 with a sick node', (n) => n === 0) ?? 0;
   };
   return {
     length: minutes === undefined ? { rounds: 1 } : { minutes },
@@ -99,8 +97,8 @@ function optionsOf(given: Arguments) {
     tellers: users('tellers'),
     releases,
     release: releaseOf(given, nodes),
-    trims: !given.has('no-trim') && isUsual({ releases, faults }),
-    churn: !given.has('no-churn') && isUsual({ releases, faults }),
+    trims: !given.has('no-trim') && !isSick,
+    churn: !given.has('no-churn') && !isSick,
     faults,
     ...(isSick && { thinkMs: 200 }),
     seed: given.text('seed') ?? `${Date.now() % 1_000_000}`,
@@ -111,7 +109,7 @@ function optionsOf(given: Arguments) {
 
 function releaseOf(given: Arguments, nodes: number) {
   const ids = Array.from({ length: nodes }, (_, i) => `${i + 1}`);
-  const version = given.oneOf('release', keptReleases.slice(keptReleases.indexOf('0.11.0')));
+  const version = given.oneOf('release', [lastRelease]);
   const at = [...new Set(given.someOf('release-at', ids) ?? ids)].map(Number);
   if (given.has('release-at') && !given.has('release')) given.faults.push('--release-at needs --release');
   return version === undefined ? undefined : { version, at };

@@ -6,6 +6,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { rowIdOf } from '../../../tools/bench/badDays/badDay.ts';
 import { badDays } from '../../../tools/bench/badDays/index.ts';
+import { comparedRelease } from '../../../tools/bench/badDays/libraries.ts';
 import { triesCompared } from '../../../tools/bench/badDays/sizes.ts';
 import { SampleStore } from '../../../tools/bench/book.ts';
 import type { BenchOptions } from '../../../tools/bench/commandLine.ts';
@@ -15,7 +16,7 @@ import { redis } from '../../../tools/bench/peers/redis.ts';
 import { allowed } from '../../support/needs.ts';
 
 const wanted: BenchOptions = {
-  ...{ isQuick: true, streams: 10, logMb: 1, systems: ['ours', '0.12.0', 'redis'] },
+  ...{ isQuick: true, streams: 10, logMb: 1, systems: ['ours', comparedRelease, 'redis'] },
   ...{ runs: 1, seconds: 0, warmMs: 0, rounds: 1, million: 0, tryMs: 0, calmMs: 0 },
   ...{ scenarios: [], clients: [], dir: '', out: '' },
 };
@@ -46,7 +47,7 @@ const BadDays = suite('bench: bad days');
 
 BadDays('record every row for this log', () => recordsEveryRow('ours'));
 
-BadDays('record every row for the compared release', () => recordsEveryRow('0.12.0'));
+BadDays('record every row for the compared release', () => recordsEveryRow(comparedRelease));
 
 // Working on this log does not require Redis, so its absence is not a failure, even in CI.
 const withRedis = allowed(redis.missing() ?? undefined, {}) ? BadDays : BadDays.skip;

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { comparedRelease } from '../../../tools/bench/badDays/libraries.ts';
 import { scaledRowIdOf, sizesOf } from '../../../tools/bench/badDays/scale/day.ts';
 import { scaledComparisons, scaledDays } from '../../../tools/bench/badDays/scale/index.ts';
 import { SampleStore } from '../../../tools/bench/book.ts';
@@ -13,7 +14,7 @@ import { compare } from '../../../tools/bench/comparison/compare.ts';
 const jobs = 100;
 /** BullMQ is left out if Redis is not installed. */
 const wanted: BenchOptions = {
-  ...{ isQuick: true, jobs, systems: ['ours', '0.12.0', 'redis'] },
+  ...{ isQuick: true, jobs, systems: ['ours', comparedRelease, 'redis'] },
   ...{ runs: 1, seconds: 0, warmMs: 0, rounds: 1, million: 0, tryMs: 0, calmMs: 0 },
   ...{ scenarios: [], clients: [], dir: '', out: '' },
 };
@@ -35,7 +36,7 @@ for (const day of scaledDays)
       book.measured().figures.flatMap(({ row, system }) => (system === side ? [row] : []));
     const rows = sizesOf(jobs).flatMap((size) => Object.keys(day.rows).map((id) => scaledRowIdOf(day, id, size)));
     assert.equal(rowsOf('ours'), rows);
-    assert.equal(rowsOf('0.12.0'), rows);
+    assert.equal(rowsOf(comparedRelease), rows);
   });
 
 Scale.run();

@@ -1,7 +1,7 @@
 /**
  * One application runs at full load for an hour, on disks of 1 GB and with default settings. LONG_LIFE_MINUTES sets another time.
  *
- *   first minutes    the nodes move from the last release to this build, then the log format, then the workers
+ *   first minutes    the nodes move from the last release to this build, and then the workers
  *   from then on     most jobs have steps, and each minute a node or a worker is killed or restarted
  *   after a quarter  a deploy changes the steps; node 2 and worker 2 then stay alive, so that a leak can show
  *
@@ -110,7 +110,6 @@ class Life {
       this.#print(`node ${node.id} is upgraded`);
     }
     await Promise.all(cluster.nodes.map((node) => hearsAll(node)));
-    this.#print((await succeeds(cluster.nodes, ['upgrade', '--yes'])).out.trim());
     await pause(stageMs);
     await this.#deploy(2);
     this.#customers.placesOrders = true;

@@ -5,7 +5,7 @@
  *
  *   OPERATIONS=awaitJobs,claimJob npm test -- waitingCalls     only these calls
  *   ONLY=answers npm test -- waitingCalls                      only the large responses
- *   RELEASE=0.11.0 npm test -- waitingCalls                    a kept release, instead of the current build
+ *   RELEASE=0.13.0 npm test -- waitingCalls                    a kept release, instead of the current build
  */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

@@ -32,7 +32,7 @@ const replacements: readonly (readonly [pattern: RegExp, replacement: string])[]
 /** These responses consist of measurements, so only the names of their fields are compared. */
 const measuredPaths = /^\/(?:health|lamport_time|cluster\/space|incidents|metrics)\/?(?:[?#]|$)/i;
 /** The fields that those responses have gained since the release. All others must be the same. */
-const addedFields = ['compaction'];
+const addedFields: readonly string[] = [];
 /** These change with every release. differential.slow.test.ts checks that they keep their names. */
 const documentPaths = /^\/(?:openapi\.json|docs|dashboard)/i;
 

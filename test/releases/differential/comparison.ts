@@ -4,13 +4,12 @@
  * Invariant: both nodes are in the same state when a case begins. Their listings are compared after each write that succeeds, unless
  * its case shares the scene, and before a scene is left. After a difference the scene is built again, so that it causes no others.
  */
+import { lastRelease } from '../../support/releases.ts';
 import { pause, until } from '../../support/waiting.ts';
 import { detailsIn, type Numbering, textOf } from './answers.ts';
 import { type Answer, ComparedNode, type TokenFor } from './node.ts';
 import { type Case, get, post, type Request, requestText, send } from './request.ts';
 import { type Scene, type SceneName, type Step, scenes, targetsIn } from './scenes.ts';
-
-export const release = '0.12.0';
 
 export interface Difference extends Case {
   /** The released node's response, or its listings if only those differ. */
@@ -88,7 +87,7 @@ class Side {
 type Sides = readonly [released: Side, today: Side];
 
 async function startSides(tokenFor: TokenFor): Promise<Sides> {
-  const starts = [ComparedNode.start(release, tokenFor), ComparedNode.start(undefined, tokenFor)] as const;
+  const starts = [ComparedNode.start(lastRelease, tokenFor), ComparedNode.start(undefined, tokenFor)] as const;
   try {
     const [released, today] = await Promise.all(starts);
     return [new Side(released), new Side(today)];

@@ -1,5 +1,5 @@
 /**
- * The wrong results of 0.12.0 that have been corrected. These are the only differences that the differential test accepts, and an
+ * The wrong results of the last release that have been corrected. These are the only differences that the differential test accepts, and an
  * entry that no case needs fails it.
  *
  * If you correct a wrong result, add it here with the reason, and with `onlyInSoak` if CI sends none of its requests.
@@ -23,19 +23,4 @@ export interface Correction {
   readonly onlyInSoak?: boolean;
 }
 
-export const corrections: readonly Correction[] = [
-  {
-    reason: 'The hint did not say where a dead job is after its cleanup.',
-    label: /^/,
-    is: /JOB_NOT_FOUND.*A dead job outlasts its cleanup/s,
-    was: /JOB_NOT_FOUND/,
-  },
-  {
-    reason: 'A batch left out a valid job with a null field, which the caller then had to add alone.',
-    operations: ['addJobs'],
-    label: /body\.jobs\.0\.(?:headers|tenant|priority) = null/,
-    is: /^200\n.*"known":\[1\],"left_out":\[\]/s,
-    was: /^200\n.*"known":\[1\],"left_out":\[0\]/s,
-    onlyInSoak: true,
-  },
-];
+export const corrections: readonly Correction[] = [];

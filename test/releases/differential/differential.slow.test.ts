@@ -1,5 +1,5 @@
 /**
- * Sends the same valid and invalid requests to a node of 0.12.0 and to a current one, over HTTP and the socket, with and
+ * Sends the same valid and invalid requests to a node of the last release and to a current one, over HTTP and the socket, with and
  * without tokens. Statuses, headers, bodies and the states afterwards must be equal, except for an error's `detail` and the entries of
  * corrections.ts.
  *
@@ -11,9 +11,10 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { lastRelease } from '../../support/releases.ts';
 import { isSoak } from '../../support/seeds.ts';
 import { casesWithoutTokens, casesWithTokens } from './cases.ts';
-import { Comparison, type Difference, release } from './comparison.ts';
+import { Comparison, type Difference } from './comparison.ts';
 import { type Correction, corrections } from './corrections.ts';
 import { namesIn, type Operation, operationsIn } from './description.ts';
 import type { TokenFor } from './node.ts';
@@ -65,7 +66,7 @@ async function chosenOperations(comparison: Comparison): Promise<readonly Operat
   const [{ body }] = await comparison.ask(get('/openapi.json'));
   const operations = operationsIn(JSON.parse(body));
   const unknownIds = chosenIds?.filter((chosen) => !operations.some(({ id }) => id === chosen)) ?? [];
-  assert.equal(unknownIds, [], `OPERATIONS must list ids that ${release} has.`);
+  assert.equal(unknownIds, [], `OPERATIONS must list ids that ${lastRelease} has.`);
   return operations.filter(({ id }) => isChosen(id)).sort((a, b) => rankOf(a) - rankOf(b));
 }
 
@@ -91,7 +92,7 @@ async function compare(tokenFor: TokenFor, casesOf: CasesOf): Promise<void> {
   }
 }
 
-const Differential = suite(`today's node, compared with ${release},`);
+const Differential = suite(`today's node, compared with ${lastRelease},`);
 
 Differential('answers the same without tokens', () => compare('nothing', casesWithoutTokens));
 Differential('answers the same if writes need a token', () => compare('writes', casesWithTokens));

@@ -398,7 +398,7 @@ const operations: Samples = {
   watchLive: handshakes('/live'),
   inspectActors: handshakes('/inspect'),
   patchCluster: [
-    change('format', { format: 9 }),
+    change('format', { format: 10 }),
     change('voters', { voters: [nodeId] }),
     change('disk', { voters: [{ id: nodeId, disk: '9f3b61d02c5e4a17' }] }),
     change('next id', { next_id: 1 }),

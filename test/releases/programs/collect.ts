@@ -1,17 +1,16 @@
-/** Collects the examples, the manual's code blocks and the library's tests from a checkout, and keeps them in one file per release. */
+/** Collects the examples and the manual's code blocks from a checkout, and keeps them in one file per release. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import type { Files } from './sources.ts';
+
+/** The text of each file, by its path in the release. */
+export type Files = Readonly<Record<string, string>>;
 
 const keptFolder = fileURLToPath(new URL('../../../../test/releases/', import.meta.url));
 const fileOf = (folder: string, release: string): string => join(folder, `programs-${release}.json.gz`);
 
-const folders = ['docs', 'examples', 'scripts/example', 'test/client', 'test/docs', 'test/examples', 'test/testing'];
-
-/** This file is part of the package, so a release's Python programs run against the current one. */
-export const pythonFile = 'examples/python/distributed_log.py';
+const folders = ['docs', 'examples'];
 
 const codeBlocksOf = (page: string): string => page.match(/^```\w*\n.*?^```\n/gms)?.join('\n') ?? '';
 
@@ -21,7 +20,7 @@ function pathsIn(checkout: string): string[] {
       (path) => `${folder}/${path.replaceAll(sep, '/')}`,
     );
   const readmes = readdirSync(checkout).filter((name) => name.startsWith('README.'));
-  const isKept = (path: string): boolean => /\.(?:ts|mjs|md|html|py)$/.test(path) && path !== pythonFile;
+  const isKept = (path: string): boolean => /\.(?:ts|md|html)$/.test(path);
   return [...readmes, ...folders.flatMap(below)].filter(isKept).sort();
 }
 

@@ -5,7 +5,7 @@ import type { JobLibrary } from './library.ts';
 import { ourJobs } from './ourJobs.ts';
 
 /** The release whose speed jobs and workflows must keep. It is also the name of its side, and of its system. */
-export const comparedRelease = '0.12.0';
+export const comparedRelease = releases.lastRelease;
 
 /** Loads the version of this log's library that belongs to a side's nodes. */
 export async function connectOf(side: string): Promise<Connect> {

@@ -1,7 +1,6 @@
 /** The scenarios that are comparisons. Each one only chooses the sides and the rows; compare.ts runs them all in the same way. */
 
 import type { ClusterOptions } from '../../../test/support/realCluster.ts';
-import { lastRelease } from '../../../test/support/releases.ts';
 import { badDayContests, badDays } from '../badDays/index.ts';
 import { comparedRelease } from '../badDays/libraries.ts';
 import { scaledComparisons } from '../badDays/scale/index.ts';
@@ -51,7 +50,6 @@ const own = sideOf(ours);
 const overHttp: Side = { name: 'ours-http', system: ours, way: 'http' };
 const variant = (name: string, options: ClusterOptions): Side =>
   sideOf({ ...ours, start: (folder) => startOurs(folder, options) }, name);
-const release = (name: string): Side => variant(name, { release: name });
 
 const selected = ({ systems }: BenchOptions): Side[] => logsAmong(systems).map((system) => sideOf(system));
 /** This log takes part even if `--systems` leaves it out. */
@@ -219,7 +217,7 @@ export const presets: readonly Comparison[] = [
     name: 'versus-release',
     words: 'the time to an idle handler, memory and plain appends, beside the nodes of the last release',
     isLong: true,
-    sides: () => [own, release(lastRelease)].map(inShop),
+    sides: () => [own, variant(comparedRelease, { release: comparedRelease })].map(inShop),
     // Memory comes before the plain appends, of which the faster side would store more.
     contests: ({ messages, million }) => [
       warmUp,
@@ -229,14 +227,6 @@ export const presets: readonly Comparison[] = [
       wake('wake aged', ', aged log'),
       ...[64, 1].map(plainAppends),
     ],
-  },
-  {
-    name: 'group-throughput',
-    words: 'the billing rows of application',
-    notice: 'The workers that took batches without results were replaced. This runs those of the application.',
-    isLong: true,
-    sides: shops,
-    contests: () => [warmUp, ...billing],
   },
   // TLS raised the CPU time of a peer frame, at both ends together, from 27 to 45 µs for 200 B, and from 60 to 208 µs for 60 kB.
   {
@@ -254,49 +244,5 @@ export const presets: readonly Comparison[] = [
         alike({ load: { clients: 8, window: 4, batch: 512 } }),
       ),
     ],
-  },
-  {
-    name: 'follower',
-    words: 'writes at a follower, beside release 0.1.0, in which they took two round trips',
-    isLong: true,
-    sides: () => [own, release('0.1.0')],
-    contests: () =>
-      ['socket', 'http'].flatMap((way) =>
-        [16, 64, 1].map((clients) => {
-          const enter = alike({ way, load: closedLoop(clients), isAtFollower: true });
-          return throughput('follower', `${way} ${clients}`, `${clientWords(clients)} at a follower, ${way}`, enter);
-        }),
-      ),
-  },
-  {
-    name: 'readers',
-    words: 'delivery at 1,000 writes per second, beside release 0.1.0, which had no replication pacing',
-    isLong: true,
-    sides: () => [own, release('0.1.0')],
-    contests: () => delivery(1000),
-  },
-  {
-    name: 'post',
-    words: '64 clients use POST /, beside release 0.7.1, the last one without streams',
-    isLong: true,
-    sides: () => [own, release('0.7.1')].map((side) => ({ ...side, way: 'http', count: ours.readAll })),
-    contests: () => sixtyFour('post', 'POST /'),
-  },
-  {
-    name: 'aims',
-    words: 'single messages, delivery and the best load in one run',
-    notice:
-      'The speed targets and the bare disk quorum were removed. This runs the nearest comparisons, without judging them.',
-    isLong: true,
-    sides: versus,
-    contests: ({ clients }) => [...clients.map(single), ...delivery('idle'), peak(textBytes)],
-  },
-  {
-    name: 'way',
-    words: 'like delivery, for this log alone',
-    notice: 'The timeline of one message was removed. This measures its total, the delivery time.',
-    isLong: true,
-    sides: () => [own],
-    contests: () => delivery('idle'),
   },
 ];

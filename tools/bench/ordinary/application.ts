@@ -4,7 +4,7 @@ import { EventEmitter, once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type { Log } from '../../../client/node.ts';
-import { baselineRelease, libraryOf } from '../../../test/support/releases.ts';
+import { libraryOf } from '../../../test/support/releases.ts';
 import { comparedRelease } from '../badDays/libraries.ts';
 import { inParallel } from '../shop/shop.ts';
 import type { Endpoint } from '../systems.ts';
@@ -130,7 +130,6 @@ async function startWorkflow(log: Log<string>): Promise<void> {
 
 const roles = {
   ours: async () => onOurLog((await import('../../../client/node.ts')).connect(urls)),
-  [baselineRelease]: async () => onOurLog((await libraryOf(baselineRelease)).connect(urls)),
   [comparedRelease]: async () => onOurLog((await libraryOf(comparedRelease)).connect(urls)),
   openLog: async () =>
     onOurLog(await (await import('../../../server/index.ts')).openLog({ dir: servers[0].more!.dir! })),

@@ -9,7 +9,7 @@
  */
 import { comparedRelease } from '../badDays/libraries.ts';
 import { median, rowMaker } from '../book.ts';
-import { type Cluster, type Comparison, judging, recordWithRatios } from '../comparison/compare.ts';
+import { type Cluster, type Comparison, judging, keepsPace, recordWithRatios } from '../comparison/compare.ts';
 import { comparedReleaseNodes, ours } from '../ours.ts';
 import { postgres } from '../peers/postgres.ts';
 import { rabbitmq } from '../peers/rabbitmq.ts';
@@ -54,6 +54,6 @@ export const coldAndWarm: Comparison = {
       .map(([name, system]) => ({ name, system, way: 'none', skipsWarmUp: true })),
   contests: () => [
     { words: 'the time to a result', run: beforeAndAfterWarmUp },
-    judging([`${scenario} cold`], [ours.name, comparedRelease], { most: 0.8 }),
+    judging([`${scenario} cold`], [ours.name, comparedRelease], keepsPace('low')),
   ],
 };

@@ -10,12 +10,12 @@
  *
  * If IMAGE_NODE names another executable of Node.js, every run is also made with that one.
  */
-import { baselineRelease } from '../../../test/support/releases.ts';
+import { comparedRelease } from '../badDays/libraries.ts';
 import { median, rowMaker } from '../book.ts';
 import { type Application, forkApplication } from '../children.ts';
-import { type Cluster, type Comparison, judgeRatio, recordWithRatios } from '../comparison/compare.ts';
+import { type Cluster, type Comparison, judgeRatio, keepsPace, recordWithRatios } from '../comparison/compare.ts';
 import { said } from '../machine.ts';
-import { baselineReleaseNodes, type OwnRunning, ours } from '../ours.ts';
+import { type OwnRunning, ours, writableReleaseNodes } from '../ours.ts';
 import { postgres } from '../peers/postgres.ts';
 import { loneRedis } from '../peers/redis.ts';
 import { type Bench, inTurns, pause, settleDisk, settleMs } from '../stage.ts';
@@ -163,14 +163,14 @@ async function atOrdinaryRate(bench: Bench, clusters: readonly Cluster[]): Promi
     const cpu = save('cpu', 'CPU time for a job, all processes', 'cpuMs');
     save('add', 'time for add, p50', 'addMs');
     const result = save('result', 'time to the result, p50', 'resultMs');
-    for (const row of [cpu, result]) judgeRatio(bench, row, [ours.name, baselineRelease], { most: 0.85 });
+    for (const row of [cpu, result]) judgeRatio(bench, row, [ours.name, comparedRelease], keepsPace('low'));
     judgeRatio(bench, result, ['openLog', 'bullmq'], { most: 1.5 });
   }
 }
 
 const systems: Readonly<Record<string, System>> = {
   ours,
-  [baselineRelease]: baselineReleaseNodes,
+  [comparedRelease]: writableReleaseNodes,
   openLog: embeddedIn('.'),
   bullmq: loneRedis,
   'pg-boss': postgres,
@@ -178,7 +178,7 @@ const systems: Readonly<Record<string, System>> = {
 
 export const ordinary: Comparison = {
   name: scenario,
-  words: `25 jobs a second after a fresh start: three nodes, ${baselineRelease}, openLog, BullMQ and pg-boss; also on IMAGE_NODE`,
+  words: `25 jobs a second after a fresh start: three nodes, ${comparedRelease}, openLog, BullMQ and pg-boss; also on IMAGE_NODE`,
   isLong: true,
   sides: (wanted) =>
     Object.entries(systems)

@@ -1,6 +1,6 @@
 /**
  * Compares `openLog` with that of an earlier release: what a job costs at an ordinary rate, and what an idle log costs. Each side loads its
- * package's bundle, as a program does. test/releases has no `openLog`, so RELEASE_CHECKOUT must name a built checkout of that release.
+ * package's bundle, as a program does. The kept `openLog` lacks the workflows, so RELEASE_CHECKOUT must name a built checkout of that release.
  *
  * The idle log has a worker, and is measured for a minute after a minute without work. Wake-ups are the voluntary context switches of all
  * threads. Last, takeover.ts kills the owner of a shared folder that has 20,000 finished jobs, while one job runs.

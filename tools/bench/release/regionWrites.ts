@@ -1,7 +1,8 @@
 /** A write from each simulated region, with the nodes and the library of each version. The leader is in the US, as in a deployment. */
 import { connect, type Log } from '../../../client/node.ts';
 import { regions } from '../../../scripts/wan/regions.ts';
-import { baselineRelease, libraryOf } from '../../../test/support/releases.ts';
+import { libraryOf } from '../../../test/support/releases.ts';
+import { comparedRelease } from '../badDays/libraries.ts';
 import { median, rowMaker } from '../book.ts';
 import { type Contest, recordWithRatios } from '../comparison/compare.ts';
 import type { OwnRunning } from '../ours.ts';
@@ -28,9 +29,9 @@ export const regionWrites: Contest = {
     const sides = [
       { name: 'ours', connect, system: clusterLedFrom('us') },
       {
-        name: baselineRelease,
-        connect: (await libraryOf(baselineRelease)).connect,
-        system: clusterLedFrom('us', baselineRelease),
+        name: comparedRelease,
+        connect: (await libraryOf(comparedRelease)).connect,
+        system: clusterLedFrom('us', comparedRelease),
       },
     ];
     const started: OwnRunning[] = [];

@@ -1,10 +1,10 @@
-/** The times that a user waits for, beside those of the baseline release. None of them may get worse. */
+/** The times that a user waits for, beside those of the last release. None of them may get worse. */
 import { regions } from '../../../scripts/wan/regions.ts';
-import { baselineRelease } from '../../../test/support/releases.ts';
+import { comparedRelease } from '../badDays/libraries.ts';
 import { type Comparison, judging, noWorse } from '../comparison/compare.ts';
 import { delivery } from '../comparison/contests.ts';
 import { failoverGap } from '../comparison/costs.ts';
-import { baselineReleaseNodes, ours } from '../ours.ts';
+import { ours, writableReleaseNodes } from '../ours.ts';
 import { importTime } from './importTime.ts';
 import { regionWrites } from './regionWrites.ts';
 
@@ -17,17 +17,17 @@ const judgedRows = [
 
 export const releaseTimes: Comparison = {
   name: scenario,
-  words: `importing the client, delivery at a follower, the failover gap and a write from each region, beside ${baselineRelease}`,
+  words: `importing the client, delivery at a follower, the failover gap and a write from each region, beside ${comparedRelease}`,
   isLong: true,
   sides: () => [
     { name: ours.name, system: ours, way: 'socket' },
-    { name: baselineRelease, system: baselineReleaseNodes, way: 'socket' },
+    { name: comparedRelease, system: writableReleaseNodes, way: 'socket' },
   ],
   contests: () => [
     importTime,
     ...delivery('idle', 1000),
     failoverGap,
     regionWrites,
-    judging(judgedRows, [ours.name, baselineRelease], noWorse('low')),
+    judging(judgedRows, [ours.name, comparedRelease], noWorse('low')),
   ],
 };

@@ -82,11 +82,14 @@ const rows: Readonly<Record<string, Contest>> = {
 
 const working = ['queue bill 10', 'queue bill 100'];
 const aims: readonly Contest[] = [
-  judging(['queue place 1', 'queue place 64', ...working], [ours.name, comparedRelease], keepsPace('high')),
+  judging(
+    ['queue place 1', 'queue place 64', 'queue place all', ...working],
+    [ours.name, comparedRelease],
+    keepsPace('high'),
+  ),
   judging(working, [ours.name, 'bullmq'], { least: 1.3 }),
   judging(working, [ours.name, rabbitmq.name], { least: 1 }),
   judging(['queue place 64'], [ours.name, rabbitmq.name], { least: 1.3 }),
-  judging(['queue place all'], [ours.name, comparedRelease], { least: 1.8 }),
   ...[rabbitmq.name, 'bullmq', 'pg-boss'].map((rival) =>
     judging(['queue place all'], [ours.name, rival], { least: 1 }),
   ),
@@ -94,7 +97,6 @@ const aims: readonly Contest[] = [
 
 export const queueComparison: Comparison = {
   name: 'queue',
-  formerNames: ['jobs-good-day'],
   words: `a queue's add, work and addAll, on an aged log and with cleanup, beside ${comparedRelease}, RabbitMQ, BullMQ and pg-boss`,
   isLong: true,
   rows: Object.keys(rows),

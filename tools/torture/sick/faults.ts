@@ -2,7 +2,7 @@
  * The faults of one node that is sick but still answers: a wrong clock, a bad disk, and crashes or pauses that recur.
  *
  *   npm run torture -- --faults 'sick disk takes 700 ms' --node 3
- *   npm run torture -- --faults 'sick disk takes 700 ms' --node 3 --release 0.11.0 --release-at 1     only node 1 runs that release
+ *   npm run torture -- --faults 'sick disk takes 700 ms' --node 3 --release 0.13.0 --release-at 1     only node 1 runs that release
  *
  * The nodes have their default settings. The application runs once for each node, with clients that know all nodes and begin at that
  * one, and once more with a worker that is killed now and then. ../run.ts lists the checks. CI steps the leader's clock once. `npm

@@ -22,9 +22,8 @@ export const diagnosesIn = ({ nodes }: RealCluster): Diagnosis[] =>
     .map(({ about, cause, time }) => ({ about: Number(about), cause: String(cause), at: Date.parse(String(time)) }))
     .sort((a, b) => a.at - b.at);
 
-/** The higher nodes that the leader calls fit. Released nodes have no such verdicts, so nothing is expected beside them. */
+/** The higher nodes that the leader calls fit. */
 function passedOver({ nodes }: RealCluster, leader: RealNode): number[] {
-  if (nodes.some(({ release }) => release !== undefined)) return [];
   const verdicts = verdictsOf(leader).filter(({ pid }) => pid === leader.process?.pid);
   const newest = new Map(verdicts.map(({ about, event }) => [about, event]));
   return nodes.map(({ id }) => id).filter((id) => id > leader.id && (newest.get(id) ?? 'node_fit') === 'node_fit');

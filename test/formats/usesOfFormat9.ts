@@ -5,7 +5,7 @@
 import { isBulkOperation } from '../../actors/database/schema/bulkOperations.ts';
 import { openingOf } from '../../actors/database/schema/holders.ts';
 import type { LoggedWrite } from '../../actors/database/schema/loggedWrites.ts';
-import { writesInFolder } from './storedLog.ts';
+import { writesInFolder } from '../support/storedLog.ts';
 
 function* usesOf({ storedSteps, steps, firstAt }: LoggedWrite): Iterable<string> {
   for (const { head } of storedSteps) if (isBulkOperation(head)) yield head.kind;
