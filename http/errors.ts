@@ -341,7 +341,7 @@ export const errors = {
   QUEUE_NOT_READY: {
     status: 503,
     error: 'Queue not ready',
-    hint: 'The queue is being restored, or the leader is still reading its existing jobs. Try again in a moment. If its group QUEUE.dead has been paused by hand, resume that.',
+    hint: 'The queue is being restored, or the leader is still reading its existing jobs. Try again in a moment.',
     retryAfterMs: 1000,
   },
   QUEUE_DELETING: {

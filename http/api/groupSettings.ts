@@ -4,16 +4,14 @@ import { type Limit, limitBounds } from '../../actors/database/schema/groupLimit
 import { deadLettersOf, defaultSettings, groupLimits } from '../../actors/database/schema/groupRows.ts';
 import { queueOfDeathsGroup } from '../../actors/database/schema/jobNames.ts';
 import { maxTextBytes } from '../../actors/database/schema/limits.ts';
-import { membersOf } from '../../actors/protocol/formats/json.ts';
 import type { Field, ValuesOf } from '../schema/fields.ts';
 import * as field from '../schema/fields.ts';
-import type { Schema } from '../schema/jsonSchema.ts';
 import * as shape from '../schema/shapes.ts';
 import type { Need } from './call.ts';
 import { readQuery, writeQuery } from './common.ts';
 import { maxBodyBytes } from './content.ts';
 import { maxNameBytes, nameAccepted, namePattern } from './names.ts';
-import { groupQueue, keepFinished } from './queues.ts';
+import { groupQueue } from './queues.ts';
 import type { Grant } from './rights.ts';
 
 export const groupName = field.text('The name of the group.', {
@@ -143,32 +141,6 @@ export type GroupSettings = shape.TypeOf<typeof groupSettings>;
 
 // ---------------------------------------------------------------------------------------------------- a new group
 
-const queueInBackup = field.object('The settings of a queue, as the listing for a backup has them.', {
-  ready: field.optional(field.json('It is ignored.', { maxBytes: 1024 })),
-  keep_finished: field.nullish(keepFinished),
-  restoring: field.flag('It begins the restore.'),
-});
-export type QueueInBackup = field.ValueOf<typeof queueInBackup>;
-
-const saysRestoring: Schema = { type: 'object', required: ['restoring'], properties: { restoring: { const: true } } };
-
-/** A queue's group is listed with this field, and programs send listed settings back. So only a restore looks at it. */
-const queueToRestore: Field<QueueInBackup | undefined> = {
-  ...queueInBackup,
-  schema: {
-    description:
-      'With `restoring`, a new group begins the restore of its queue, which `POST /v1/restore` ends. Otherwise it is ignored.',
-    anyOf: [queueInBackup.schema, { not: saysRestoring }],
-    'x-maxBytes': maxBodyBytes,
-  },
-  fromJson(json) {
-    const members = membersOf(json);
-    // An object without members has a name twice, and is refused.
-    const isIgnored = members ? members.get('restoring') !== 'true' : json[0] !== '{';
-    return isIgnored ? undefined : queueInBackup.fromJson(json);
-  },
-};
-
 export const newGroup = shape.named(
   'NewGroup',
   field.object('A consumer group. An existing group keeps the settings that are left out.', {
@@ -178,7 +150,11 @@ export const newGroup = shape.named(
       'start',
     ),
     ...settingFields,
-    queue: field.optional(queueToRestore),
+    queue: field.optional(
+      field.json("It is ignored, so that you can send back the listed settings of a queue's group.", {
+        maxBytes: maxBodyBytes,
+      }),
+    ),
   }),
 );
 

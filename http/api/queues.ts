@@ -79,10 +79,7 @@ const queueFields = {
 
 export const groupQueue = shape.named(
   'GroupQueue',
-  shape.object('The group belongs to the job queue of the same name.', {
-    ...queueFields,
-    restoring: shape.optional(shape.constant('Only the listing for a backup has this.', true)),
-  }),
+  shape.object('The group belongs to the job queue of the same name.', queueFields),
 );
 
 const countByState = Object.fromEntries(

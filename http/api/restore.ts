@@ -78,11 +78,9 @@ const positions = field.list(
     maxItems: positionsInWrite,
   },
 );
-const groupsToResume = field.list(
-  'The groups to resume, each named once. Without `positions`, this also ends the restore of every queue that you may change.',
-  anyText(''),
-  { maxItems: groupLimits.groups },
-);
+const groupsToResume = field.list('The groups to resume, each named once.', anyText(''), {
+  maxItems: groupLimits.groups,
+});
 const queues = field.list(
   'Each queue is named once. They change one by one, so repeat the call after an error. It needs log format 8, and the rights of a worker of each queue.',
   shape.named('RestoredQueue', restoredQueue),

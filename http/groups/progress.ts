@@ -15,8 +15,7 @@ export function groupsLineOf({ all }: GroupsSnapshot): string {
   const groups = all.map(
     (group): ListedGroup => ({
       ...settingsOf(group.row),
-      // A group that is created with these settings begins the restore of its queue (queues/restoring.ts).
-      queue: group.row.queue && { ...queueFieldsOf(group.row.queue), restoring: true },
+      queue: group.row.queue && queueFieldsOf(group.row.queue),
       letters: takenLettersOf(group),
     }),
   );

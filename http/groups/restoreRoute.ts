@@ -6,12 +6,11 @@ import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.t
 import { shortened } from '../../actors/database/schema/limits.ts';
 import type { RefusalReason } from '../../actors/database/schema/operations.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import { formatOfJobs, formatOfReadyTimes, formatOfRestoredGroups } from '../../actors/protocol/formats/logFormats.ts';
 import * as api from '../api/restore.ts';
 import { refusalIn } from '../cluster/clusterRoutes.ts';
 import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
-import { putQueues, releasesFor } from '../queues/restoring.ts';
+import { putQueues } from '../queues/restoring.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import { route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
@@ -20,14 +19,10 @@ import { objectionToGroup } from '../streams/queueRights.ts';
 import { viewAt } from '../streams/views.ts';
 import { denialToUse, groupFailureOf } from './calls.ts';
 
-/** A call with an empty body writes nothing. It shows whether the cluster can restore groups. */
+/** A call with an empty body writes nothing. */
 export const restoreGroups = route(api.restoreGroups, async ({ edge, ctx, body, write }) => {
   const { positions = [], resume = [], queues, first_offset: firstOffset } = body;
   const view = orThrow(await viewAt(edge.node, { timeoutMs: write.timeoutMs, linearizable: true }));
-  const format = queues || firstOffset ? formatOfJobs : formatOfRestoredGroups;
-  const hasOrder = positions.some(({ ready_since }) => ready_since !== undefined);
-  if (view.format < (hasOrder ? formatOfReadyTimes : format))
-    throw new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`);
   if (firstOffset) return skipOffsets(edge, ctx, firstOffset, view);
 
   const names = new Set([...positions.map(({ group }) => group), ...resume]);
@@ -39,8 +34,6 @@ export const restoreGroups = route(api.restoreGroups, async ({ edge, ctx, body, 
   ];
   setHeaders(ctx, { 'Lamport-Time': nextToken(write.lamportTime, view.commit) });
 
-  // A restore ends with a call that has only `resume`, even if that is empty.
-  const isEnd = body.resume !== undefined && positions.length === 0;
   const queueChanges = (queues ?? []).map(
     ({ queue, keep_finished: keep = null, restoring }): PutQueueRequest => ({
       kind: 'putQueue',
@@ -49,7 +42,7 @@ export const restoreGroups = route(api.restoreGroups, async ({ edge, ctx, body, 
       isRestoring: restoring,
     }),
   );
-  await putQueues(edge, ctx, isEnd ? releasesFor(edge, ctx, view) : queueChanges, write);
+  await putQueues(edge, ctx, queueChanges, write);
   if (requests.length === 0) return undefined;
   const steps = requests.map((head) => ({ head, messages: [] }));
   const { head } = await commit(edge, ctx, steps, write);

@@ -1,16 +1,16 @@
 /** Creating, changing, pausing and deleting a group. */
-import type { ControlRequest } from '../../actors/database/schema/groupRequests.ts';
+import { queueOfDeadGroup } from '../../actors/database/decide/jobs/migration/deadGroup.ts';
+import type { ControlRequest, PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
 import type { GroupId } from '../../actors/database/schema/groupRows.ts';
 import { streamsOf } from '../../actors/database/schema/jobNames.ts';
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import * as api from '../api/groups.ts';
-import { invalid, orThrow } from '../errors.ts';
+import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
-import { putQueues, suspensionFor } from '../queues/restoring.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { route, WithStatus } from '../routing/route.ts';
 import { commit, type WriteNeeds } from '../streams/calls.ts';
-import { errorFor, groupFor, sayFormat } from './calls.ts';
+import { errorFor, groupFailureOf, groupFor, sayFormat } from './calls.ts';
 import { noRoomForQueue } from './queueRoom.ts';
 import { requireResumable } from './resumeGuard.ts';
 import { retryAll } from './retryAll.ts';
@@ -20,17 +20,29 @@ export const putGroup = route(api.putGroup, async ({ edge, ctx, params: { name }
   const error = streamsError(name, body.streams);
   if (error) throw invalid(error);
   const request = putRequestOf(name, body.streams, body, body.from === 'now');
-  const suspension = body.queue && (await suspensionFor(edge, ctx, request, body.queue, write));
-  if (suspension) await putQueues(edge, ctx, [suspension], write);
   const { head, at } = await commit(edge, ctx, [{ head: request, messages: [] }], write);
   sayFormat(edge, ctx);
   // This is the first call of a queue's worker.
   if (head?.kind === 'refused' && head.reason === 'tooManyGroups' && body.streams === streamsOf(name))
     throw noRoomForQueue(edge, name);
+  if (head?.kind === 'refused' && head.reason === 'groupDiffers') throw conflictOf(edge, request);
   if (head?.kind === 'refused') throw errorFor(head, name);
   if (head?.kind !== 'group') throw new Error(`the put of a group was logged as ${head?.kind}`);
-  return new WithStatus(suspension || head.row.id === at ? 201 : 200, settingsOf(head.row));
+  return new WithStatus(head.row.id === at ? 201 : 200, settingsOf(head.row));
 });
+
+/** Explains why the leader has refused a group with `groupDiffers`. */
+function conflictOf({ node }: WriteNeeds, request: PutGroupRequest): HttpError {
+  const { name, streams } = request;
+  const view = node.streams.view();
+  const known = view.kind === 'view' ? view.table.groups.named(name) : undefined;
+  const readsOthers = known !== undefined && known.row.streams !== streams;
+  if (readsOthers || queueOfDeadGroup(request) === undefined) return groupFailureOf('groupDiffers', name);
+  return new HttpError('GROUP_DIFFERS', `queues no longer have the group ${JSON.stringify(name)}`, {
+    group: name,
+    hint: 'If a worker has asked for it, update its library. For a group of your own, choose another name.',
+  });
+}
 
 export const deleteGroup = route(api.deleteGroup, ({ edge, ctx, params, write }) =>
   writeTo(edge, ctx, params.name, write, (group) => ({ kind: 'deleteGroup', group })),

@@ -1,6 +1,5 @@
 /** Finds a queue for a call that needs the states of all its jobs. */
 
-import { companionIn } from '../../actors/database/decide/jobs/declaring.ts';
 import { isActive, queueNamed } from '../../actors/database/reading/jobState.ts';
 import { isUnsweptQueue } from '../../actors/database/schema/groupRows.ts';
 import { shortened } from '../../actors/database/schema/limits.ts';
@@ -11,15 +10,6 @@ import type { Edge } from '../edge.ts';
 import { HttpError, refusalOf } from '../errors.ts';
 import { deletionError } from '../groups/calls.ts';
 import { waitForChore, waitForLetters } from '../groups/deaths.ts';
-
-/** The `restore` of 0.10.0 suspends a queue by pausing its second group, so an operator who pauses that group does the same (R93). */
-export function notReady({ table }: StreamsView, queue: string): HttpError {
-  const row = companionIn(table, queue)?.row;
-  if (!row?.isPaused) return new HttpError('QUEUE_NOT_READY');
-  return new HttpError('QUEUE_NOT_READY', `its group ${row.name} is paused`, {
-    hint: `Unless a restore is unfinished, resume it: distributed-log group ${row.name} --resume`,
-  });
-}
 
 export function requireQueueFormat({ format }: StreamsView): void {
   if (format < formatOfJobs) throw new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${format}`);
@@ -48,6 +38,6 @@ export async function activeQueue(
   if (isError(view)) throw refusalOf(view);
   const group = queueNamed(view.table, name);
   if (!group) throw queueNotFound(name);
-  if (!isActive(group)) throw deletionError(group.row) ?? notReady(view, name);
+  if (!isActive(group)) throw deletionError(group.row) ?? new HttpError('QUEUE_NOT_READY');
   return { view, group };
 }

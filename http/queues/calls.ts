@@ -15,7 +15,7 @@ import { noRoomForQueue } from '../groups/queueRoom.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { write } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
-import { notReady, queueNotFound, requireQueueFormat } from './access.ts';
+import { queueNotFound, requireQueueFormat } from './access.ts';
 
 export interface Queue {
   readonly view: StreamsView;
@@ -41,7 +41,7 @@ function currentQueue({ node }: Pick<Edge, 'node'>, name: string): Queue | HttpE
 /** The same, but only if the states of its jobs can be trusted. Use the result before the next `await`, because the table changes. */
 export function readyQueue(edge: Pick<Edge, 'node'>, name: string): Queue | HttpError {
   const queue = currentQueue(edge, name);
-  return queue instanceof HttpError || isActive(queue.group) ? queue : notReady(queue.view, name);
+  return queue instanceof HttpError || isActive(queue.group) ? queue : new HttpError('QUEUE_NOT_READY');
 }
 
 /** Only a linearizable read can tell that a queue is missing. With `linearizable`, it also confirms one that this node knows. */

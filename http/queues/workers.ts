@@ -17,7 +17,7 @@ import { defaultTimeoutMs } from '../request/query.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
-import { activeQueue, notReady } from './access.ts';
+import { activeQueue } from './access.ts';
 import { declareForWorker, findForWorker, findQueue, type Queue } from './calls.ts';
 import { streamsFor } from './reads.ts';
 import { spentTimersOf } from './storedSteps.ts';
@@ -64,7 +64,7 @@ export async function leasedJobOf(
   options: WriteOptions,
 ): Promise<{ readonly queue: Queue; readonly record: JobRow | undefined }> {
   const queue = await queueWithLease(edge, name, receipt, options);
-  if (!isActive(queue.group)) throw notReady(queue.view, name);
+  if (!isActive(queue.group)) throw new HttpError('QUEUE_NOT_READY');
   const position = positionOf(queue, receipt);
   return { queue, record: position && jobAt(queue.view.table, position) };
 }

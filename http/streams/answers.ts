@@ -106,7 +106,7 @@ const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail
   hasForks: ['STREAM_CONFLICT', 'is a fork or has forks, so it cannot be truncated, and "keep" cannot change'],
   queueNotReady: [
     'QUEUE_NOT_READY',
-    'belongs to a queue that is being restored, whose group QUEUE.dead is paused, or whose older jobs the nodes are still reading',
+    'belongs to a queue that is being restored, or whose older jobs the nodes are still reading',
   ],
   queueUnavailable: [
     'GROUP_DIFFERS',

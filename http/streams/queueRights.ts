@@ -7,17 +7,18 @@
  * the right pay for no read.
  */
 
-import { companionIn } from '../../actors/database/decide/jobs/declaring.ts';
+import {
+  queueOfDeadGroup,
+  type WantedGroup,
+  wouldDeclare,
+} from '../../actors/database/decide/jobs/migration/deadGroup.ts';
 import { childLinkIn } from '../../actors/database/reading/children.ts';
 import { queueNamed } from '../../actors/database/reading/jobState.ts';
 import { isEvent, isReservedForSteps } from '../../actors/database/reading/jobSteps.ts';
-import type { PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
 import { deadLettersOf, type GroupRow } from '../../actors/database/schema/groupRows.ts';
 import {
   folderOf,
-  hasCompanionSettings,
   isOrderedFolder,
-  legacyDeadGroupName,
   prefixOf,
   queueNameOf,
   queueOfDeathsGroup,
@@ -27,7 +28,6 @@ import {
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { Step } from '../../actors/database/schema/steps.ts';
 import type { Part, StreamsView } from '../../actors/facade.ts';
-import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
 import type { Grant } from '../api/rights.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
@@ -37,8 +37,6 @@ import { viewAt } from './views.ts';
 
 type Needs = Pick<Edge, 'node' | 'access'>;
 type Named = Pick<GroupRow, 'name' | 'streams'>;
-/** A group, with the settings that the caller wants to give it, if any. */
-type Wanted = Named & Partial<Pick<PutGroupRequest, 'settings'>>;
 
 /** Returns the caller's error if the queue is declared in this view. */
 export type Objection = (view: StreamsView) => HttpError | undefined;
@@ -46,11 +44,6 @@ export type Objection = (view: StreamsView) => HttpError | undefined;
 const lettersFolder = deadLettersOf('');
 const queueOfLetters = (stream: string): string | undefined =>
   stream.startsWith(lettersFolder) ? stream.slice(lettersFolder.length) : undefined;
-
-const groupsOf = (queue: string): readonly Named[] => [
-  { name: queue, streams: streamsOf(queue) },
-  { name: legacyDeadGroupName(queue), streams: deadLettersOf(queue) },
-];
 
 function denialFor(edge: Needs, ctx: Exchange, queue: string, part: string, rights: readonly Grant[]) {
   const denial = rights.map((right) => requireRights(edge, ctx, [right])).find(Boolean);
@@ -66,29 +59,18 @@ function denialToBorrow(edge: Needs, ctx: Exchange, { name, streams }: Named): H
   return denialFor(edge, ctx, queue, `the group ${name}`, [`write:${prefixOf(queue)}`, `write=${streams}`]);
 }
 
-/** Whether the queue's two groups will be as the library's workers create them, which declares the queue (R93). */
-function isPair(table: StreamsView['table'], queue: string, group: Wanted): boolean {
-  const deadGroup = companionIn(table, queue)?.row;
-  if (group.name === queue) return hasCompanionSettings(deadGroup ?? {});
-  const tries = group.settings?.tries ?? deadGroup?.tries;
-  const maxBackoffMs = group.settings?.maxBackoffMs ?? deadGroup?.maxBackoffMs;
-  return table.groups.named(queue)?.row.streams === streamsOf(queue) && hasCompanionSettings({ tries, maxBackoffMs });
-}
-
-/** Both groups of a queue need the rights to manage it, and so does the change that makes two groups a queue. */
-export function objectionToGroup(edge: Needs, ctx: Exchange, group: Wanted): Objection | undefined {
+/** A queue's group needs the rights to manage the queue. So does `QUEUE.dead`, because it can declare the queue and steer its sweep (R93). */
+export function objectionToGroup(edge: Needs, ctx: Exchange, group: WantedGroup): Objection | undefined {
   if (!edge.access.isNeeded) return undefined;
   const borrowing = denialToBorrow(edge, ctx, group);
   if (borrowing) return () => borrowing;
-  const queue = queueOfLetters(group.streams) ?? group.name;
-  const pair = groupsOf(queue);
-  if (!pair.some(({ name, streams }) => name === group.name && streams === group.streams)) return undefined;
+  const queue = group.streams === streamsOf(group.name) ? group.name : queueOfDeadGroup(group);
+  if (queue === undefined) return undefined;
   const toLook: readonly Grant[] = edge.access.tokenFor === 'all' ? [`read:${prefixOf(queue)}`] : [];
   const rights: readonly Grant[] = [`write:${prefixOf(queue)}`, `write=${deadLettersOf(queue)}`, ...toLook];
   const denial = denialFor(edge, ctx, queue, `the group ${group.name}`, rights);
   if (!denial) return undefined;
-  return ({ table, format }) =>
-    queueNamed(table, queue) || (format >= formatOfJobs && isPair(table, queue, group)) ? denial : undefined;
+  return ({ table }) => (queueNamed(table, queue) || wouldDeclare(table, queue, group) ? denial : undefined);
 }
 
 /**

@@ -10,9 +10,9 @@
 import type { Lamport } from '../../protocol/epoch.ts';
 import { formatOfQueueCleanup, formatOfSteps } from '../../protocol/formats/logFormats.ts';
 import { type FinishLimits, finishOf } from '../schema/finish.ts';
-import { type DecisionTime, deadLettersOf, type GroupRow } from '../schema/groupRows.ts';
+import { type DecisionTime, deadLettersOf } from '../schema/groupRows.ts';
 import { hasTies, maxRaises, type QueueSettings, type Raise } from '../schema/jobMetadata.ts';
-import { folderOf, legacyDeadGroupName, queueNameOf } from '../schema/jobNames.ts';
+import { folderOf, queueNameOf } from '../schema/jobNames.ts';
 import type { StreamRow } from '../schema/rows.ts';
 import { type JobRow, openLetterOf, queueNamed, type Table } from './jobState.ts';
 
@@ -63,11 +63,8 @@ export function limitsOf(table: Pick<Table, 'groups'>, row: StreamRow): FinishLi
 export const canCountJobs = (queue: QueueSettings | undefined, format: number): boolean =>
   format < formatOfQueueCleanup || (queue?.phase !== 'suspended' && queue?.phase !== 'restored');
 
-/** A restore pauses every group. Pausing only `QUEUE.dead` suspends the queue too, but its jobs keep their ties then (R164). */
-function isBeingRestored({ groups }: Table, { name, queue, isPaused }: GroupRow): boolean {
-  if (queue?.phase !== 'suspended') return queue?.phase === 'restored';
-  return isPaused || !groups.named(legacyDeadGroupName(name))?.row.isPaused;
-}
+const isBeingRestored = (queue: QueueSettings | undefined): boolean =>
+  queue?.phase === 'suspended' || queue?.phase === 'restored';
 
 /**
  * Whether this is the record of a dead job whose replay needs it, because its letter holds neither its steps nor its parent (R166).
@@ -78,7 +75,7 @@ export function isNeededForReplay(table: Table, row: StreamRow, format: number):
   if (format < formatOfSteps || (job && job.state !== 'dead') || folderOf(name)) return false;
   const group = queueNamed(table, queueNameOf(name));
   if (!group) return false;
-  if (isBeingRestored(table, group.row)) return table.named(deadLettersOf(group.row.name)) !== undefined;
+  if (isBeingRestored(group.row.queue)) return table.named(deadLettersOf(group.row.name)) !== undefined;
   return hasTies(job) && openLetterOf(table, group, row as JobRow) !== undefined;
 }
 

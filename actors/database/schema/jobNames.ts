@@ -47,9 +47,9 @@ export const prefixOf = (queue: string): string => `${jobsPrefix}${queue}/`;
 /** The streams that the queue's group reads. */
 export const streamsOf = (queue: string): string => `${prefixOf(queue)}*`;
 
-/** The library's workers create this group beside the queue's own. Those of 0.10.0 record deaths with it. */
+/** Up to 0.13.0, the library's workers created this group beside the queue's own. The leader deletes it (R93). */
 export const legacyDeadGroupName = (queue: string): string => `${queue}.dead`;
-/** The library gives that group these settings. They tell it from a program's own group that happens to have the same name. */
+/** The library gave that group these settings. They tell it from a program's own group that happens to have the same name. */
 export const hasCompanionSettings = (group: {
   tries?: number | undefined;
   maxBackoffMs?: number | undefined;

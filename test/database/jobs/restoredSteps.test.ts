@@ -5,7 +5,6 @@ import { sizeOf } from '../../../actors/database/reading/queueParts.ts';
 import { offsetText } from '../../../actors/database/schema/envelopes.ts';
 import { type AppendRequest, keptAppend } from '../../../actors/database/schema/requests.ts';
 import { noCleanup, step } from '../../simulation/jobs/queueWorld.ts';
-import { putGroup } from '../../support/streamWorld.ts';
 import { FamilyWorld } from './familyWorld.ts';
 
 const Restored = suite('restored steps');
@@ -127,19 +126,6 @@ Dead('is not cleaned up during a restore, before the sweep has recognised it', a
   await world.putQueue('q', false);
   await world.run(12_000);
   assert.equal([world.statesOf('jobs/q/p'), world.table.named('jobs/q/steps/p')?.count], [['dead'], 1]);
-});
-
-Dead('stays while only the group of the dead letters is paused, but the other finished jobs do not', async () => {
-  const world = await FamilyWorld.start({}, 1);
-  await world.addParent(['a']);
-  await world.die(await world.lease('c'));
-  await world.ask(putGroup('c.dead', 'dead/c'));
-  await world.ask(step({ kind: 'control', group: world.groupOf('c.dead'), action: 'pause', stream: null }));
-  const finish = { keepSeconds: 1, keepStreams: null };
-  await world.ask(step(keptAppend('jobs/c/plain', { finish }), { value: 0 }, { state: 'done' }));
-  assert.is(world.table.groups.named('c')?.row.queue?.phase, 'suspended');
-  await world.run(20_000);
-  assert.equal([world.statesOf('jobs/c/a'), world.table.named('jobs/c/plain')], [['dead'], undefined]);
 });
 
 Dead.run();

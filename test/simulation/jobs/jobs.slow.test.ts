@@ -18,6 +18,8 @@ import { batchOf, jobSteps, noCleanup, QueueWorld, sleepOf, step, toSteps } from
 
 const Jobs = suite('jobs in a cluster');
 const streamSizes = { sweepRows: 3, partBytes: 1_000, checkpointGapBytes: 8_000, imageGapBytes: 3_000, cachedRows: 4 };
+/** What a worker of 0.13.0 asks for when it starts. */
+const putDeadGroup = putGroup('q.dead', 'dead/q', { tries: 0, maxBackoffMs: 5_000 });
 
 Jobs("a stream's name alone does not make it a job", async () => {
   const world = new QueueWorld(1);
@@ -28,9 +30,9 @@ Jobs("a stream's name alone does not make it a job", async () => {
   await world.ask(putGroup('q.dead', 'dead/q'));
   await world.run(100);
   assert.is(world.table.named('jobs/q/a')?.job, null, "a program's own second group declares nothing");
-  await world.ask(putGroup('q.dead', 'dead/q', { tries: 0, maxBackoffMs: 5_000 }));
+  await world.ask(putDeadGroup);
   await world.run(100);
-  assert.equal(world.counts, { waiting: 1 });
+  assert.equal([world.counts, world.table.groups.named('q.dead')], [{ waiting: 1 }, undefined]);
 });
 
 Jobs(
@@ -55,6 +57,18 @@ Jobs(
     );
   },
 );
+
+Jobs('a new leader deletes the group q.dead that the old one has left', async () => {
+  const world = new QueueWorld(1);
+  await world.declare();
+  await world.ask(step({ kind: 'control', group: world.group.row.id, action: 'pause', stream: null }));
+  await world.ask(putDeadGroup);
+  await world.ask(step(keptAppend('dead/q'), 'a letter'));
+  assert.ok(world.table.groups.named('q.dead'));
+  world.cluster.crash(3);
+  await world.run(10_000);
+  assert.equal([world.table.groups.named('q.dead'), await world.ask(putDeadGroup)], [undefined, 'groupDiffers']);
+});
 
 Jobs('a job that fails for ever keeps few attempts, and they go with its record', async () => {
   const world = new QueueWorld(1);
@@ -239,6 +253,7 @@ function movesIn(world: QueueWorld, random: SeededRandom, hasSteps: boolean): ((
     () => world.declare(true, 0),
     () => world.run(6_000),
     () => world.restartAll(),
+    () => world.ask(putDeadGroup),
     () => {
       world.fill(60);
       world.trimAll(3);
@@ -278,6 +293,7 @@ for (const seed of seeds(40))
     );
     world.restartAll();
     for (const node of nodes) audit(world.view(node).table, 'q');
+    assert.is(world.table.groups.named('q.dead'), undefined);
 
     await world.act('retry', { letters: await world.openLetters() });
     // Two events wake any parked job.

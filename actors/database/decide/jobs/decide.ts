@@ -1,4 +1,5 @@
 /** Decides a write from log format 8 on. It handles what concerns queues, and leaves the rest to streams/decide.ts. */
+
 import { objectIn } from '../../../protocol/formats/json.ts';
 import { formatOfSteps } from '../../../protocol/formats/logFormats.ts';
 import { doneOutcome, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
@@ -22,6 +23,7 @@ import { addsToDeletingQueue, isProgressOfDeletedJob } from './deleting.ts';
 import type { FollowUp } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { markAppends } from './marking.ts';
+import { revivesDeadGroup } from './migration/deadGroup.ts';
 import { withChildren } from './newChildren.ts';
 import { limitsFor, mayConcernSteps, noteSteps, planStepWrite } from './stepWrites.ts';
 import { type Decision, decideUnique, isUnique, refused } from './unique.ts';
@@ -55,6 +57,7 @@ export function decideWithJobs(
     first.letters.some(({ origin }) => origin)
   )
     return refused(table, first, 'queueNotReady');
+  if (first.kind === 'putGroup' && revivesDeadGroup(table, first)) return refused(table, first, 'groupDiffers');
   for (const step of requests) {
     if (addsToDeletingQueue(table, step)) return refused(table, step.head, 'queueNotReady');
     if (isProgressOfDeletedJob(table, step)) return refused(table, step.head, 'notFound');

@@ -1,6 +1,6 @@
 /**
  * What a write means for the jobs of a queue, besides the rows that it names (R89). The leader logs that right after the write, in the
- * same batch. So it does not matter whether today's library, an older one or a shell has made the write.
+ * same batch. So it does not matter whether the library or a shell has made the write.
  *
  *   consequencesOf --> the write is applied --> each follow-up is called
  *
@@ -44,10 +44,11 @@ import type { QueueStats } from '../../table/jobs/stats.ts';
 import type { StreamTable } from '../../table/table.ts';
 import type { Journal } from '../streams/journal.ts';
 import { deletionOf } from '../streams/lifetime.ts';
-import { adoptLimits, drainLegacyDeadGroup, groupChanged, sweepAgain } from './declaring.ts';
+import { sweepAgain } from './declaring.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, linkCopy, linkTimer, startRun } from './lines.ts';
 import { markAppends } from './marking.ts';
+import { migrateAfterChange } from './migration/deadGroup.ts';
 import { regainKey, rememberKey } from './unstarted.ts';
 
 /** It is made before the write is applied, and remembers what it needs of the earlier rows. It is called afterwards. */
@@ -100,7 +101,7 @@ function followUpOf(write: Write, { head, messages }: Step<Operation>, at: Lampo
     case 'ungroup': {
       const before = table.groups.get(head.kind === 'group' ? head.row.id : head.id)?.row;
       const row = head.kind === 'group' ? head.row : before;
-      return row && ((journal) => groupChanged(journal, row, before));
+      return row && ((journal) => migrateAfterChange(journal, row, before));
     }
     default:
       return undefined;
@@ -121,10 +122,7 @@ function ofAppend(write: Write, head: AppendOperation, messages: readonly Buffer
   const { table, request } = write;
   if (head.job && head.settings) return undefined; // A new job has its metadata.
   const group = queueOf(table, head.name);
-  if (!group) {
-    const owner = ownerOfLetters(table, head.name);
-    return owner && ((journal) => drainLegacyDeadGroup(journal, owner));
-  }
+  if (!group) return undefined;
   const plain = head.job && !isOpen(head.job) && request?.kind !== 'ack' ? table.streams.plainJob(head.id) : undefined;
   if (plain && !plain.keep) return () => table.jobs.statsOf(group.row.name).outcomes[head.job?.state as OutcomeState]++;
   const folder = folderOf(head.name);
@@ -139,7 +137,6 @@ function ofAppend(write: Write, head: AppendOperation, messages: readonly Buffer
     const lifecycle = new JobLifecycle(journal, group);
     if (!head.job || isOpen(head.job)) return lifecycle.restate(head.id);
     lifecycle.ended(before, head.job.state as OutcomeState, messages.at(-1));
-    if (request?.kind === 'ack' && head.finish) adoptLimits(journal, group, head.finish);
   };
 }
 
@@ -175,7 +172,7 @@ function ofOrderedAppend(
   };
 }
 
-/** A worker of 0.10.0 writes the outcome of a run only into its schedule's stream. */
+/** A worker that handles a run as a plain message writes its outcome only into the schedule's stream. Those of 0.13.0 do so during a sweep. */
 function endRuns(lifecycle: JobLifecycle, passed: readonly (JobRow | undefined)[], outcome: Buffer | undefined): void {
   const state = outcome && outcomeStateOf(outcome);
   for (const [i, run] of passed.entries()) {

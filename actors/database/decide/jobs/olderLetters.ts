@@ -9,11 +9,10 @@ import type { Point } from '../../schema/groupRows.ts';
 import { isOpen, type QueueSettings, withOutcome } from '../../schema/jobMetadata.ts';
 import { noStream } from '../../schema/letters.ts';
 import type { StreamId } from '../../schema/rows.ts';
-import type { StreamTable } from '../../table/table.ts';
 import type { BackgroundTaskPorts } from '../streams/journal.ts';
-import { companionIn } from './declaring.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
 import type { JobLifecycle } from './lifecycle.ts';
+import { recordedIn } from './migration/deadGroup.ts';
 import { recordOfLetter, recreateRecord, reopen } from './replay.ts';
 
 export interface LetterMatch {
@@ -24,10 +23,6 @@ export interface LetterMatch {
   /** The records that hold the same job as the letter. */
   readonly records: readonly StreamId[];
 }
-
-/** A worker of 0.10.0 records a death some time after its letter. This is how far that has come. */
-export const recordedIn = (table: StreamTable, queue: string, letters: StreamId): Point =>
-  companionIn(table, queue)?.positionIn(letters) ?? { offset: Infinity, count: Infinity };
 
 const isSameJob = (first: Buffer, copy: Buffer): boolean => contentsOf(first) === contentsOf(copy) || isWake(copy);
 

@@ -29,7 +29,8 @@ import { beginPhase } from './declaring.ts';
 import { logWithFollowUps, noteSideStream } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, jobOfTimer, linkCopy, linkTimer, startRun } from './lines.ts';
-import { adoptLetter, matchLetter, recordedIn } from './olderLetters.ts';
+import { migrateQueue, recordedIn } from './migration/deadGroup.ts';
+import { adoptLetter, matchLetter } from './olderLetters.ts';
 import { findingsOf, metadataFor } from './olderRecords.ts';
 import { hasAnySteps, RestoredChildren } from './restoredChildren.ts';
 import { adoptSteps, mayHoldSteps, readContentsOfSteps } from './restoredSteps.ts';
@@ -89,7 +90,10 @@ export class Sweep {
     });
     for (const folder of ['sequences', 'schedules'] as const)
       yield* this.#pages(folder, (rows) => this.#each(rows, advanceOrderedStream));
-    yield* this.#write(({ journal, group }) => beginPhase(journal, group, 'active'));
+    yield* this.#write(({ journal, group }) => {
+      beginPhase(journal, group, 'active');
+      migrateQueue(journal, group);
+    });
   }
 
   *#write(write: (lifecycle: JobLifecycle) => void): Task {

@@ -7,8 +7,8 @@
  */
 
 import { recordDeaths } from '../../../database/decide/jobs/deaths.ts';
-import { declareIfPair, isUndeclaredPair } from '../../../database/decide/jobs/declaring.ts';
 import { measureLetters } from '../../../database/decide/jobs/measuring.ts';
+import { migrationOfQueues } from '../../../database/decide/jobs/migration/deadGroup.ts';
 import { cancelOrphans } from '../../../database/decide/jobs/orphans.ts';
 import { Sweep } from '../../../database/decide/jobs/sweep.ts';
 import type { BackgroundTaskPorts, Journal } from '../../../database/decide/streams/journal.ts';
@@ -24,7 +24,6 @@ import type { StreamChunk } from '../../../database/schema/chunks.ts';
 import type { GroupId } from '../../../database/schema/groupRows.ts';
 import type { StreamId } from '../../../database/schema/rows.ts';
 import type { Index, Lamport } from '../../../protocol/epoch.ts';
-import { formatOfJobs } from '../../../protocol/formats/logFormats.ts';
 import { run, type Task, wait } from '../../../protocol/task.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { Core } from '../../core.ts';
@@ -36,8 +35,6 @@ type BackgroundTaskName = 'deaths' | 'measuring' | 'orphans' | GroupId;
 export class BackgroundTasks {
   readonly #core: Core;
   readonly #ports: BackgroundTaskPorts;
-  readonly #draft: Journal['table'];
-  #hasQueues = false;
   readonly #running = new Set<BackgroundTaskName>();
   readonly #writes: Write[] = [];
   /** The tasks that go on once the log is committed up to an index. */
@@ -46,7 +43,6 @@ export class BackgroundTasks {
   /** `draft` is the table at the end of the log. */
   constructor(core: Core, draft: Journal['table']) {
     this.#core = core;
-    this.#draft = draft;
     this.#ports = {
       committed: core.applier.table,
       sizes: core.applier.streamSizes,
@@ -55,16 +51,8 @@ export class BackgroundTasks {
       write: (write) => wait((resume) => this.#write(write, resume)),
       pause: (ms) => wait((resume) => this.#pause(ms, resume)),
     };
-  }
-
-  /** Call this once the log format has queues. From then on, a pair of groups is declared when it is created. */
-  #declarePairs(): void {
-    const draft = this.#draft;
-    this.#hasQueues = true;
-    if (draft.groups.all.some((group) => isUndeclaredPair(draft, group)))
-      this.#writes.push((journal) => {
-        for (const group of draft.groups.all) declareIfPair(journal, group);
-      });
+    const migration = migrationOfQueues(draft);
+    if (migration) this.#writes.push(migration);
   }
 
   get isDue(): boolean {
@@ -73,7 +61,6 @@ export class BackgroundTasks {
 
   /** Returns the next write of a task, which must go into the next batch. */
   next(): Write | undefined {
-    if (!this.#hasQueues && this.#core.configuration.format >= formatOfJobs) this.#declarePairs();
     const { commit } = this.#core.log;
     const due = this.#waiting.filter(({ index }) => index <= commit);
     if (due.length > 0) this.#waiting = this.#waiting.filter(({ index }) => index > commit);
@@ -85,8 +72,7 @@ export class BackgroundTasks {
   #startNew(): void {
     const { shortlists } = this.#ports.committed.groups;
     if (shortlists.get('dying').size > 0) this.#start('deaths', () => recordDeaths(this.#ports));
-    if (this.#hasQueues && shortlists.get('withLetters').size > 0)
-      this.#start('measuring', () => measureLetters(this.#ports));
+    if (shortlists.get('withLetters').size > 0) this.#start('measuring', () => measureLetters(this.#ports));
     if (this.#ports.committed.jobs.hasOrphans) this.#start('orphans', () => cancelOrphans(this.#ports));
     for (const group of shortlists.get('unsweptQueues'))
       this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
