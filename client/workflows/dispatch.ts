@@ -1,8 +1,8 @@
 /**
  * The appends that start an instance's effects. Pure.
  *
- * A timer is a timer of the instance's own stream. A task gets the stream `tasks/NAME/ID/KEY`, whose message only says that it is due.
- * That message is null, because a worker of 0.9.0 cannot acknowledge a null. It would compute the task from its own machine.
+ * A timer is a timer of the instance's own stream. A task gets the stream `tasks/NAME/ID/KEY`, whose message is null, and only says
+ * that it is due.
  */
 import { byteLength } from '../messages/write.ts';
 import { hashOf } from '../streams/calls.ts';
@@ -54,7 +54,8 @@ const maxTenantBytes = 128;
  * An instance that has fanned out is the tenant of its tasks, so it takes turns with the others (R83). Those share one tenant queue,
  * because the nodes keep each such queue in memory.
  */
-export function asOwnTenant(stream: string, appends: readonly Append[]): Append[] {
+export function withTenant(stream: string, instance: Instance, appends: Append[]): Append[] {
+  if (!hasFannedOut(instance)) return appends;
   const tenant = byteLength(stream) <= maxTenantBytes ? stream : `${hashOf(stream)}`;
   return appends.map((append) => (append.stream === stream ? append : { ...append, tenant }));
 }

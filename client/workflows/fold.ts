@@ -16,7 +16,6 @@ import {
   find,
   type Hole,
   type Instance,
-  isLegacy,
   isTask,
   machineStatusOf,
   mapEffects,
@@ -40,6 +39,7 @@ import {
   type TimedMessage,
   withoutStep,
 } from './messages.ts';
+import { isAdopted } from './migration/adopted.ts';
 import { isMismatch } from './mismatch.ts';
 import type { MachineOf, Program } from './program.ts';
 import { checkSize } from './records.ts';
@@ -134,8 +134,8 @@ function take(program: Folding, instance: Instance, timed: TimedMessage, actions
   }
 }
 
-/** An instance that 0.9.0 has started has always got its values as JSON, and its machine may rely on that. */
-export const takesJson = (instance: Instance): boolean => instance.isJson === true || isLegacy(instance);
+/** Whether the machine gets its events without their types. */
+export const takesJson = (instance: Instance): boolean => instance.isJson === true || isAdopted(instance);
 
 /** An action that throws runs again after the retry. Anything else takes effect then, in its order. */
 function whileFailed(instance: Instance, found: Found | undefined, message: Message): Instance {

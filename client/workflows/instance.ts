@@ -21,7 +21,7 @@ export interface InlineSource {
   readonly rank: string;
   /** The `id` of its invocation. */
   readonly id?: string | undefined;
-  /** What else its list and its machine had (matching/inlines.ts). Records of 0.10.0 lack this. */
+  /** What else its list and its machine had (matching/inlines.ts). Without this, migration/inlines.ts finds the code. */
   readonly among?: {
     readonly family: string;
     readonly branches: readonly number[];
@@ -47,7 +47,7 @@ export interface Child {
   readonly name: string;
   readonly src: Source;
   readonly isInvoked?: true | undefined;
-  /** Its state, and its place among that state's invocations of the same actor. Records of 0.10.0 lack this. */
+  /** Its state, and its place among that state's invocations of the same actor. Without this, migration/invocations.ts finds it. */
   readonly invoked?:
     | {
         readonly state: string;
@@ -56,7 +56,7 @@ export interface Child {
         readonly index: number;
       }
     | undefined;
-  /** Without `invoked`, the names of the promises that began in the same step and have ended (matching/endedInvocations.ts). */
+  /** Without `invoked`, the names of the promises that began in the same step and have ended (migration/endedInvocations.ts). */
   readonly endedBeside?: readonly string[] | undefined;
   readonly systemId?: string | undefined;
 }
@@ -73,7 +73,7 @@ export interface Timer extends EffectBase {
   readonly to?: string | undefined;
   readonly delayMs: number;
   readonly dueAt: number;
-  /** For a state's delay: the state, the delay, and all delays of that state with a token each. Records of 0.10.0 lack this. */
+  /** For a state's delay: the state, the delay, and all delays of that state with a token each. Without this, migration/delays.ts finds it. */
   readonly after?: { readonly state: string; readonly delay: string; readonly all: Readonly<Record<string, number>> };
   /** The machine of the last step lacked this delay (matching/delays.ts). If so, how often it has fired in vain. */
   readonly isForeign?: true | undefined;
@@ -164,13 +164,8 @@ export interface Instance {
   readonly [liveValues]?: ReadonlyMap<string, unknown> | undefined;
 }
 
-/**
- * The runs of new instances end with this, which no stream's name may contain. A worker of 0.9.0 would put it into the names of their
- * tasks' streams, and so cannot queue a task a second time. Its readers only compare runs, and work as before.
- */
+/** A run ends with this, unless its instance was started without a record (migration/adopted.ts). A stream's name cannot contain it. */
 export const runMark = '*';
-/** Whether 0.9.0 has started the instance. Only its group may start its effects, because a worker of 0.9.0 may do so too. */
-export const isLegacy = ({ run }: Pick<Instance, 'run'>): boolean => !run.endsWith(runMark);
 
 export const causeOf = ({ run }: Instance, { id }: Effect): string => `${run}.${id}`;
 export const keyOf = (instance: Instance, effect: Effect): string => causeOf(instance, effect).replace(runMark, '');

@@ -2,10 +2,11 @@
  * The messages in an instance's stream. Pure.
  *
  * An event is stored as plain JSON with a `type`, so any program can read and append events. The library's own data is in fields that
- * begin with `$`. A message without a `type` is not an event. Readers of 0.9.0 ignore both.
+ * begin with `$`. A message without a `type` is not an event.
  */
 import { isError } from '../runtime/realms.ts';
 import type { Effect, Setbacks } from './instance.ts';
+import { isSeal, sealField } from './migration/oldRecords.ts';
 import { type Answers, isMismatch } from './mismatch.ts';
 import { diff, type Patch, patched } from './patches.ts';
 import type { StoredInstance } from './sharedLists.ts';
@@ -39,8 +40,6 @@ export interface Message {
   readonly $setback?: Setback;
   /** It follows the record of a failure, and becomes the instance's dead letter. */
   readonly $failed?: Pick<StateRecord, 'state' | 'error'>;
-  /** It only keeps older libraries away (seal.ts). */
-  readonly $seal?: true;
   /** A worker says that the work in the stream `by` waits for other code, or without a `problem`, that it no longer does. */
   readonly $waiting?: { readonly by: string } & Partial<Waiting>;
   /** In a message that is not an event, it asks whether any worker can continue the instance (patrol.ts). */
@@ -64,13 +63,11 @@ export interface StepRecord extends Omit<StateRecord, 'offset'>, RecordBody {
   readonly pieces?: number;
   /** Readers may begin at this record: it is not a patch, and lacks no value. */
   readonly isAnchor?: true;
-  /** The same for a record with shared lists. Libraries up to 0.12.0 must begin earlier, to see which invocations have ended. */
-  readonly isSharingAnchor?: true;
   /** The effects of the events after this one were not started in this write, so the group must start them. */
   readonly deferredAfter?: number;
   /**
    * Programs copy events with their records, but a record is valid only in its own place. That is the stream whose name has the hash
-   * `of`, and the write that followed the offset `after`, with `skip` messages before this one. Records of 0.10.0 lack these.
+   * `of`, and the write that followed the offset `after`, with `skip` messages before this one. A stored record may lack these.
    */
   readonly of?: number;
   readonly after?: string;
@@ -79,7 +76,6 @@ export interface StepRecord extends Omit<StateRecord, 'offset'>, RecordBody {
   readonly run?: string;
 }
 export interface RecordBody {
-  readonly sealed?: RecordBody;
   readonly instance?: StoredInstance;
   readonly patch?: Patch;
 }
@@ -102,10 +98,10 @@ export interface TimedMessage {
   readonly ignoresClasses?: true;
 }
 
-const ownFields = ['$types', '$to', '$step', '$piece', '$setback', '$failed', '$seal', '$waiting'];
+const ownFields = ['$types', '$to', '$step', '$piece', '$setback', '$failed', '$waiting', sealField];
 
-export const isEvent = ({ type, $seal }: Message): boolean => typeof type === 'string' && !$seal;
-export const isStart = ({ type, $seal }: Message): boolean => type === startType && !$seal;
+export const isEvent = (message: Message): boolean => typeof message.type === 'string' && !isSeal(message);
+export const isStart = (message: Message): boolean => message.type === startType && !isSeal(message);
 export const isSetback = (message: Message): message is Message & { readonly $setback: Setback } =>
   typeof message.$setback?.cause === 'string' && typeof message.$setback.error === 'string';
 
@@ -155,13 +151,13 @@ function plainJsonOf(event: Event, hasBytes = false): Message {
   }
 }
 
-/** Returns a new copy of a message's event. With `isJson`, it has no types, as in 0.9.0. */
+/** Returns a new copy of a message's event. With `isJson`, it has no types. */
 export function eventOf(message: Message, scope: ValueScope = {}, isJson = false): Event {
   const json = Object.fromEntries(Object.entries(message).filter(([field]) => !ownFields.includes(field)));
   const typed = message.$types && withTypes(json, message.$types, scope);
   if (typed && !isJson) return typed;
   const event = typed ? plainJsonOf(typed, true) : JSON.parse(JSON.stringify(json));
-  // 0.9.0 stores an error as a plain object.
+  // Without its types, a task's error is a plain object.
   const { name, message: text } = Object(event.error);
   const isError = isReserved(event.type) && typeof name === 'string' && typeof text === 'string';
   return isError ? { ...event, error: Object.assign(new Error(text), event.error) } : event;

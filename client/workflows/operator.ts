@@ -10,12 +10,13 @@ import { unknownOptionsIn } from '../workers/options.ts';
 import { type Bounds, beforeWriting, notStarted } from './calls.ts';
 import { instanceStreamOf, taskStreamOf } from './dispatch.ts';
 import type { History } from './history.ts';
-import { type Actor, causeOf, type Instance, isLegacy, isOver, isTask, keyOf, type TaskEffect } from './instance.ts';
+import { type Actor, causeOf, type Instance, isOver, isTask, keyOf, type TaskEffect } from './instance.ts';
 import type { Decision, Instances } from './instances.ts';
 import { cancelType, matchType, retryType, type Waiting } from './messages.ts';
+import { isAdopted } from './migration/adopted.ts';
+import { reportedStateOf } from './migration/evidence.ts';
 import { choicesOf, isMismatch } from './mismatch.ts';
 import { Race } from './race.ts';
-import { reportedStateOf } from './reading.ts';
 import type {
   InstanceDescription,
   InstanceStatus,
@@ -148,7 +149,7 @@ export class Operator {
     const key = keyOf(instance, task);
     const { retries = 0, crashes = 0, timeouts = 0, error } = task.setbacks ?? {};
     const [nextRunAt] =
-      (retries > 0 || isLegacy(instance)) && task.since !== undefined
+      (retries > 0 || isAdopted(instance)) && task.since !== undefined
         ? (await this.#timersOf(taskStreamOf(stream, key), bounds)).values()
         : [];
     return {

@@ -3,10 +3,9 @@
  *
  * A step is written only if the stream has not moved since it was read, so a busy instance can overtake a distant caller every time. Such
  * a caller appends a *request to yield*. Whoever reads that writes no step and begins no task, until the next record or until the request
- * runs out. Only progress depends on this: older libraries ignore the request, and every step keeps its condition.
+ * runs out. Only progress depends on this, because every step keeps its condition.
  *
- * If the caller dies, its request holds up the instance for 0.5 to 5 seconds. Plain appends do not yield, and neither do the libraries up
- * to 0.12.0.
+ * If the caller dies, its request holds up the instance for 0.5 to 5 seconds. Plain appends do not yield.
  *
  * The request is a `$yield` message. If tasks still keep winning, `cancel` and a `send` without a function or a `key` append their
  * event without a condition, and report what it did where it landed. If the machine then throws, the instance fails.

@@ -1,17 +1,14 @@
 /** Reads the history of an instance from a node. */
 import { maxLast } from '../common/limits.ts';
-import { isMissing, lacksRight, noOffset, type StreamSource } from '../streams/calls.ts';
-import { listings } from '../streams/listings.ts';
+import { isMissing, noOffset, type StreamSource } from '../streams/calls.ts';
 import { readAll } from '../streams/reader.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
-import { adopting } from './adoption.ts';
 import type { Bounds } from './calls.ts';
 import { type Fold, History } from './history.ts';
-import { isLegacy } from './instance.ts';
-import { isEvent, isOfTimer, isStart, type Message } from './messages.ts';
+import { isOfTimer, isStart, type Message } from './messages.ts';
+import { isAdopted } from './migration/adopted.ts';
+import { adopt } from './migration/evidence.ts';
 import { isAnchor } from './records.ts';
-import { reportsOf } from './reports.ts';
-import type { StateRecord } from './types.ts';
 
 /** Reads the instance from its last whole record on, or brings a known history up to date. A missing one has an empty history. */
 export async function readHistory(
@@ -24,7 +21,7 @@ export async function readHistory(
   try {
     if (known && known.offset !== noOffset && (await catchUp(source, stream, bounds, known))) return known;
     const { history, messages } = await readBack(source, fold, stream, bounds);
-    if (history.start && isLegacy({ run: `${history.start.run}` }))
+    if (history.start && isAdopted({ run: `${history.start.run}` }))
       await adopt(source, stream, bounds, history, messages);
     return history;
   } catch (error) {
@@ -76,49 +73,11 @@ async function readBack(
   }
 }
 
-/** Whether a reader may begin at this message. A record of 0.10.0, a copy and a restored one count only if all before them agree. */
+/** Whether a reader may begin at this message. A record without `after`, a copy and a restored one count only if all before them agree. */
 function isInItsPlace(messages: readonly Envelope<Message>[], index: number): boolean {
   const message: Message = Object(messages[index]?.value);
   const { after, skip = 0 } = Object(message.$step);
   return isStart(message) || (isAnchor(message) && after !== undefined && messages[index - 1 - skip]?.offset === after);
-}
-
-/** The last state that a worker has reported for the instance, if we may read it. */
-export async function reportedStateOf(
-  source: StreamSource,
-  stream: string,
-  bounds: Bounds,
-): Promise<StateRecord | undefined> {
-  const [last] = await messagesOf<StateRecord>(source, reportsOf(stream), { ...bounds(), last: 1 }).catch((error) =>
-    isMissing(error) || lacksRight(error) ? [] : Promise.reject(error),
-  );
-  return Array.isArray(last?.value?.tasks) ? last.value : undefined;
-}
-
-async function adopt(
-  source: StreamSource,
-  stream: string,
-  bounds: Bounds,
-  history: History,
-  messages: readonly Envelope<Message>[],
-): Promise<void> {
-  const [state, timers] = await Promise.all([
-    reportedStateOf(source, stream, bounds),
-    listings.listTimers<Message>(source, stream, bounds()),
-  ]);
-  const newer = await messagesOf(source, stream, { ...bounds(), after: history.offset });
-  for (const message of newer) history.add(message);
-  const events = [...messages, ...newer].filter(({ value }) => isEvent(Object(value)));
-  const tail = events.at(-1)?.offset as string;
-  // A restore from a backup changes the offsets. The state of an instance that had finished is still its last.
-  const isRestored = state && !events.some(({ offset }) => offset === state.offset);
-  const hasFinished = state?.status === 'done' && state.tasks.length === 0 && events.length > 1;
-  const evidence = {
-    tail,
-    state: isRestored && hasFinished ? { ...state, offset: tail } : state,
-    timers: timers.map(({ value }) => Object(value)),
-  };
-  history.fold = adopting(history.fold, evidence);
 }
 
 /** A record is written only to a stream that exists, and the timers of a stream are deleted with it. */

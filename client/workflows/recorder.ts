@@ -2,7 +2,7 @@
  * The handler of the group `NAME`. It gets every message whose own write could not do all that follows from it (R99):
  *
  * - It records the events that came without a step: from timers, from other programs, and from tokens that may not start tasks.
- * - It starts effects that did not fit in one write, and all effects of an instance that 0.9.0 has started.
+ * - It starts effects that did not fit in one write, and all effects of an adopted instance (migration/adopted.ts).
  * - It reports the recorded state to `snapshots/NAME/ID`, and gives a finished instance its time to live.
  * - It makes a failed instance a dead letter, and retries the instance when an operator replays that.
  * - It fails a probe for as long as the instance waits (patrol.ts).
@@ -15,15 +15,17 @@ import type { Append, Delivery, Session } from '../types.ts';
 import type { LeaseControl } from '../workers/plan.ts';
 import { reasonOf } from '../workers/reasons.ts';
 import type { Bounds } from './calls.ts';
-import { cancellationsOf, inWrites, tasksOf, taskTtlSeconds, timersOf } from './dispatch.ts';
+import { cancellationsOf, inWrites, tasksOf, taskTtlSeconds, timersOf, withTenant } from './dispatch.ts';
 import { failedBy } from './fold.ts';
 import { type History, thrownIn } from './history.ts';
-import { causeOf, type Effect, type Instance, inProgress, isLegacy, isTask, type Timer } from './instance.ts';
+import { causeOf, type Effect, type Instance, inProgress, isTask, type Timer } from './instance.ts';
 import type { Instances } from './instances.ts';
-import { cancelType, isEvent, isSetback, type Message, retryType, type StepRecord, startType } from './messages.ts';
+import { cancelType, isEvent, isSetback, type Message, retryType, type StepRecord } from './messages.ts';
+import { isAdopted } from './migration/adopted.ts';
+import { endedTimers, rangeWithoutRecord } from './migration/adoptedEffects.ts';
+import { isOfAnotherRun } from './migration/oldRecords.ts';
 import { checkFits } from './patrol.ts';
 import type { Program } from './program.ts';
-import { messagesOf } from './reading.ts';
 import { instanceIn } from './records.ts';
 import { isLastState, reportedIn, reportsOf } from './reports.ts';
 import type { StateRecord } from './types.ts';
@@ -51,15 +53,14 @@ export class Recorder {
     if (message.$probe && !isEvent(message)) return this.#handleProbe(delivery, lease);
     if (type === retryType || type === cancelType) await log.group(instances.name).discard({ stream });
 
-    // Only the history can tell whether a patch is well formed, and whether a record of 0.10.0 was copied from another instance.
+    // Only the history can tell whether a patch is well formed, and whether a record without `of` was copied from another instance.
     const { $step: found } = message;
     const whole = instanceIn(found ?? {}, null)?.instance;
     const isOwn = found?.of === hashOf(stream);
     const isRecorded = !(isEvent(message) || isSetback(message)) || (isOwn && whole !== undefined);
     const history =
       isRecorded && found?.deferredAfter === undefined ? undefined : await this.#recorded(delivery, lease);
-    const run = history?.recorded?.run;
-    const isCopy = found?.of === undefined ? whole && run !== undefined && whole.run !== run : !isOwn;
+    const isCopy = found?.of === undefined ? isOfAnotherRun(whole, history?.recorded) : !isOwn;
     const record = isCopy ? undefined : found;
     const starts = history ? await this.#startEffects(delivery, record, history) : [];
     if (!Array.isArray(record?.tasks)) return starts;
@@ -98,12 +99,12 @@ export class Recorder {
     const { stream, time, signal } = delivery;
     const message: Message = Object(delivery.value);
     const instance = history.recorded;
-    if (!instance || (!isLegacy(instance) && record?.deferredAfter === undefined)) return [];
+    if (!instance || (!isAdopted(instance) && record?.deferredAfter === undefined)) return [];
     const bounds = instances.boundsOf({ signal });
-    const { deferredAfter, count } = record ?? (await this.#rangeOf(delivery, history, bounds));
+    const { deferredAfter, count } = record ?? (await rangeWithoutRecord(instances.source, delivery, history, bounds));
     const begun = inProgress(instance).filter(({ since = 0 }) => since > (deferredAfter as number) && since <= count);
 
-    // A backup of 0.9.0 has the timers, but not the group's position. They keep their times.
+    // The group may get a message again, as after a restore without its position. The timers that are set keep their times.
     const set = new Set((await log.stream(stream).timers(bounds())).map(({ name }) => name));
     const wanted = begun.filter((effect) => !set.has(causeOf(instance, effect)));
     const dueOf = ({ since, delayMs, dueAt }: Timer): { at: Date } => ({
@@ -111,26 +112,12 @@ export class Recorder {
     });
     const appendsOf = (effects: readonly Effect[]): Append[] => [
       ...(effects.every(isTask) ? [] : [{ stream, timers: timersOf(instance, effects, dueOf) }]),
-      ...instances.routed(stream, instance, tasksOf(stream, instance, effects)),
+      ...withTenant(stream, instance, tasksOf(stream, instance, effects)),
     ];
     const writes = inWrites(wanted);
     for (const effects of writes.slice(0, -1)) await log.appendAll(appendsOf(effects), { signal });
-    const ended = isLegacy(instance) ? endedTimers(instance, set) : [];
+    const ended = isAdopted(instance) ? endedTimers(instance, set) : [];
     return [{ stream, timers: cancellationsOf(ended) }, ...appendsOf(writes.at(-1) ?? [])];
-  }
-
-  /** The number of an event without a record follows from the events between it and the last record. */
-  async #rangeOf(
-    { stream, offset, value }: Delivery<unknown>,
-    history: History,
-    bounds: Bounds,
-  ): Promise<Pick<StepRecord, 'deferredAfter' | 'count'>> {
-    const { recordedAt, recorded } = history;
-    const later = await messagesOf(this.#workflow.instances.source, stream, { ...bounds(), after: offset });
-    const events = later.filter((each) => each.offset <= recordedAt && isEvent(Object(each.value)));
-    const isReplaced = events.some((each) => each.value.type === startType);
-    const count = (recorded as Instance).count - events.length;
-    return { deferredAfter: isReplaced || !isEvent(Object(value)) ? count : count - 1, count };
   }
 
   async #report(stream: string, state: StateRecord): Promise<Append> {
@@ -175,16 +162,6 @@ export class Recorder {
       );
     return [];
   }
-}
-
-/** The timers that are set for effects which the record has seen end. */
-function endedTimers(instance: Instance, set: ReadonlySet<string>): string[] {
-  const pending = new Set(inProgress(instance).map((effect) => causeOf(instance, effect)));
-  const prefix = `${instance.run}.`;
-  return [...set].filter(
-    (name) =>
-      name.startsWith(prefix) && !pending.has(name) && Number.parseInt(name.slice(prefix.length), 10) <= instance.count,
-  );
 }
 
 /**

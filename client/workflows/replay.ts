@@ -46,7 +46,7 @@ function withHolesFilled(recorded: Instance, replay: Replay): Instance {
   const fresh = [...(after?.[liveValues] ?? [])].flatMap(([id, value]) =>
     carried.has(id) ? [] : { value, hole: after?.holes?.[id] as Hole },
   );
-  // A hole of an earlier record of 0.10.0 is among those carried, although no record has listed it.
+  // If an earlier record lacked whole values, their holes are among those carried, although no record has listed them.
   const holes = Object.entries(recorded.holes ?? {});
   const added = holes.filter(([id]) => !carried.has(id));
   const isCode = (hole: Hole): boolean => hole.length !== undefined;
@@ -90,7 +90,7 @@ function placeOf(
 
 // ---------------------------------------------------------------------------------------------------- whole values
 
-/** A record lacks whole values if they are too large for it. One of 0.10.0 also lacks those that have a hole. */
+/** A record lacks whole values if they are too large for it. One without `holes` also lacks those that have a hole. */
 function withWholeValues(recorded: Instance, replayed: Instance | null): Instance {
   const differs = (what: string): Error =>
     mismatch(

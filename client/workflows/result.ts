@@ -14,8 +14,9 @@ import type { CallOptions } from '../types.ts';
 import { type Bounds, notStarted } from './calls.ts';
 import type { History } from './history.ts';
 import { Holes } from './holes.ts';
-import { type Instance, isLegacy, isOver } from './instance.ts';
+import { type Instance, isOver } from './instance.ts';
 import type { Instances } from './instances.ts';
+import { isAdopted } from './migration/adopted.ts';
 import { isMismatch } from './mismatch.ts';
 import type { MachineOf, Program } from './program.ts';
 import { hasHole, restore } from './values.ts';
@@ -47,7 +48,7 @@ async function waitForEnd(
   if (!isOver(first)) machineOf(first.version);
   for (;;) {
     if (!hasEnded(history)) await followToEnd(instances, stream, history, bounds);
-    if (!history.hasUnrecorded || isLegacy(history.latest as Instance)) return history;
+    if (!history.hasUnrecorded || isAdopted(history.latest as Instance)) return history;
     // Only a recorded outcome is the same for everyone. A reader that may not write has to trust its own.
     const mayRecord = await instances.record(stream, history, bounds).then(
       () => true,

@@ -3,9 +3,6 @@
  *
  * Pending work describes the list in which it stood, so that it can be found after a deploy (matching/). In memory, the work of one list
  * shares that description, but JSON would repeat it. So a record has each long list once, in `sharedLists`, and the work refers to it.
- *
- * Libraries up to 0.12.0 do not know the fields that hold such references. To them the work looks like that of 0.10.0, which had no
- * descriptions. They continue it by its position, and keep the fields that they do not know.
  */
 import type { Actor, Effect, Instance } from './instance.ts';
 
@@ -31,13 +28,8 @@ const mapWork = (actors: readonly Actor[], change: (work: Fields) => Fields): Ac
 
 // --------------------------------------------------------------------------------------------------------- writing
 
-/**
- * @param previous The last record. An invocation that does not share its lists there never will, because an older library may begin to
- * read at that record, and would not know which invocations had ended before it (matching/endedInvocations.ts).
- */
-export function withSharedLists(instance: Instance, previous: StoredInstance | null = null): StoredInstance {
+export function withSharedLists(instance: Instance): StoredInstance {
   if (!instance.actors.some((actor) => hasLongList(actor) || actor.effects.some(hasLongList))) return instance;
-  const unshared = new Set(previous && previous.run === instance.run ? unsharedIn(previous) : []);
   const places = new Map<unknown, number>();
   const needsReference = (value: unknown): boolean => places.has(value) || isLong(value);
   const referenceTo = (list: unknown): unknown => {
@@ -57,7 +49,7 @@ export function withSharedLists(instance: Instance, previous: StoredInstance | n
       return needsReference(all) ? { ...work, after: { ...after, shared: referenceTo(all) } } : work;
     }
     const src = Object(work.src).among ? sharing(work.src as Fields, 'among') : work.src;
-    return { ...(unshared.has(work.id as string) ? work : sharing(work, 'invoked')), src };
+    return { ...sharing(work, 'invoked'), src };
   });
   return places.size === 0 ? instance : { ...instance, actors, sharedLists: [...places.keys()] };
 }
@@ -68,15 +60,9 @@ function hasLongList(work: Work): boolean {
   return isLong(Object(work).invoked?.tokens) || isLong(among?.tokens) || isLong(among?.branches);
 }
 
-const unsharedIn = ({ actors }: StoredInstance): string[] =>
-  actors
-    .flatMap((actor): Work[] => [actor, ...actor.effects])
-    .filter((work) => Object(work).invoked || !('shared' in work))
-    .map(({ id }) => id);
-
 // --------------------------------------------------------------------------------------------------------- reading
 
-/** Where an older library has described the work anew, its description counts, and the reference is out of date. */
+/** If stored work has both a description and a reference, the reference is out of date. */
 export function withOwnLists(stored: StoredInstance): Instance {
   if (!stored.sharedLists) return stored;
   const { sharedLists, ...instance } = stored;

@@ -17,10 +17,7 @@ import { Tasks } from './tasks.ts';
 import type { WorkOptions } from './types.ts';
 
 const backoffMs = 25;
-/**
- * A worker of 0.9.0 fails the messages of newer instances, and each failure uses up one of its waiting claims. With a longer back-off,
- * the claim of a newer worker would time out before its turn had come, again and again.
- */
+/** The groups never give up on a message, so its instance should go on soon after the cause of the failures has passed. */
 const maxBackoffMs = 1_000;
 const maxHandOverMs = 5_000;
 /** After this many workers in a row have lacked the code, the instance's stream says that it waits. */

@@ -139,7 +139,7 @@ class Money {
   }
 }
 
-/** A stored class seals the records against older libraries. The task is inline, so its record has no name to find it by. */
+/** The saved records are sealed, because they have a stored class. The task is inline, so its record has no name to find it by. */
 function refundsOf(log: Log, name: string, pay: (amount: Money) => Money) {
   const machine = createMachine({
     types: { input: {} as Money, context: {} as { amount: Money } },
@@ -164,9 +164,8 @@ function refundsOf(log: Log, name: string, pay: (amount: Money) => Money) {
 }
 
 /** Leaves an instance whose task waits for a worker. */
-export async function saveRefund(node: RealNode, log: Log, name: string): Promise<void> {
+export async function saveRefund(log: Log, name: string): Promise<void> {
   await refundsOf(log, name, (amount) => amount).start('tea', new Money(250));
-  assert.match(JSON.stringify(await valuesOf(node, `${name}-refunds/tea`)), '"sealed"');
 }
 
 export async function finishesRefund(log: Log, name: string): Promise<void> {

@@ -239,7 +239,7 @@ class Writer {
     await saveQueue(log, name);
     this.taskKeys[name] = await saveWorkflow(log, name);
     this.reports[name] = await saveReports(this.#node, log, name);
-    await saveRefund(this.#node, log, name);
+    await saveRefund(log, name);
     this.parcels[name] = await saveFormat9(this.#node, log, name, async (path, body) => {
       const key = `${name}-${path.split('/').at(-1)}-9`;
       return (await this.send('POST', path, body, { 'Idempotency-Key': key })).answer.body;

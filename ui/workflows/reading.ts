@@ -54,7 +54,7 @@ const timersOf = (stream: string, signal: AbortSignal): Promise<TimerJson[]> =>
 
 export interface Glance {
   readonly listed: ListedStream;
-  /** The last record. An instance has none if 0.9.0 started it and no event has come since. */
+  /** The last record. An instance that was started without one has none until a worker has recorded a step. */
   readonly instance: Instance | null;
   readonly state: unknown;
   readonly hasUnrecorded: boolean;

@@ -52,7 +52,7 @@ export const workflowWords = dictionary(
     statechart: 'Statechart',
     chartOf: (state: string) => `Statechart, in the state ${state}`,
     no_unpublished:
-      'No worker has published this version of the machine, so there is no chart. Workers do that when they start, unless they run 0.9.0 or lack the right to write it.',
+      'No worker has published this version of the machine, so there is no chart. Workers do that when they start, unless they lack the right to write it.',
     no_forbidden: 'There is no chart, because your token may not read the machine.',
     no_malformed: 'There is no chart, because the published machine is malformed.',
     no_tooLarge: 'This machine is too large to draw.',
@@ -145,7 +145,7 @@ export const workflowWords = dictionary(
     statechart: 'Diagrama de estados',
     chartOf: (state) => `Diagrama de estados, en el estado ${state}`,
     no_unpublished:
-      'Ningún trabajador ha publicado esta versión de la máquina, así que no hay diagrama. Lo hacen al arrancar, salvo que usen 0.9.0 o no tengan permiso para escribirla.',
+      'Ningún trabajador ha publicado esta versión de la máquina, así que no hay diagrama. Lo hacen al arrancar, salvo que no tengan permiso para escribirla.',
     no_forbidden: 'No hay diagrama porque tu token no puede leer la máquina.',
     no_malformed: 'No hay diagrama porque la máquina publicada está mal formada.',
     no_tooLarge: 'Esta máquina es demasiado grande para dibujarla.',

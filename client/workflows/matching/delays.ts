@@ -5,33 +5,13 @@
  * the timer. So it is kept for as long as its state is active, in case another process has the delay.
  */
 import type { AnyStateNode } from 'xstate';
-import type { Effect, Timer } from '../instance.ts';
+import type { Timer } from '../instance.ts';
+import { delayByName, delayIn, ownerOf, validAfterOf, withoutOwner } from '../migration/delays.ts';
 import { type Answers, chosen } from '../mismatch.ts';
-import { effectOf, isLeftBy, pathOf } from './parts.ts';
+import { asDelayOf, delaysOf, type Match, nameOf } from './delayNames.ts';
+import { isLeftBy, pathOf } from './parts.ts';
 
-const prefix = 'xstate.after.';
-
-export const isDelay = (effect: Effect): effect is Timer => effect.kind === 'timer' && effect.name.startsWith(prefix);
-
-const nameOf = (node: AnyStateNode, delay: string): string => `${prefix}${delay}.${node.id}`;
 const isNumber = (delay: string): boolean => !Number.isNaN(Number(delay));
-
-const delays = new WeakMap<AnyStateNode, Readonly<Record<string, number>>>();
-
-/** A state's delays, each with a token for what it does. */
-function delaysOf(node: AnyStateNode): Readonly<Record<string, number>> {
-  const found =
-    delays.get(node) ??
-    Object.fromEntries(node.after.map(({ delay, eventType }) => [delay, effectOf(node.transitions.get(eventType))]));
-  delays.set(node, found);
-  return found;
-}
-
-function asDelayOf(node: AnyStateNode, delay: string, timer: Timer): Timer {
-  const name = nameOf(node, delay);
-  const after = { state: pathOf(node), delay, all: delaysOf(node) };
-  return { ...timer, name, type: name, event: { type: name }, after, isForeign: undefined };
-}
 
 interface ActiveStates {
   readonly byPath: ReadonlyMap<string, AnyStateNode>;
@@ -67,16 +47,15 @@ export function deployedDelay(
   names: readonly string[],
   answers: Answers,
 ): Timer {
-  const { name, after } = timer;
+  const { name } = timer;
   const others = (): ReadonlySet<string> => new Set(names.filter((each) => each !== name));
-  // A worker of 0.10.0 may have renamed the timer without knowing of `after`.
-  const recorded = after && name.startsWith(`${prefix}${after.delay}.`) ? after : undefined;
+  const recorded = validAfterOf(timer);
   const node = recorded ? indexOf(states).byPath.get(recorded.state) : ownerOf(name, states);
   if (!node) return withoutOwner(timer, states, others(), answers);
   const own = recorded?.delay ?? delayIn(name, node);
   const { found, candidates } = recorded?.all
     ? byRecord(own, recorded.all, delaysOf(node), timer.isForeign === true)
-    : byOldRecord(own, node, timer, others());
+    : delayByName(own, node, timer, others());
   const delay =
     found ??
     (candidates.length === 0
@@ -123,12 +102,6 @@ function movedDelay(
   });
 }
 
-interface Match {
-  readonly found?: string | undefined;
-  /** If none was found, the delays that it could be. Without any, it is gone. */
-  readonly candidates: readonly string[];
-}
-
 /** The unchanged delays are matched first, including those that have fired. */
 function byRecord(
   own: string,
@@ -154,52 +127,4 @@ function byRecord(
   const left = added.filter((delay) => !removed.some((old) => isTaken(old, delay)));
   const unmatched = removed.filter((old) => !added.some((delay) => isTaken(old, delay)));
   return { found: left.length === 1 && unmatched.length === 1 ? left[0] : undefined, candidates: left };
-}
-
-/** A record of 0.10.0 does not list the state's delays, so a delay that is not pending may be new, or may have fired. */
-function byOldRecord(own: string, node: AnyStateNode, { delayMs }: Timer, others: ReadonlySet<string>): Match {
-  if (own in delaysOf(node)) return { found: own, candidates: [] };
-  const candidates = Object.keys(delaysOf(node)).filter((delay) => !others.has(nameOf(node, delay)));
-  const [sole] = candidates;
-  const mayHaveFired = (delay: string): boolean => !(Number(delay) > delayMs) && !isLeftBy(node, nameOf(node, delay));
-  const hasRival = [...others].some(
-    (other) => other.endsWith(`.${node.id}`) && !(delayIn(other, node) in delaysOf(node)),
-  );
-  return {
-    found: candidates.length === 1 && !mayHaveFired(sole as string) && !hasRival ? sole : undefined,
-    candidates,
-  };
-}
-
-const delayIn = (name: string, node: AnyStateNode): string => name.slice(prefix.length, -node.id.length - 1);
-
-const ownerOf = (name: string, states: readonly AnyStateNode[]): AnyStateNode | undefined =>
-  states.filter(({ id }) => name.endsWith(`.${id}`)).sort((a, b) => b.id.length - a.id.length)[0];
-
-/** The record is of 0.10.0, and the state's id has changed. */
-function withoutOwner(
-  timer: Timer,
-  states: readonly AnyStateNode[],
-  others: ReadonlySet<string>,
-  answers: Answers,
-): Timer {
-  const free = states.flatMap((node) =>
-    Object.keys(delaysOf(node)).flatMap((delay) => (others.has(nameOf(node, delay)) ? [] : { node, delay })),
-  );
-  const asLong = free.filter(({ delay }) => timer.name.startsWith(`${prefix}${delay}.`));
-  const inPlace = asLong.filter(({ node }) => timer.name.endsWith(`.${pathOf(node)}`));
-  const [sole, rival] = inPlace.length > 0 ? inPlace : asLong;
-  if (free.length === 0) return timer;
-  const found =
-    sole && !rival
-      ? sole
-      : chosen<typeof sole>(answers, {
-          reason: `several delays of the machine could be the pending ${timer.name}`,
-          question: `the pending ${timer.name}`,
-          options: [
-            ...free.map((each) => [`it is now ${each.delay} in ${pathOf(each.node)}`, each] as const),
-            ['drop it', undefined],
-          ],
-        });
-  return found ? asDelayOf(found.node, found.delay, timer) : timer;
 }

@@ -7,6 +7,7 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { hashOf } from '../../streams/calls.ts';
 import type { InlineSource } from '../instance.ts';
+import { codeByOwnText } from '../migration/inlines.ts';
 import { byElimination, byName, byOrder, byPosition, bySoleToken, groupedBy, isUnchanged } from './lists.ts';
 import {
   type ActionList,
@@ -164,7 +165,7 @@ export function findInline(machine: AnyStateMachine, source: InlineSource): obje
   const all = inlinesOf(machine).all.filter((each) => isActor(each.source) === isActor(source));
   const named = withId(machine, source);
   if (named) return named;
-  const found = source.among ? byEvidence(machine, all, source) : byOldRecord(all, source);
+  const found = source.among ? byEvidence(machine, all, source) : codeByOwnText(all, source);
   // An invocation whose id is gone has been removed, unless its place still has its very text.
   return source.id === undefined || (hashOf(textOf(found)) === source.hash && isDistinctive(found)) ? found : undefined;
 }
@@ -229,18 +230,4 @@ function inOwnList(all: readonly Inline[], { state, index, hash, among }: Inline
   const hasSameCount = tokens.filter(isInline).length === unnamed.length;
   const isProven = inOrder && (hasSameCount || isDistinctive(inOrder.code) || inOrder.source.hash === hash);
   return isProven ? inOrder : inList.find(({ source }) => source.index === place);
-}
-
-/** A record of 0.10.0 has only the function's own text, and the length of its list. */
-function byOldRecord(
-  all: readonly Inline[],
-  { state, list, index, length, hash, rank }: InlineSource,
-): object | undefined {
-  const inList = all.filter(({ source }) => source.state === state && source.list === list);
-  const inPlace = inList.find(({ source }) => source.index === index && source.length === length);
-  if (inPlace?.source.hash === hash) return inPlace.code;
-  const alike = all.filter(({ source }) => source.hash === hash);
-  if (alike.length === 0) return inPlace?.code;
-  const found = alike.find((each) => each.source.rank === rank && inList.includes(each));
-  return found && isDistinctive(found.code) ? found.code : undefined;
 }

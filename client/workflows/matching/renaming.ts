@@ -14,8 +14,10 @@ import type { AnyStateNode } from 'xstate';
 import type { Actors } from '../actors.ts';
 import type { Actor, Child, Effect } from '../instance.ts';
 import { isMismatch } from '../mismatch.ts';
-import { deployedDelay, isDelay, recordedDelay } from './delays.ts';
-import { deployedInvocations, type Invocation, invocationsOf } from './invocations.ts';
+import { isDelay } from './delayNames.ts';
+import { deployedDelay, recordedDelay } from './delays.ts';
+import { type Invocation, invocationsOf } from './invocationPlaces.ts';
+import { deployedInvocations } from './invocations.ts';
 import { actionOf, logicOf, skipped, sourceOf } from './sources.ts';
 import { activeStatesOf, crowdedIn, lacksRegion, statesToEnter } from './states.ts';
 

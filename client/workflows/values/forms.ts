@@ -3,8 +3,6 @@
  *
  * What is JSON already stays as it is, so that people can read it in the log. Anything else becomes an object with a `$` field. We walk
  * the containers ourselves, because a patch (../patches.ts) must be able to reach into them. devalue handles the values that have no parts.
- *
- * 0.10.0 ignores a field that it does not know. So a form that it would misread needs a new tag, which makes it stop (../seal.ts).
  */
 import { hashOf } from '../../streams/calls.ts';
 import type { Classes } from '../types.ts';
@@ -26,7 +24,7 @@ export type Tagged =
   | { readonly $: 'Set'; readonly items: readonly Stored[] }
   | { readonly $: 'Map' | 'dictionary'; readonly entries: Pairs }
   | ({ readonly $: 'object'; readonly entries: Pairs } & Partial<Loss>)
-  /** Here `lost` names only methods. 0.10.0 ignores it, but a call of a missing method throws there too. */
+  /** Here `lost` names only methods. */
   | { readonly $: 'Error'; readonly entries: Pairs; readonly class: string; readonly lost?: readonly string[] }
   /** An array, a Map, a Set or an error with more fields or losses than its own form can hold. Only a sparse array has `length`. */
   | ({
@@ -40,7 +38,7 @@ export const errorClasses = /^(Eval|Range|Reference|Syntax|Type|URI)?Error$/;
 /** These fields of an error are not enumerable. */
 export const errorFields = ['message', 'cause', 'errors'];
 
-/** What a record has in place of a whole value that is too large for it. Records of 0.10.0 have it, without a check, for any with a hole. */
+/** What a record has in place of a whole value that is too large for it. A stored one may lack its `check`. */
 export const unstoredOf = (stored: Stored): { readonly $: 'unstored'; readonly check: number } => ({
   $: 'unstored',
   check: hashOf(JSON.stringify(stored ?? null)),

@@ -14,7 +14,7 @@ export interface Loss {
 
 const losses = new WeakMap<object, Loss>();
 
-/** The errors that were read from the log. They stay as they are in a context, even if 0.10.0 stored too much of them. */
+/** The errors that were read from the log. They stay as they are in a context, even if they hold more than we would store. */
 export const recordedErrors = new WeakSet<object>();
 
 export const lossOf = (value: unknown): Loss | undefined => losses.get(value as object);

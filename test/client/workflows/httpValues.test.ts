@@ -9,7 +9,6 @@ import * as assert from 'uvu/assert';
 import { assign, fromPromise, setup } from 'xstate';
 import { Holes, holeOf } from '../../../client/workflows/holes.ts';
 import { messageOf } from '../../../client/workflows/messages.ts';
-import { hasNewForms } from '../../../client/workflows/seal.ts';
 import { restore, store, storeExactly } from '../../../client/workflows/values.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { untilTrue } from '../../support/waiting.ts';
@@ -60,7 +59,7 @@ const test = (name: string, run: (api: Api) => Promise<void>): void => Http(name
 
 const outcomeOf = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error) => error);
 
-/** What arrives of the value. No secret of it may be stored, wherever it is, and 0.10.0 must be able to read it. */
+/** What arrives of the value. No secret of it may be stored, wherever it is. */
 function safely(value: unknown) {
   const message = value instanceof Error ? `failed: ${value.message}` : 'failed';
   const wrapped = [
@@ -70,7 +69,6 @@ function safely(value: unknown) {
   ];
   for (const output of [value, ...wrapped]) {
     assert.not.match(JSON.stringify(messageOf({ type: 'x', output })), secrets);
-    assert.not(hasNewForms(JSON.stringify(store(output))));
     arrived(output);
   }
   assert.not.match(

@@ -4,7 +4,6 @@ import * as assert from 'uvu/assert';
 import { type AnyStateMachine, fromPromise, setup } from 'xstate';
 import { causeOf, inProgress } from '../../../client/workflows/instance.ts';
 import { matchType, outcomeTypeOf, startType } from '../../../client/workflows/messages.ts';
-import { loadOldLibrary, today } from './deploys/libraries.ts';
 import { Stream } from './deploys/stream.ts';
 
 const OldRecords = suite('workflows: invocations in records of 0.10.0');
@@ -25,29 +24,30 @@ function end(stream: Stream, kind: 'action' | 'actor', index = 0): unknown {
   return stream.recorded.actors[0]?.state;
 }
 
-/** `ended` is the index of an invocation that ends under 0.10.0. */
-async function deployed(before: readonly object[], after: readonly object[], ended?: number): Promise<Stream> {
+/** `ended` is the index of an invocation that has ended in the old records. */
+function deployed(before: readonly object[], after: readonly object[], ended?: number): Stream {
   const stream = new Stream();
-  stream.handTo(await loadOldLibrary(), invoking(before));
+  stream.handTo(invoking(before));
   stream.append({ type: startType, run: 'run*', version: 'v1' }, 0);
   if (ended !== undefined) end(stream, 'actor', ended);
-  stream.handTo(today, invoking(after));
+  stream.makeRecordsOld();
+  stream.handTo(invoking(after));
   // This writes a record at which the next reader begins, without having looked at the invocations.
   end(stream, 'action');
-  stream.handTo(today, invoking(after));
+  stream.handTo(invoking(after));
   return stream;
 }
 
-OldRecords('an instance goes on if the other invocation of the same actor has ended', async () => {
-  assert.is(end(await deployed([own, rival], [own, rival], 1), 'actor'), 'paid');
+OldRecords('an instance goes on if the other invocation of the same actor has ended', () => {
+  assert.is(end(deployed([own, rival], [own, rival], 1), 'actor'), 'paid');
 });
 
-OldRecords('it waits if the other one is new, and may have taken the position', async () => {
-  const stream = await deployed([rival], [own, rival]);
+OldRecords('it waits if the other one is new, and may have taken the position', () => {
+  const stream = deployed([rival], [own, rival]);
   assert.throws(() => end(stream, 'actor'), inDoubt);
 });
 
-OldRecords('one that has ended does not stand in for one that was removed', async () => {
+OldRecords('one that has ended does not stand in for one that was removed', () => {
   const named = { ...rival, id: 'deposit' };
   for (const before of [
     [own, rival],
@@ -55,14 +55,14 @@ OldRecords('one that has ended does not stand in for one that was removed', asyn
     [own, named],
   ]) {
     const ended = 1 - before.indexOf(own);
-    const stream = await deployed(before, [before[ended]!], ended);
+    const stream = deployed(before, [before[ended]!], ended);
     assert.throws(() => end(stream, 'actor'), inDoubt);
   }
 });
 
-OldRecords('choosing the code of a renamed actor does not say which of its invocations is which', async () => {
-  const stream = await deployed([own, rival], [own, rival]);
-  stream.handTo(today, invoking([{ src: 'bill' }, { ...own, src: 'bill' }], 'bill'));
+OldRecords('choosing the code of a renamed actor does not say which of its invocations is which', () => {
+  const stream = deployed([own, rival], [own, rival]);
+  stream.handTo(invoking([{ src: 'bill' }, { ...own, src: 'bill' }], 'bill'));
   assert.throws(
     () => stream.append({ type: matchType, choice: 'the pending actor charge: run the actor bill' }, 0),
     inDoubt,

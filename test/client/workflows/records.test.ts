@@ -310,14 +310,13 @@ Records('the JSON that is kept for a record is that of its message, in every for
     previous,
     wantsPatch: false,
     deferredAfter: undefined,
-    isSealed: false,
     place: { of: 1, after: '2' },
   };
   const event = { type: 'add', 7: 'é"\n', item: [null] };
   const failure = { count: 1, reason: 'no', error: null, messages: [] } as never;
   for (const instance of [previous, { ...previous, count: 1, failure }])
     for (const events of [[], [event], [event, { type: 'next' }]])
-      for (const options of [{}, { wantsPatch: true }, { isSealed: true }, { deferredAfter: 0 }]) {
+      for (const options of [{}, { wantsPatch: true }, { deferredAfter: 0 }]) {
         const message = withRecord(events, instance, { ...plain, ...options }).find(({ $step }) => $step);
         assert.is(writtenAs.get(message as Message), JSON.stringify(message));
       }

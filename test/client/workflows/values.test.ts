@@ -11,7 +11,6 @@ import { z as z3 } from 'zod/v3';
 import { Holes } from '../../../client/workflows/holes.ts';
 import { eventOf, messageOf } from '../../../client/workflows/messages.ts';
 import { diff, patched } from '../../../client/workflows/patches.ts';
-import { hasNewForms } from '../../../client/workflows/seal.ts';
 import { hasHole, isHole, restore, store, storeExactly } from '../../../client/workflows/values.ts';
 import { seed } from '../../fuzz/property.ts';
 import { arrived, exactly, viaJson } from './storedValues.ts';
@@ -259,13 +258,6 @@ Values('throw when a promise is awaited, or a WeakMap is asked', async () => {
   const { promise, weak } = arrived({ promise: Promise.resolve(1), weak: new WeakMap() });
   assert.match(await Promise.resolve(promise).catch(String), '"then" is gone');
   assert.throws(() => weak.has(weak), /"has" is gone/);
-});
-
-Values('stop 0.10.0 only if it would misread them', () => {
-  const { error } = z.number().safeParse('');
-  for (const value of [error, { valueOf: () => 1 }, new DataView(new ArrayBuffer(1)), Promise.resolve()])
-    assert.not(hasNewForms(JSON.stringify(store(value))));
-  for (const value of [/a/.exec('a'), new Array(1)]) assert.ok(hasNewForms(JSON.stringify(store(value))));
 });
 
 Values('stay plain JSON for programs that know nothing of their types', () => {

@@ -22,7 +22,7 @@ function isTakenOver({ part: own, state }: Place<Delay>, now: State): boolean {
 export class Comparison {
   protected readonly before: Build;
   protected readonly after: Build;
-  /** Whether 0.10.0 has written the record. */
+  /** Whether the record is one of 0.10.0. */
   protected readonly isOld: boolean;
 
   constructor(before: Build, after: Build, isOld: boolean) {

@@ -15,7 +15,6 @@ import { checkContinues } from '../../../../client/workflows/snapshots.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';
 import { Agreement, expectSame, Fault, idOf, labelOf } from './agreement.ts';
 import type { Build } from './build.ts';
-import { type Library, today } from './libraries.ts';
 import { Model, type Pending, type Running } from './model.ts';
 import { Stream } from './stream.ts';
 
@@ -28,25 +27,21 @@ export class Pair {
   readonly #story: string[];
   /** The machines that have taken a step with this build. */
   readonly #upToDate = new Set<Running>();
-  /** Whether 0.10.0 takes the steps. We then only pretend to run the tasks. */
-  #isOld: boolean;
 
   /** @param story Gets a line for each step. */
-  constructor(build: Build, library: Library, story: string[]) {
+  constructor(build: Build, story: string[]) {
     this.build = build;
     this.model = new Model(build);
     this.#agreement = new Agreement(this.model);
     this.#story = story;
-    this.#isOld = library !== today;
-    this.stream.handTo(library, build.machine);
+    this.stream.handTo(build.machine);
     this.#step({ type: startType, run: 'run*', version: 'v1' }, this.model.machines[0], () => {});
   }
 
   handTo(build: Build): void {
     this.build = build;
-    this.#isOld = false;
     this.#upToDate.clear();
-    this.stream.handTo(today, build.machine);
+    this.stream.handTo(build.machine);
   }
 
   /** The error with which `describe` would say that the instance waits. */
@@ -134,7 +129,7 @@ export class Pair {
   async #end(effect: Effect, fails: boolean): Promise<void> {
     const { model } = this;
     const pending = model.pending.find(({ id }) => id === effect.id);
-    if (effect.kind !== 'timer' && !this.#isOld) await this.run(pending!);
+    if (effect.kind !== 'timer') await this.run(pending!);
     const isError = fails && effect.kind === 'actor';
     const type = outcomeTypeOf(effect, isError ? 'error' : 'done');
     const message = { type, cause: causeOf(this.stream.instance, effect), ...(isError && { error: 'it has failed' }) };

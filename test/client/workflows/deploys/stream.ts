@@ -1,10 +1,11 @@
 /** The stream of one instance, without a node, and the worker that follows it. Messages pass through JSON. */
 import type { AnyStateMachine } from 'xstate';
-import type { Fold, History } from '../../../../client/workflows/history.ts';
+import { foldWith } from '../../../../client/workflows/fold.ts';
+import { type Fold, History } from '../../../../client/workflows/history.ts';
 import type { Instance } from '../../../../client/workflows/instance.ts';
 import type { Message } from '../../../../client/workflows/messages.ts';
 import { isAnchor } from '../../../../client/workflows/records.ts';
-import type { Library } from './libraries.ts';
+import { asOldRecord } from './oldRecords.ts';
 
 export class Stream {
   readonly #entries: { readonly offset: string; readonly time: Date; readonly text: string }[] = [];
@@ -14,7 +15,7 @@ export class Stream {
   #onNewMessage: (() => void) | undefined;
 
   /** A new worker takes over. It reads from the last message at which a reader may begin, which is never a record of 0.10.0. */
-  handTo({ History, foldWith }: Library, machine: AnyStateMachine): void {
+  handTo(machine: AnyStateMachine): void {
     const fold = foldWith(() => machine);
     const watched: Fold = (instance, timed) => {
       if (timed.offset === undefined) this.#onNewMessage?.();
@@ -26,6 +27,17 @@ export class Stream {
       return isAnchor(message) && message.$step?.after !== undefined;
     });
     this.#read(Math.max(first, 0));
+  }
+
+  /** Replaces all records so far by those that 0.10.0 would have stored. Call `handTo` next. */
+  makeRecordsOld(): void {
+    const history = new History(this.#history.fold);
+    for (const [i, { text, ...entry }] of this.#entries.entries()) {
+      const message: Message = JSON.parse(text);
+      history.add({ ...entry, value: message });
+      const $step = message.$step && asOldRecord(message.$step, history.recorded as Instance);
+      this.#entries[i] = { ...entry, text: JSON.stringify({ ...message, $step }) };
+    }
   }
 
   get instance(): Instance {

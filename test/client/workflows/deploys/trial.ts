@@ -7,7 +7,6 @@ import { Build } from './build.ts';
 import { Drawing } from './drawing.ts';
 import { edited } from './edits.ts';
 import type { Leeway } from './leeway.ts';
-import { type Library, today } from './libraries.ts';
 import { rightChoice } from './operator.ts';
 import { Pair } from './pair.ts';
 import { lostInvocation, newStates, obstaclesTo, verdictOn } from './verdict.ts';
@@ -22,13 +21,14 @@ export class Trial {
   readonly story: string[] = [];
   readonly #random: SeededRandom;
   readonly #draw: Drawing;
-  readonly #library: Library;
+  /** Whether the steps of the first build have the records of 0.10.0. */
+  readonly #hasOldRecords: boolean;
   readonly #counts: Counts;
 
-  constructor(seed: number, oldLibrary: Library, counts: Counts) {
+  constructor(seed: number, counts: Counts) {
     this.#random = new SeededRandom(seed);
     this.#draw = new Drawing(this.#random);
-    this.#library = this.#random.chance(0.2) ? oldLibrary : today;
+    this.#hasOldRecords = this.#random.chance(0.2);
     this.#counts = counts;
   }
 
@@ -39,9 +39,13 @@ export class Trial {
   async run(): Promise<void> {
     const random = this.#random;
     const first = new Build(this.#draw.program());
-    this.story.push(`--- the first build${this.#library === today ? '' : ', run by 0.10.0'}`, first.source);
-    const pair = new Pair(first, this.#library, this.story);
+    this.story.push(`--- the first build${this.#hasOldRecords ? ', with the records of 0.10.0' : ''}`, first.source);
+    const pair = new Pair(first, this.story);
     for (let steps = random.int(5); steps > 0; steps--) await pair.takeRandomStep(random, 0.55);
+    if (this.#hasOldRecords) {
+      pair.stream.makeRecordsOld();
+      pair.handTo(first);
+    }
     for (let i = 0; i < maxDeploys; i++) if (!(await this.#deploy(pair))) break;
     if (pair.model.historyReturns > 0) this.#count('instances that returned through history after a deploy');
   }
@@ -58,7 +62,7 @@ export class Trial {
     ];
     const [program, edits] = edited(model.build.program, this.#draw, inUse);
     const build = new Build(program);
-    const verdict = verdictOn(model, build, this.#library !== today);
+    const verdict = verdictOn(model, build, this.#hasOldRecords);
     const undecidable = verdict.find(({ kind }) => kind === 'undecidable');
     if (undecidable) {
       this.#count(`left out: ${undecidable.reason}`);
@@ -74,7 +78,7 @@ export class Trial {
     if (verdict.length === 0) this.#count('deploys of allowed changes');
     if (model.machines.length > 1) this.#count('deploys onto running child machines');
     if (program.minifier === 'esbuild') this.#count('deploys minified by esbuild');
-    if (this.#library !== today && model.builds.length === 1) this.#count('deploys onto records of 0.10.0');
+    if (this.#hasOldRecords && model.builds.length === 1) this.#count('deploys onto records of 0.10.0');
 
     pair.handTo(build);
     if (!pair.problem) {

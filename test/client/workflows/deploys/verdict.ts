@@ -21,7 +21,7 @@ export function obstaclesTo(machine: Running, model: Model, build: Build): Leewa
   return addedStatesOf(machine, build).some(hasWork) ? mustWait(newStates) : [];
 }
 
-/** @param hasOldRecords Whether 0.10.0 has run the first build. */
+/** @param hasOldRecords Whether the steps of the first build have the records of 0.10.0. */
 export function verdictOn(model: Model, build: Build, hasOldRecords: boolean): Leeway[] {
   /** The record may describe a part as it was in any build since it began. */
   const since = (first: number, judge: (comparison: ActionComparison, isOld: boolean) => Leeway[]): Leeway[] =>

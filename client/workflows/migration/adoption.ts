@@ -4,11 +4,11 @@
  * 0.9.0 numbered effects by their place among an event's actions, so a deploy that adds one action changes their ids. The effects here
  * get the ids under which they really ran: from their outcomes, from the last state in `snapshots/NAME/ID`, and from the pending timers.
  */
-import type { Fold } from './history.ts';
-import { type Effect, type Instance, isTask, machineStatusOf } from './instance.ts';
-import { type Message, outcomeTypeOf } from './messages.ts';
-import { mismatch } from './mismatch.ts';
-import type { StateRecord } from './types.ts';
+import type { Fold } from '../history.ts';
+import { type Effect, type Instance, isTask, machineStatusOf } from '../instance.ts';
+import { type Message, outcomeTypeOf } from '../messages.ts';
+import { mismatch } from '../mismatch.ts';
+import type { StateRecord } from '../types.ts';
 
 /** What the workers of 0.9.0 have left, as of the offset `tail`. */
 export interface Evidence {
