@@ -43,8 +43,6 @@ export interface AppendRequest {
   readonly lane?: object;
   /** The contents are encoded requests to named streams. */
   readonly isStreams?: true;
-  /** The log format that those requests need. Default: the first one with streams. */
-  readonly format?: number;
   /** The write is a claim that waits at the leader (R80), and is withdrawn when its time is up. */
   readonly waits?: boolean;
   /** Full disks still accept the write (R38). */
@@ -91,7 +89,6 @@ export type RequestErrorCode =
   | 'DAMAGED'
   | 'NOT_LINEARIZABLE'
   | 'IDENTITY_LOST'
-  | 'FORMAT_TOO_OLD'
   | 'ARCHIVE_UNAVAILABLE'
   | 'STOPPING'
   | 'STARTING';
@@ -151,8 +148,6 @@ export interface StreamsView {
   streamClock(): number;
   /** The log format that the cluster has agreed on. */
   readonly format: number;
-  /** The newest log format that the cluster may agree on by itself, before its first message (R40). */
-  maxInitialFormat(): number;
   readonly commit: Lamport;
   /** Messages before this offset have been trimmed (R50), and are not in the archive either. */
   readonly start: Lamport;
@@ -255,7 +250,7 @@ export type PastOfPeer = { readonly peer: NodeId } & (
       readonly aheadMs: number;
       readonly withinMs: number;
     }
-  | { readonly kind: 'unreachable' | 'too_old' }
+  | { readonly kind: 'unreachable' }
 );
 
 /** Called in order, each time the commit index advances. It must return quickly. */

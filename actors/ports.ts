@@ -119,12 +119,10 @@ export interface Connection {
   readonly peer: NodeId;
   /** True when this side dialled. */
   readonly dialled: boolean;
-  /** Null if this side dialled, or if the peer runs an older release. */
+  /** Null if this side dialled. */
   readonly caller: Caller | null;
   /** The `host:port` that this side dialled. Absent if the peer dialled. */
   readonly address?: string;
-  /** The negotiated version, which determines the frames that both sides understand (R39). Version 1 is that of release 0.1.0. */
-  readonly version: number;
   /** Whether the connection is encrypted. Absent if it does not cross a network. */
   readonly encrypted?: boolean;
   /**

@@ -92,7 +92,6 @@ class CuttableConnection implements Connection {
   readonly dialled: boolean;
   readonly caller: Caller | null;
   readonly address?: string;
-  readonly version: number;
   readonly encrypted?: boolean;
   hasLost = false;
   readonly #connection: Connection;
@@ -103,7 +102,6 @@ class CuttableConnection implements Connection {
     this.dialled = connection.dialled;
     this.caller = connection.caller;
     if (connection.address !== undefined) this.address = connection.address;
-    this.version = connection.version;
     if (connection.encrypted !== undefined) this.encrypted = connection.encrypted;
     this.#connection = connection;
     this.#isCut = isCut;

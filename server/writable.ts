@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isError, type NodeFacade } from '../actors/facade.ts';
-import { formatOfTrims } from '../actors/protocol/formats/logFormats.ts';
+import { floorFormat } from '../actors/protocol/formats/logFormats.ts';
 
 /** The longest waits. They are in real time, because the node's own clock may be one that stands still. */
 export interface WaitLimits {
@@ -22,14 +22,13 @@ export type WaitOutcome = 'writable' | 'hasPeers' | 'refuses' | 'failed' | 'late
 
 /** Returns undefined while the node is on its way to becoming writable. */
 function outcomeNow(facade: NodeFacade): WaitOutcome | undefined {
-  const { nodeId, role, diskFull, identityTrouble, lastId } = facade.status();
+  const { nodeId, role, diskFull, identityTrouble } = facade.status();
   const { nodes, format, isChanging } = facade.cluster();
   if (nodes.some((node) => node.id !== nodeId && node.role !== 'copies')) return 'hasPeers';
   if (diskFull || identityTrouble !== null) return 'refuses';
-  // A new cluster agrees on its format in two steps, before its first message. Streams and groups need that format.
-  const hasAgreed = !isChanging && (format.agreed >= formatOfTrims || lastId > 0);
+  const isRaised = !isChanging && format.agreed >= floorFormat;
   const takesWrites = role === 'leading' && facade.writeRefusal() === null && !isError(facade.streams.view());
-  return hasAgreed && takesWrites ? 'writable' : undefined;
+  return isRaised && takesWrites ? 'writable' : undefined;
 }
 
 /** Resolves with undefined once the node leads, or else with the reason why it will not. */

@@ -1,13 +1,11 @@
 /** The Links port for nodes in one process. Frames take no time, but each arrives in a turn of its own. */
 import type { Clock, Connection, ConnectionHandlers, Links } from '../actors/ports.ts';
 import type { NodeId } from '../actors/protocol/epoch.ts';
-import { highestVersion } from '../transport/handshake.ts';
 
 type Accept = Parameters<Links['listen']>[0];
 
 /** One end of a connection. */
 class End implements Connection {
-  readonly version = highestVersion;
   readonly caller = null;
   readonly bufferedBytes = 0;
   readonly peer: NodeId;

@@ -1,7 +1,7 @@
 /**
  * The peer handshake: mutual authentication with the cluster's shared secret. Pure: the adapter supplies nonces and bytes.
  *
- *   listener <-highest version, as a header of the upgrade request-- dialler
+ *   listener <-its version, as a header of the upgrade request-- dialler
  *   listener --challenge {version, id, nonce}--------------------> dialler
  *   listener <-answer {version, dialler's id, listener's id, nonce, proof}-- dialler
  *   listener --welcome {proof}-----------------------------------> dialler
@@ -13,27 +13,21 @@
  * - A recorded handshake cannot be replayed: each side's proof covers the other side's fresh nonce.
  * - A proof cannot be reflected: it covers its author's role and both ids in order.
  * - A dialler's nonce identifies its process (`nonceOf`) and still has 16 random bytes.
- * - A connection uses the highest version that both sides support, and the proofs cover it (R39). No header means version 1.
+ * - Both sides must speak the same version, and the proofs cover it (R39).
  * - Decoders accept exactly one size, return 'malformed' otherwise and never throw. Proofs are compared in constant time.
- * - A listener that supports TLS marks its nonce; older releases treat the mark as random bytes. This prevents downgrade
- *   attacks (peerTls.ts). `channel` binds the proof to the TLS connection, and is absent on a plain one.
+ * - A listener that supports TLS marks its nonce, which prevents downgrade attacks (peerTls.ts).
+ *   `channel` binds the proof to the TLS connection, and is absent on a plain one.
  *
  * The handshake authenticates but does not encrypt: an attacker who can rewrite packets can hijack a plain connection after it.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { isNodeId, type NodeId } from '../actors/protocol/epoch.ts';
 import { ByteReader, ByteWriter } from '../actors/protocol/formats/bytes.ts';
-import { isLegacy } from '../actors/protocol/formats/frames.ts';
 
-/** The newest version of the protocol that follows the handshake. The only other one is 1, that of release 0.1.0. */
-export const highestVersion = 6;
+/** The version of the protocol that follows the handshake. */
+export const peerVersion = 6;
+/** The dialler names its version in this header. A listener of 0.13.0 would otherwise choose an earlier one. */
 export const speaksHeader = 'dlog-speaks';
-
-/** The version that a listener chooses for a dialler that sent this header. */
-export function agreedVersion(header: string | string[] | undefined): number {
-  const theirs = typeof header === 'string' && /^\d{1,3}$/.test(header) ? Number(header) : 1;
-  return theirs >= highestVersion ? highestVersion : 1;
-}
 
 export const nonceBytes = 32;
 const proofBytes = 32;
@@ -49,7 +43,7 @@ export interface ProcessName {
   /** 16 hexadecimal digits, chosen at random on startup. */
   readonly life: string;
 }
-/** Marks a nonce that identifies its process. Older releases send fully random nonces, which are unlikely to start with it. */
+/** Marks a nonce that identifies its process. */
 const processMark = 0x646c_6f67;
 const namedBytes = 16;
 
@@ -164,8 +158,10 @@ export type Verdict<T> =
 export const wrongSecret = 'wrong cluster secret';
 
 const refuse = (refusal: string): { readonly ok: false; readonly refusal: string } => ({ ok: false, refusal });
-const otherVersion = (theirs: number, ours: string) =>
-  refuse(`peer protocol version ${theirs}, this node speaks ${ours}: run the same release on all nodes`);
+const otherVersion = (theirs: number) =>
+  refuse(
+    `peer protocol version ${theirs}, this node speaks ${peerVersion}: stop all nodes, and start them with one release`,
+  );
 
 const channelOf = ({ channel }: Self): { readonly channel?: Buffer } => (channel ? { channel } : {});
 
@@ -178,7 +174,7 @@ export function answerChallenge(
   const challenge = decodeChallenge(bytes);
   if (challenge === 'malformed') return refuse('malformed challenge: is this address a peer port?');
   const { version } = challenge;
-  if (version !== highestVersion && !isLegacy(challenge)) return otherVersion(version, `1 and ${highestVersion}`);
+  if (version !== peerVersion) return otherVersion(version);
   if (challenge.listener !== listener) {
     return refuse(`node ${challenge.listener} answers at the address of node ${listener}: check the peers' addresses`);
   }
@@ -192,38 +188,32 @@ export function answerChallenge(
   return { ok: true, answer: encodeAnswer(answer), transcript };
 }
 
-/** Verifies the dialler's answer on the listener's side. `version` is the one that the challenge named. */
+/** Verifies the dialler's answer on the listener's side. */
 export function verifyAnswer(
   self: Self,
   isPeer: (id: NodeId) => boolean,
   bytes: Buffer,
-  version = highestVersion,
 ): Verdict<{ readonly dialler: NodeId; readonly process: ProcessName | null; readonly welcome: Buffer }> {
   const answer = decodeAnswer(bytes);
   if (answer === 'malformed') return refuse('malformed answer');
   const { dialler: claimed } = answer;
-  const verdict = verifyDecodedAnswer(self, version, isPeer, answer);
+  const verdict = verifyDecodedAnswer(self, answer);
   if (verdict.ok) return { ...verdict, process: processIn(answer.nonce) };
   return isPeer(claimed) ? { ...verdict, claimed } : verdict;
 }
 
 function verifyDecodedAnswer(
   self: Self,
-  agreed: number,
-  isPeer: (id: NodeId) => boolean,
   { version, dialler, listener, nonce, proof }: Answer,
 ): Verdict<{ readonly dialler: NodeId; readonly welcome: Buffer }> {
-  if (version !== agreed) return otherVersion(version, `${agreed} here`);
+  if (version !== peerVersion) return otherVersion(version);
   if (listener !== self.id) return refuse(`this is node ${self.id}, not ${listener}`);
   const nonces = { diallerNonce: nonce, listenerNonce: self.nonce };
   const transcript = { version, dialler, listener, ...nonces, ...channelOf(self) };
   const secret = [self.secret, self.otherSecret].find((each) => each && isProof(each, 'dialler', transcript, proof));
   if (secret === undefined) return refuse(wrongSecret);
   if (dialler === self.id) return refuse(`two nodes have the id ${self.id}`);
-  // Except in release 0.1.0, any node that knows the secret may join. It has to dial, because no member knows of it yet.
-  if (isLegacy({ version }) && !isPeer(dialler)) return refuse(`unknown id ${dialler}: not a peer of node ${self.id}`);
-  if (isLegacy({ version }) && dialler < self.id)
-    return refuse(`the node with the higher id must connect, but ${dialler} is lower than ${self.id}`);
+  // Any node that knows the secret may join. It has to dial, because no member knows of it yet.
   return { ok: true, dialler, welcome: encodeWelcome({ proof: proofOf(secret, 'listener', transcript) }) };
 }
 

@@ -80,7 +80,6 @@ export interface PeerConnectionOptions {
   readonly dialled: boolean;
   readonly caller: Caller | null;
   readonly address?: string;
-  readonly version: number;
   readonly webSocket: WebSocket;
   readonly socket: Socket;
   readonly maxFrameBytes: number;
@@ -93,7 +92,6 @@ export class PeerConnection implements Connection {
   readonly dialled: boolean;
   readonly caller: Caller | null;
   readonly address?: string;
-  readonly version: number;
   readonly encrypted: boolean;
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
@@ -109,7 +107,6 @@ export class PeerConnection implements Connection {
     this.dialled = options.dialled;
     this.caller = options.caller;
     if (options.address !== undefined) this.address = options.address;
-    this.version = options.version;
     this.encrypted = options.socket instanceof TLSSocket;
     this.#webSocket = options.webSocket;
     this.#socket = options.socket;

@@ -43,7 +43,6 @@ export interface PeerDialOptions {
 export interface PeerDialled {
   readonly webSocket: WebSocket;
   readonly socket: Socket;
-  readonly version: number;
 }
 export interface PeerDialHandlers {
   /** Called for each socket that the dial has upgraded to a WebSocket. */
@@ -125,7 +124,7 @@ export class PeerDial {
         if (!verdict.ok) return this.#giveUp(verdict.refusal);
         this.#end();
         releaseLimit();
-        this.#handlers.opened({ webSocket, socket, version: answered.transcript.version });
+        this.#handlers.opened({ webSocket, socket });
       });
     });
   }

@@ -25,7 +25,6 @@ const handshakeBytesMax = 1_024;
 export interface Call {
   readonly webSocket: WebSocket;
   readonly socket: Socket;
-  readonly request: IncomingMessage;
   /** Marks the caller as authenticated, which lifts the limits on time and bytes. */
   admit(): void;
 }
@@ -156,7 +155,7 @@ export class PeerPort {
           if (below) this.waiting.leave(below);
           releaseLimit();
         };
-        this.#options.called({ webSocket, socket, request, admit });
+        this.#options.called({ webSocket, socket, admit });
       });
   }
 }

@@ -1,14 +1,14 @@
 /**
  * TLS between peers: TLS 1.3 with a pre-shared key (PSK) derived from the cluster's secret. There are no certificates.
  *
- * The dialler tries TLS first. A listener of an older release rejects the ClientHello as a malformed HTTP request, and the
+ * The dialler tries TLS first. A listener without TLS rejects the ClientHello as a malformed HTTP request, and the
  * dialler then tries again without TLS. A man in the middle cannot downgrade two nodes that both support TLS:
  *
  * - A listener that supports TLS marks the nonce of its challenge (handshake.ts). A dialler that sees the mark on a plain
  *   connection hangs up. Changing the nonce in transit invalidates the dialler's proof, which covers it.
  * - Channel binding: over TLS, the handshake's proofs cover that specific connection (`channelOf`), so they cannot be relayed
  *   to another connection, plain or encrypted.
- * - `required` neither accepts nor makes plain connections. `off` behaves like an older release.
+ * - `required` neither accepts nor makes plain connections. `off` neither accepts nor makes encrypted ones.
  *
  * The PSK identity names the sender, and identifies the key by a salted hash. A listener with two secrets can therefore pick
  * the right one, and can reject unknown callers before the TLS handshake starts:

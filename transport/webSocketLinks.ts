@@ -14,12 +14,11 @@ import type { RawData, WebSocket } from 'ws';
 import type { Caller, Connection, ConnectionHandlers, Links } from '../actors/ports.ts';
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import {
-  agreedVersion,
   encodeChallenge,
-  highestVersion,
   nonceBytes,
   nonceSpeakingTls,
   type ProcessName,
+  peerVersion,
   type Self,
   speaksHeader,
   verifyAnswer,
@@ -166,9 +165,9 @@ export class WebSocketLinks implements Links {
           this.#sockets.add(socket);
           socket.once('close', () => this.#sockets.delete(socket));
         },
-        opened: ({ webSocket, socket, version }) => {
+        opened: ({ webSocket, socket }) => {
           this.#dials.delete(dial);
-          const connection = this.#connect(webSocket, socket, { peer, dialled: true, caller: null, address, version });
+          const connection = this.#connect(webSocket, socket, { peer, dialled: true, caller: null, address });
           connection.attach(handlers);
           handlers.opened(connection);
         },
@@ -183,7 +182,7 @@ export class WebSocketLinks implements Links {
   }
 
   /** Runs the listener's side of the handshake. The waiting room enforces the deadline. */
-  #handshake({ webSocket, socket, request, admit }: Call): void {
+  #handshake({ webSocket, socket, admit }: Call): void {
     const random = randomBytes(nonceBytes);
     const self: Self = {
       id: this.#options.self,
@@ -192,11 +191,10 @@ export class WebSocketLinks implements Links {
       nonce: this.#tls === 'off' ? random : nonceSpeakingTls(random),
       ...(socket instanceof TLSSocket && { channel: channelOf(socket) }),
     };
-    const version = agreedVersion(request.headers[speaksHeader]);
     webSocket.on('error', ignore);
-    webSocket.send(encodeChallenge({ version, listener: self.id, nonce: self.nonce }));
+    webSocket.send(encodeChallenge({ version: peerVersion, listener: self.id, nonce: self.nonce }));
     webSocket.once('message', (answer: RawData) => {
-      const verdict = verifyAnswer(self, (id) => this.#isPeer(id), answer as Buffer, version);
+      const verdict = verifyAnswer(self, (id) => this.#isPeer(id), answer as Buffer);
       if (!verdict.ok) {
         const { refusal, claimed = null } = verdict;
         this.#refused(socket, claimed, refusal);
@@ -212,7 +210,7 @@ export class WebSocketLinks implements Links {
       admit();
       webSocket.send(verdict.welcome);
       const caller = callerOf(socket, verdict.process);
-      const connection = this.#connect(webSocket, socket, { peer, dialled: false, caller, version });
+      const connection = this.#connect(webSocket, socket, { peer, dialled: false, caller });
       connection.attach(this.#accept(connection));
     });
   }
@@ -227,7 +225,7 @@ export class WebSocketLinks implements Links {
   #connect(
     webSocket: WebSocket,
     socket: Socket,
-    authenticated: Pick<PeerConnection, 'peer' | 'dialled' | 'caller' | 'address' | 'version'>,
+    authenticated: Pick<PeerConnection, 'peer' | 'dialled' | 'caller' | 'address'>,
   ): PeerConnection {
     const { maxFrameBytes, maxConnectionsPerPeer } = this.#options;
     const { peer } = authenticated;
@@ -248,7 +246,7 @@ export class WebSocketLinks implements Links {
   #dialOptions() {
     return {
       ...this.#webSocketOptions(),
-      headers: { [speaksHeader]: String(highestVersion) },
+      headers: { [speaksHeader]: String(peerVersion) },
       autoSelectFamilyAttemptTimeout: this.#options.handshakeTimeoutMs / 4,
     };
   }

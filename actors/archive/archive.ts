@@ -14,7 +14,6 @@ import type { Clock, LogLines, ObjectStore } from '../ports.ts';
 import type { ArchiveSizes } from '../protocol/archive/sizes.ts';
 import type { Timeline } from '../protocol/archive/state.ts';
 import type { Epoch, Index } from '../protocol/epoch.ts';
-import { formatOfArchives } from '../protocol/formats/logFormats.ts';
 import type { ArchiveEvent } from '../runtime/archiveEvents.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import type { ArchiveProgress } from '../status.ts';
@@ -45,7 +44,6 @@ interface Term {
   /** Both are null until the log names this cluster's timeline. */
   uploader: Uploader | null;
   inspector: Inspector | null;
-  isFormatTooOld: boolean;
 }
 
 const timelinePollMs = 100;
@@ -124,13 +122,12 @@ export class Archive {
   /** How far the archive is behind the given commit index. Only the leader knows. */
   progress(commit: Index): ArchiveProgress {
     if (!this.#term) return { lagSeconds: null, error: null };
-    const { uploader, inspector, since, isFormatTooOld } = this.#term;
+    const { uploader, inspector, since } = this.#term;
     const isComplete = (uploader?.uploaded?.index ?? 0) >= commit;
     const lagSeconds = isComplete ? 0 : (this.#parts.local.clock.now() - (uploader?.completeAt ?? since)) / 1000;
-    const message = `an archive needs log format ${formatOfArchives}, which the cluster has not agreed on yet`;
     const failure = inspector?.loss ?? uploader?.error;
     const error = failure && { kind: failure.kind, message: failure.message.slice(0, maxErrorLength) };
-    return { lagSeconds, error: isFormatTooOld ? { kind: 'format', message } : (error ?? null) };
+    return { lagSeconds, error: error ?? null };
   }
 
   #read<T>(task: Task<T>, reply: (result: T | RequestError) => void): void {
@@ -157,12 +154,12 @@ export class Archive {
     if (epoch === 0) return;
     const since = this.#parts.local.clock.now();
     const tasks = new Tasks(this.#schedule);
-    this.#term = { epoch, tasks, since, uploader: null, inspector: null, isFormatTooOld: false };
+    this.#term = { epoch, tasks, since, uploader: null, inspector: null };
     this.#term.tasks.run(this.#archive(this.#term));
   }
 
   *#archive(term: Term): Task {
-    const timeline = yield* this.#ownTimeline(term);
+    const timeline = yield* this.#ownTimeline();
     this.#parts.local.log.write('info', 'archive_started', `archiving the log to the timeline ${timeline.name}`, {
       timeline: timeline.name,
     });
@@ -173,12 +170,11 @@ export class Archive {
     yield* term.uploader.run();
   }
 
-  /** The pipeline opens a timeline as soon as the log format allows it (R60). */
-  *#ownTimeline(term: Term): Task<Timeline> {
+  /** Waits for the entry with which the leader opens its timeline (R60). */
+  *#ownTimeline(): Task<Timeline> {
     const { local } = this.#parts;
     for (;;) {
-      const { ownTimeline, configuration } = yield* local.facts();
-      term.isFormatTooOld = configuration.format < formatOfArchives;
+      const { ownTimeline } = yield* local.facts();
       if (ownTimeline) return ownTimeline;
       yield* local.sleep(timelinePollMs);
     }

@@ -382,7 +382,7 @@ export function prepare({ context, event, self, system }: Acting): void {
   if (event.type !== 'promise.persisted' || event.epoch !== context.ballot.promised) return;
   const { ballot, failpoints } = context;
   failpoints.reach('promise.persisted');
-  ballot.notePromise(ballot.self, event.position, null);
+  ballot.notePromise(ballot.self, event.position);
   for (const peer of peers(context))
     send({ self, system }, peer, { kind: 'prepare', epoch: event.epoch, handover: ballot.token });
 }

@@ -9,7 +9,9 @@
  * - Each request is settled exactly once, no later than its deadline.
  * - The writes of one producer keep their order (writeOrder.ts): a write that must be resent goes ahead of later ones.
  * - Writes linger briefly for clients that have just been answered, and are then sent together (ingress/linger.ts).
- * - A run is split into single writes if the log format does not support runs, or if the leader has split it (R10e).
+ * - A run is split into single writes if the leader has split it (R10e).
+ * - Writes are held until the log has reached the floor format, because a leader of the previous release would decide them in the
+ *   format that it finds (R40).
  * - A claim that waits at the leader (R80) is no load: it counts neither for a linger nor for the window.
  */
 
@@ -19,7 +21,7 @@ import type { Clock, WallClock } from '../ports.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { type ForwardedWrite, type ForwardNo, type ForwardResult, triedAt } from '../protocol/formats/frames.ts';
-import { formatOfRuns, formatOfStreams } from '../protocol/formats/logFormats.ts';
+import { floorFormat } from '../protocol/formats/logFormats.ts';
 import {
   defaultStream,
   type EncodedWrite,
@@ -36,9 +38,9 @@ import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.
 import { Wake } from '../runtime/wake.ts';
 import { Admission } from './admission.ts';
 import { Linger } from './linger.ts';
-import { collector, numbersFor, type Pending, type PendingRun, partsOf } from './pending.ts';
+import { collector, numbersFor, type Pending, type PendingRun, partsOf, type Send } from './pending.ts';
 import { Sends } from './sends.ts';
-import { formatTooOld, refused, stopped, stopping, tooLate, withdrawn } from './writeErrors.ts';
+import { refused, stopped, stopping, tooLate, withdrawn } from './writeErrors.ts';
 import { type Route, WriteOrder } from './writeOrder.ts';
 
 export interface IngressInput {
@@ -184,11 +186,7 @@ export class Ingress {
     const waitsFor = request.lamportTime ?? 0;
     const bytes = request.contents.reduce((sum, content) => sum + content.length, 0);
     const order = this.#orderOf(request.lane);
-    const isTooEarly = request.isStreams && this.#format < (request.format ?? formatOfStreams);
-    const refusal =
-      (isTooEarly ? formatTooOld(this.#format) : null) ??
-      order?.failure ??
-      this.refusal(bytes, Math.max(waitsFor, request.keySince ?? 0), request.isRemoval);
+    const refusal = order?.failure ?? this.refusal(bytes, Math.max(waitsFor, request.keySince ?? 0), request.isRemoval);
     if (refusal) {
       order?.failed(refusal);
       return settle(refusal);
@@ -215,7 +213,6 @@ export class Ingress {
     this.#held.set(pending.arrival, pending);
     this.#admission.came(bytes);
     if (request.waits) this.#claims.set(request, pending);
-    if (run && this.#format < formatOfRuns) this.#splitRun(pending, run);
     if (waitsFor > this.#commitLamport) tell(this.#scope, 'pipeline', { type: 'commit.awaited' });
     this.#deadlines.by(pending.deadlineAt);
     this.#sendSoon();
@@ -234,11 +231,10 @@ export class Ingress {
     else send(this.#scope, to, { kind: 'withdraw', n });
   }
 
-  /** Replaces a run with its single writes (R10e). */
-  #splitRun(whole: Pending, run: PendingRun): void {
+  /** Replaces a run that has been sent with its single writes (R10e). */
+  #splitRun(whole: Pending, run: PendingRun, send: Send): void {
     const parts = partsOf(whole, run);
-    if (whole.send) this.#sends.addParts(parts, whole.send);
-    else for (const part of parts) this.#held.set(part.arrival, part);
+    this.#sends.addParts(parts, send);
     this.#forget(whole);
     for (const { bytes } of parts) this.#admission.came(bytes);
     this.#admission.went(whole.bytes);
@@ -270,7 +266,7 @@ export class Ingress {
   #sendHeld(): void {
     const { self, clock } = this.#input;
     const leader = this.#leader;
-    if (leader === null || this.#held.size === 0) return;
+    if (leader === null || this.#held.size === 0 || this.#format < floorFormat) return;
     const connection = leader === self ? 0 : this.#connections.get(leader);
     if (connection === undefined) return;
     const route: Route = { epoch: this.#epoch, to: leader, connection };
@@ -358,8 +354,8 @@ export class Ingress {
   #sentAs(n: number): Pending | undefined {
     const pending = this.#sends.of(n);
     const whole = pending ? undefined : this.#sends.runAround(n);
-    if (!whole?.run) return pending;
-    this.#splitRun(whole, whole.run);
+    if (!whole?.run || !whole.send) return pending;
+    this.#splitRun(whole, whole.run, whole.send);
     return this.#sends.of(n);
   }
 
@@ -487,7 +483,7 @@ export class Ingress {
     for (const pending of [...this.#held.all, ...this.#sends.all]) {
       if (pending.deadlineAt > now) this.#deadlines.by(Math.max(pending.deadlineAt, now + 10));
       else if (pending.request.waits && !pending.isWithdrawn) this.#withdraw(pending.request);
-      else this.#settle(pending, tooLate(pending, this.#leader, this.#commitLamport));
+      else this.#settle(pending, tooLate(pending, this.#leader, this.#commitLamport, this.#format));
     }
     this.#sendSoon();
   }

@@ -2,6 +2,7 @@
 import { errorKind, type RequestError, type RequestErrorCode } from '../facade.ts';
 import type { Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Refusal } from '../protocol/formats/frames.ts';
+import { floorFormat } from '../protocol/formats/logFormats.ts';
 import { notCaughtUp } from '../runtime/lamportToken.ts';
 import type { Pending } from './pending.ts';
 
@@ -25,8 +26,6 @@ export const notDone = (code: RequestErrorCode, detail: string, retryAfterMs?: n
 export const stopping: RequestError = notDone('STOPPING', 'this node is stopping');
 /** No client sees this error: its claim goes on waiting at this node, or ends with nothing. */
 export const withdrawn: RequestError = notDone('LEADER_UNREACHABLE', 'the claim no longer waits at the leader');
-export const formatTooOld = (format: number): RequestError =>
-  notDone('FORMAT_TOO_OLD', `the cluster uses log format ${format}`);
 export const stopped = ({ send }: Pending): RequestError =>
   requestError('STOPPING', send ? 'unknown' : 'not_done', 'this node has stopped');
 
@@ -59,7 +58,12 @@ export function refused(reason: Exclude<Refusal, 'notLeader'>, certain: boolean)
 }
 
 /** The error for a write that has reached its deadline. */
-export function tooLate({ send, waitsFor }: Pending, leader: NodeId | null, commitLamport: Lamport): RequestError {
+export function tooLate(
+  { send, waitsFor }: Pending,
+  leader: NodeId | null,
+  commitLamport: Lamport,
+  format: number,
+): RequestError {
   if (send)
     return requestError(
       'OUTCOME_UNKNOWN',
@@ -68,6 +72,13 @@ export function tooLate({ send, waitsFor }: Pending, leader: NodeId | null, comm
     );
   if (waitsFor > commitLamport) return notCaughtUp(waitsFor, commitLamport);
   if (leader === null) return notDone('NO_LEADER', 'no leader has been elected by a majority', shortRetryAfterMs);
+  // Either this node is still copying the log, or its leader runs the previous release, which raises no format by itself.
+  if (format < floorFormat)
+    return notDone(
+      'STARTING',
+      `this node's log is still in format ${format}: if it stays there, run "distributed-log upgrade"`,
+      shortRetryAfterMs,
+    );
   return notDone(
     'LEADER_UNREACHABLE',
     `node ${leader} is the leader but is not accepting the request`,

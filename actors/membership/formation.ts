@@ -12,8 +12,8 @@
  *
  * - The lowest id persists the cluster id and roster before it proposes them. The first proposal that a node accepts binds it
  *   permanently.
- * - Every member of the same cluster is accepted, voter or not; quorums are counted elsewhere (R27). Peers with a connection
- *   version below 3 count votes by id alone, so they are accepted only if the roster names their disk.
+ * - Every member of the same cluster is accepted, voter or not; quorums are counted elsewhere (R27). But its release must know the
+ *   floor format, and the format that the cluster has agreed on (R39).
  * - A node that has lost its in-memory log says so in every HELLO until it may vote again AND knows a leader. Meeting all the
  *   other nodes that lost their logs is not enough. If a node met them first and then lost its connections, the others would
  *   never learn of its loss, and no majority could vote. The claim is safe, because without a leader its log is still empty.
@@ -25,16 +25,9 @@
 import { assign, enqueueActions, setup } from 'xstate-pinned';
 import type { Clock, LogLines, RandomSource } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
-import {
-  type About,
-  formatOf,
-  type Hello,
-  maxFrameBytes,
-  type Proposal,
-  protocolVersion,
-} from '../protocol/formats/frames.ts';
+import { type About, type Hello, maxFrameBytes, protocolVersion } from '../protocol/formats/frames.ts';
 import { drawId, type Identity, sameMembers } from '../protocol/formats/identityRecord.ts';
-import { formatOfFounding, newestFormat } from '../protocol/formats/logFormats.ts';
+import { floorFormat, floorRelease, newestFormat } from '../protocol/formats/logFormats.ts';
 import type { Configuration, Founding, Roster } from '../protocol/membership/configuration.ts';
 import { isLostEverywhere } from '../protocol/membership/lostLog.ts';
 import { originalClusterId } from '../protocol/membership/rescue.ts';
@@ -113,7 +106,7 @@ const membersOf = ({ roster, membership }: Pick<Identity, 'roster' | 'membership
 export function judge(
   mine: Pick<Identity, 'clusterId' | 'roster' | 'membership'>,
   hello: Hello,
-  format = 1,
+  format = floorFormat,
 ): Judgement {
   const { clusterId, roster } = mine;
   const membership = membersOf(mine);
@@ -122,13 +115,14 @@ export function judge(
       'version',
       `it speaks protocol version ${hello.version}, but this node speaks ${protocolVersion}: run the same release on all nodes`,
     );
-  if (formatOf(hello) < format)
+  if (hello.about.format < floorFormat) return refuse('version', releaseTooOld(hello.about.release));
+  if (hello.about.format < format)
     return refuse(
       'version',
       `this cluster has agreed on format ${format}, which its release does not support: upgrade it`,
     );
   const isFree = clusterId === null && hello.clusterId === null;
-  if ((isFree || hello.about === null) && !sameMembers(hello.membership, membership))
+  if (isFree && !sameMembers(hello.membership, membership))
     return refuse(
       'mismatch',
       `it is configured for voters ${hello.membership.join(', ')}, but this node for ${membership.join(', ')}; ` +
@@ -139,13 +133,10 @@ export function judge(
     return originalClusterId(hello.clusterId) === originalClusterId(clusterId)
       ? refuse('incarnation', rescueMessage(clusterId, hello.clusterId))
       : refuse('mismatch', `it belongs to cluster ${hello.clusterId}, but this node to ${clusterId}`);
-  if (hello.about === null && roster.get(hello.from) !== hello.incarnation)
-    return refuse(
-      'incarnation',
-      'the cluster knows it with another disk: restore its data folder, because a voter cannot resume with an empty one',
-    );
   return { kind: hello.clusterId === null ? 'wait' : 'accept' };
 }
+const releaseTooOld = (release: string): string =>
+  `it runs ${release}: restart each node with ${floorRelease} first, or stop all nodes and start this release`;
 /** Explains a refusal after a rescue (R42). A node that was left behind is not a configuration mismatch. */
 const rescueMessage = (ours: string, theirs: string): string =>
   ours === originalClusterId(ours)
@@ -162,16 +153,9 @@ const judgeIn = (
   hello: Hello,
 ): Judgement => judge({ clusterId, roster, membership }, hello, configuration.format);
 
-/** An older release cannot decode a proposal that has the founders' format (R39). */
-const proposalFor = (hello: Hello, { foundersFormat, ...founding }: Founding): Proposal => ({
-  kind: 'proposal',
-  ...founding,
-  ...(formatOf(hello) >= formatOfFounding && { foundersFormat }),
-});
-
 function causeOfRefusal(because: Because, ours: string | null, { clusterId: theirs }: Hello): RefusedPeer['cause'] {
   if (because === 'version') return 'release';
-  if (ours === null || theirs === null || ours === theirs) return because === 'mismatch' ? 'otherPeers' : 'release';
+  if (ours === null || theirs === null) return 'otherPeers';
   if (originalClusterId(ours) !== originalClusterId(theirs)) return 'otherCluster';
   if (ours === originalClusterId(ours)) return 'rescuedThere';
   return theirs === originalClusterId(theirs) ? 'rescuedHere' : 'rescuedTwice';
@@ -274,9 +258,8 @@ export const formation = setup({
     ) => {
       const { clusterId, roster, foundersFormat } = context;
       const judgement = judgeIn(context, frame);
-      // A refused peer gets the roster too, so that it learns which disk the cluster expects it to have.
-      if (frame.clusterId === null && clusterId !== null && roster !== null)
-        send({ self, system }, peer, proposalFor(frame, { clusterId, roster, foundersFormat }));
+      if (judgement.kind === 'wait' && frame.clusterId === null && clusterId !== null && roster !== null)
+        send({ self, system }, peer, { kind: 'proposal', clusterId, roster, foundersFormat });
       if (judgement.kind === 'accept')
         tellLink({ self, system }, peer, { type: 'hello.accepted', key: connection, hello: frame });
       if (judgement.kind === 'refuse')
@@ -288,8 +271,7 @@ export const formation = setup({
         identity.membership.map((id) => [id, handshakes.get(id)?.hello.incarnation ?? identity.incarnation]),
       );
       const clusterId = drawId(() => random.next());
-      const known = Math.min(newestFormat, ...[...handshakes.values()].map(({ hello }) => formatOf(hello)));
-      const foundersFormat = known >= formatOfFounding ? known : undefined;
+      const foundersFormat = Math.min(newestFormat, ...handshakes.values().map(({ hello }) => hello.about.format));
       enqueue.assign({ clusterId, roster, foundersFormat });
       enqueue(() => tell({ self, system }, 'writer', { type: 'roster.persist', clusterId, roster, foundersFormat }));
     }),
@@ -301,8 +283,8 @@ export const formation = setup({
     proposeAndRenew: ({ context, self, system }) => {
       const { clusterId, roster, foundersFormat } = context;
       if (clusterId === null || roster === null) return;
-      for (const [peer, { hello }] of context.handshakes) {
-        send({ self, system }, peer, proposalFor(hello, { clusterId, roster, foundersFormat }));
+      for (const peer of context.handshakes.keys()) {
+        send({ self, system }, peer, { kind: 'proposal', clusterId, roster, foundersFormat });
         tellLink({ self, system }, peer, { type: 'link.renew', reason: 'the cluster was formed' });
       }
     },

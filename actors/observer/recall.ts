@@ -10,7 +10,7 @@
 import type { PastOfPeer } from '../facade.ts';
 import type { Clock, Past, WallClock } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
-import { type FrameOf, isLegacy } from '../protocol/formats/frames.ts';
+import type { FrameOf } from '../protocol/formats/frames.ts';
 import { maxPartBytes, maxPastBytes } from '../protocol/formats/watching.ts';
 import { send } from '../runtime/post.ts';
 import { type Scope, tell } from '../runtime/system.ts';
@@ -65,10 +65,8 @@ export class Recall {
     this.#asked.set(nonce, asked);
     for (const peer of this.#look.peers) {
       const isThere = this.#look.chart(`link:${peer}`)?.matches({ connected: 'up' }) ?? false;
-      const wire = this.#look.inside(`wire:${peer}`);
-      if (!isThere) asked.done.push({ peer, kind: 'unreachable' });
-      else if (!wire || isLegacy(wire)) asked.done.push({ peer, kind: 'too_old' });
-      else asked.open.set(peer, { parts: [], sentAt: 0, clocks: null });
+      if (isThere) asked.open.set(peer, { parts: [], sentAt: 0, clocks: null });
+      else asked.done.push({ peer, kind: 'unreachable' });
     }
     for (const peer of asked.open.keys()) this.#askPart(nonce, asked, peer);
     this.#wake.by(until);

@@ -19,7 +19,6 @@ import type { Ports } from '../ports.ts';
 import { newestTimeline } from '../protocol/archive/state.ts';
 import { type Fitness, fit } from '../protocol/election/fitness.ts';
 import type { NodeId } from '../protocol/epoch.ts';
-import { formatOf } from '../protocol/formats/frames.ts';
 import { newestFormat } from '../protocol/formats/logFormats.ts';
 import type { LogicalLog } from '../protocol/logicalLog.ts';
 import type { Voter } from '../protocol/membership/configuration.ts';
@@ -297,7 +296,7 @@ export class StateReader {
         role: 'isNow' in node ? roleOf(node) : 'copies',
         isLeader: isHeard && this.standing.leader === id,
         release: about?.release || null,
-        format: isSelf ? newestFormat : hello?.incarnation === disk ? formatOf(hello) : null,
+        format: isSelf ? newestFormat : hello?.incarnation === disk ? hello.about.format : null,
         address: about?.address || ('address' in node && node.address) || null,
         isUp: isSelf || (isHeard && up.includes(id)),
         missing: isHeard && end !== null ? longest - end : null,

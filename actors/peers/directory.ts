@@ -70,7 +70,7 @@ export class Directory {
       case 'peer.connected': {
         const { peer, hello } = event;
         this.#connected.delete(peer);
-        this.#note([{ id: peer, address: hello.about?.address ?? '' }]);
+        this.#note([{ id: peer, address: hello.about.address }]);
         this.#connected.set(peer, hello.incarnation);
         return this.#announce(peer);
       }

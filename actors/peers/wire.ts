@@ -17,8 +17,7 @@ import type { Clock, Connection, LogLines } from '../ports.ts';
 import { RoundTrips } from '../protocol/election/timing.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../protocol/formats/frameCodec.ts';
-import { type Frame, type FrameKind, formatOf, isLegacy, maxFrameBytes } from '../protocol/formats/frames.ts';
-import { formatOfRoom, formatOfVitals } from '../protocol/formats/logFormats.ts';
+import { type Frame, type FrameKind, maxFrameBytes, type Ping } from '../protocol/formats/frames.ts';
 import type { FrameCounts, WireEvent } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell, tellLink, tellWire } from '../runtime/system.ts';
 import { Outbox } from './outbox.ts';
@@ -34,8 +33,6 @@ export interface WireInput {
 
 /** The frames that may arrive before the peer's HELLO is accepted. */
 const handshakeFrames: ReadonlySet<FrameKind> = new Set(['hello', 'proposal', 'doubled']);
-/** The frames that release 0.1.0 does not know (R39). */
-const newerFrames: ReadonlySet<FrameKind> = new Set(['ask', 'told', 'voters', 'recall', 'recalled', 'doubled']);
 
 /** Enough for one flow control window in each direction, the control frames, and one frame of the maximum size. */
 export const maxBufferedBytes = 4 * 1024 * 1024 + maxFrameBytes;
@@ -75,8 +72,6 @@ export class Wire {
   #isPinged = false;
   #theirSentAt = -1;
   #hasSentHello = false;
-  /** The newest log format that the peer knows, or 0 until its HELLO has arrived. */
-  #peerFormat = 0;
   #isHandshakeDone = false;
   #theirSentAtSince = 0;
   /** The number of pings sent since the last echo on this connection. */
@@ -95,10 +90,6 @@ export class Wire {
   }
   get lastRttMs(): number | null {
     return this.#lastRttMs;
-  }
-  /** The connection's version, or 0 if there is no connection. */
-  get version(): number {
-    return this.#connection?.version ?? 0;
   }
   get isEncrypted(): boolean | null {
     return this.#connection?.encrypted ?? null;
@@ -119,7 +110,6 @@ export class Wire {
         this.#receivedBytes = event.connection.receivedBytes;
         this.#theirSentAt = -1;
         this.#hasSentHello = false;
-        this.#peerFormat = 0;
         this.#isHandshakeDone = false;
         this.#unanswered = 0;
         this.#healthLog.connected();
@@ -151,7 +141,6 @@ export class Wire {
     const connection = this.#connection;
     this.#hasSentHello ||= frame.kind === 'hello';
     if (!connection || !this.#hasSentHello) return;
-    if (isLegacy(connection) && newerFrames.has(frame.kind)) return;
     const now = this.#input.clock.now();
     const isReceiving = frame.kind === 'ping' && this.#isReceiving(connection);
     if (isReceiving) {
@@ -169,7 +158,7 @@ export class Wire {
       });
       return;
     }
-    const bytes = encodeFrame(this.#completed(frame, connection, isReceiving), lamport);
+    const bytes = encodeFrame(frame.kind === 'ping' ? this.#withEcho(frame, now, isReceiving) : frame, lamport);
     this.#counts.framesOut++;
     this.#counts.bytesOut += bytes.length;
     this.#outbox?.send(bytes, frame.kind === 'append' ? frame.holdMs : 0);
@@ -196,18 +185,8 @@ export class Wire {
     tell(this.#scope, 'metrics', { type: 'frame.dropped' });
   }
 
-  /** Prepares a frame for sending: adds the echo to a ping, and removes fields that an older peer does not understand (R39). */
-  #completed(frame: Frame, connection: Connection, receiving: boolean): Frame {
-    if (frame.kind === 'readIndex' && isLegacy(connection)) return { ...frame, epoch: null };
-    if (frame.kind === 'hello' && isLegacy(connection)) return { ...frame, about: null };
-    if (frame.kind === 'promise' && isLegacy(connection)) return { ...frame, configuration: null };
-    if (frame.kind !== 'ping') return frame;
-    const now = this.#input.clock.now();
-    const ping = { ...frame, sentAt: now, echo: this.#theirSentAt, heldMs: now - this.#theirSentAtSince, receiving };
-    if (this.#peerFormat < formatOfVitals) ping.vitals = undefined;
-    if (isLegacy(connection)) return { ...ping, start: 0, space: null };
-    const { space } = ping;
-    return space && this.#peerFormat < formatOfRoom ? { ...ping, space: { log: space.log, free: space.free } } : ping;
+  #withEcho(ping: Ping, now: number, receiving: boolean): Ping {
+    return { ...ping, sentAt: now, echo: this.#theirSentAt, heldMs: now - this.#theirSentAtSince, receiving };
   }
 
   /** Whether data, but no ping, has arrived since our last ping. Then the peer is alive, and its pings are queued behind data. */
@@ -236,7 +215,6 @@ export class Wire {
     }
     let roundTripSentAt = -1;
     let rttMs = -1;
-    if (frame.kind === 'hello') this.#peerFormat = formatOf(frame);
     if (frame.kind === 'ping') {
       this.#isPinged = true;
       this.#theirSentAt = frame.sentAt;
@@ -276,7 +254,7 @@ export class Wire {
 
 /** Completes the address of a peer that announces only a port, using the address that we dialled or the host it dialled from. */
 function located(frame: Frame, connection: Connection | undefined): Frame {
-  if (frame.kind !== 'hello' || !frame.about?.address.startsWith(':')) return frame;
+  if (frame.kind !== 'hello' || !frame.about.address.startsWith(':')) return frame;
   const host = connection?.caller?.host;
   const address = connection?.address ?? (host === undefined ? '' : host + frame.about.address);
   return { ...frame, about: { ...frame.about, address } };

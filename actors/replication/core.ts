@@ -13,8 +13,8 @@ import { KeyRateLimiter } from '../protocol/dedup/keyRoom.ts';
 import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
-import { type About, type DiskSpace, type Frame, formatOf, type Hello } from '../protocol/formats/frames.ts';
-import { formatOfFounding, newestFormat } from '../protocol/formats/logFormats.ts';
+import type { About, DiskSpace, Frame, Hello } from '../protocol/formats/frames.ts';
+import { newestFormat } from '../protocol/formats/logFormats.ts';
 import { invariant, type LogicalLog } from '../protocol/logicalLog.ts';
 import type { Candidate } from '../protocol/membership/changes.ts';
 import type { Configuration, Founding, Incarnation, Voter } from '../protocol/membership/configuration.ts';
@@ -64,11 +64,6 @@ export class Core {
   /** What each peer said in its latest HELLO. */
   readonly hellos = new Map<NodeId, Pick<Hello, 'boot' | 'incarnation' | 'about'>>();
   foundersFormat: Founding['foundersFormat'];
-  /**
-   * The newest format that the cluster may agree on by itself (R40). Every peer with an older release lowers it. A node that restarts
-   * without `foundersFormat` takes the format that its folder is already bound to, because an older release may have run there.
-   */
-  maxInitialFormat: number;
   #announcedConfiguration: Configuration;
   damaged: boolean;
   readonly room: ClusterRoom;
@@ -115,7 +110,6 @@ export class Core {
     this.keyAge.note({ index: log.commit, lamport: log.commitLamport }, this.clock.now());
     this.#datedAt = this.clock.now();
     this.damaged = identity.damaged;
-    this.maxInitialFormat = Math.max(identity.foundersFormat ?? 1, identity.format ?? 1);
     this.scope = scope;
     this.room = new ClusterRoom(this);
     this.notedCommit = log.commit;
@@ -130,16 +124,12 @@ export class Core {
     return this.room.own;
   }
   noteFounding({ clusterId, roster, foundersFormat }: Founding): void {
-    // A node that has just joined may never meet the older release that helped to form the cluster.
-    if (this.clusterId === null) this.maxInitialFormat = foundersFormat ?? formatOfFounding - 1;
     this.clusterId = clusterId;
     this.foundersFormat = foundersFormat;
     this.log.configurations.formed(roster);
   }
-  noteHello(peer: NodeId, hello: Hello): void {
-    const { boot, incarnation, about } = hello;
+  noteHello(peer: NodeId, { boot, incarnation, about }: Hello): void {
     this.hellos.set(peer, { boot, incarnation, about });
-    this.maxInitialFormat = Math.min(this.maxInitialFormat, formatOf(hello));
   }
   /** Whether the node with this id is the given voter. The disk must match as well as the id (R31). */
   isVoter(id: NodeId, voter: Voter): boolean {
@@ -162,13 +152,8 @@ export class Core {
     for (const id of connected) {
       const hello = this.hellos.get(id);
       if (!hello) continue;
-      candidates.push({
-        id,
-        disk: hello.incarnation,
-        address: hello.about?.address ?? '',
-        format: formatOf(hello),
-        isNear: near.has(id),
-      });
+      const { address, format } = hello.about;
+      candidates.push({ id, disk: hello.incarnation, address, format, isNear: near.has(id) });
     }
     return candidates;
   }

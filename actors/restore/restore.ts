@@ -13,7 +13,6 @@ import { clusterOfTimeline } from '../protocol/archive/state.ts';
 import { type NodeId, start as origin, samePosition } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { drawId, type Identity } from '../protocol/formats/identityRecord.ts';
-import { formatOfArchives } from '../protocol/formats/logFormats.ts';
 import { LogicalLog } from '../protocol/logicalLog.ts';
 import { Configuration, emptyConfiguration } from '../protocol/membership/configuration.ts';
 import { entryOfRescue, leapFrom, rescued } from '../protocol/membership/rescue.ts';
@@ -124,8 +123,7 @@ function rescueAt(point: Boundary, highest: Highest, input: RestoreInput): { ide
   const { timeline, nodeId, random, wallTime } = input;
   const gap = { firstId: point.nextId, nextId: leapFrom(highest.nextId), wallTime };
   const [disk, drawn] = [drawId(() => random.next()), drawId(() => random.next())];
-  // The point may precede the upgrade that the archive needed. The new cluster should go on archiving all the same.
-  const format = Math.max(formatOfArchives, point.configuration?.format ?? 1);
+  const restored = point.configuration ?? emptyConfiguration;
   const lost: Identity = {
     clusterId: clusterOfTimeline(timeline),
     nodeId,
@@ -136,11 +134,11 @@ function rescueAt(point: Boundary, highest: Highest, input: RestoreInput): { ide
     promisedTo: null,
     boot: Math.floor(random.next() * firstBoots),
     damaged: false,
-    format,
+    format: restored.format,
   };
   const { rescue: _, ...identity } = rescued(lost, { gap, last: point, disk, suffix: drawn.slice(0, 8) });
   // Without the old voters, the entry keeps no address of a machine that is gone.
-  const newest = new Configuration({ ...(point.configuration ?? emptyConfiguration), format, voters: [] });
+  const newest = new Configuration({ ...restored, voters: [] });
   return {
     identity,
     entry: entryOfRescue(identity, gap, newest, { last: point, lastLamport: highest.lamport, log: {} }),

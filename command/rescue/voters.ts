@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../actors/ports.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
-import { type Hello, isLegacy, maxFrameBytes, protocolVersion } from '../../actors/protocol/formats/frames.ts';
+import { type Hello, maxFrameBytes, protocolVersion } from '../../actors/protocol/formats/frames.ts';
 import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
 import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import type { Voter } from '../../actors/protocol/membership/configuration.ts';
@@ -37,8 +37,8 @@ const answerMs = 5_000;
 const maxAttempts = 20;
 const defaultRetryMs = 200;
 
-/** The handshake that the stopped node would send on a connection of this version (actors/peers/wire.ts). */
-const helloOf = ({ clusterId, nodeId: from, incarnation, boot, membership }: Identity, version: number): Hello => ({
+/** The handshake that the stopped node would send. */
+const helloOf = ({ clusterId, nodeId: from, incarnation, boot, membership }: Identity): Hello => ({
   kind: 'hello',
   version: protocolVersion,
   clusterId,
@@ -50,7 +50,7 @@ const helloOf = ({ clusterId, nodeId: from, incarnation, boot, membership }: Ide
   priority: 0,
   maxFrameBytes,
   memoryLost: false,
-  about: isLegacy({ version }) ? null : { release, address: '', format: newestFormat },
+  about: { release, address: '', format: newestFormat },
 });
 
 /** A voter hangs up while it is dialling the stopped node itself (actors/peers/link.ts), so it is asked again. */
@@ -90,7 +90,7 @@ function askOnce(links: WebSocketLinks, { id, disk, address }: Voter, identity: 
       {
         opened: (opened) => {
           connection = opened;
-          opened.send(encodeFrame(helloOf(identity, opened.version), 0));
+          opened.send(encodeFrame(helloOf(identity), 0));
         },
         frame: (bytes) => {
           const received = decodeFrame(bytes);

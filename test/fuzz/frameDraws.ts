@@ -20,7 +20,7 @@ import {
   streamsMark,
   type Write,
 } from '../../actors/protocol/formats/write.ts';
-import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
+import { emptyConfiguration, maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { record } from './property.ts';
 
 /** Non-negative integers, biased towards small values and boundaries. */
@@ -108,7 +108,7 @@ const draws: Draws = {
     priority: fc.integer({ min: -1000, max: 1000 }),
     maxFrameBytes: fc.nat(2 ** 32 - 1),
     memoryLost: bool,
-    about: fc.option(record({ release: name, address: name, format: fc.integer({ min: 2, max: 65_535 }) })),
+    about: record({ release: name, address: name, format: fc.integer({ min: 2, max: 65_535 }) }),
   }),
   proposal: record({
     clusterId: name,
@@ -146,7 +146,7 @@ const draws: Draws = {
   probeOk: record({ nonce: whole, seenEpoch: whole }),
   probeNo: record({ nonce: whole, reason: fc.constantFrom(...probeNoReasons), seenEpoch: whole }),
   prepare: record({ epoch: whole, handover: fc.option(record({ epoch: whole, by: nodeId })) }),
-  promise: record({ epoch: whole, position, configuration: fc.constant(null) }),
+  promise: record({ epoch: whole, position, configuration: fc.constant(emptyConfiguration) }),
   nack: record({ refused: whole, seenEpoch: whole, leaderEpoch: whole }),
   fetch: record({ epoch: whole, after: position }),
   fetchBack: record({ epoch: whole, hint: position }),

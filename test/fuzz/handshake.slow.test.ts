@@ -9,7 +9,7 @@ import {
   encodeAnswer,
   encodeChallenge,
   encodeWelcome,
-  highestVersion,
+  peerVersion,
   proofOf,
   verifyAnswer,
 } from '../../transport/handshake.ts';
@@ -171,7 +171,7 @@ async function play(socket: WebSocket, trick: Trick, heard: readonly Buffer[]): 
     case 'otherId':
       return socket.send(encodeChallenge({ version: 1, listener: 3, nonce }));
     case 'otherVersion':
-      return socket.send(encodeChallenge({ version: highestVersion + 1, listener: 1, nonce }));
+      return socket.send(encodeChallenge({ version: peerVersion + 1, listener: 1, nonce }));
     case 'reflect': {
       const answer = heard[0] ? decodeAnswer(heard[0]) : 'malformed';
       return socket.send(answer === 'malformed' ? 'text' : encodeWelcome(answer));
@@ -215,12 +215,12 @@ Verdicts('accept the one correct answer to the challenge, and no other bytes', a
   await holds(
     fc.property(greeting, fc.array(anyDamage, { maxLength: 2 }), (drawn, what) => {
       const { dialler, listener, mine, theirs, theirSecret } = drawn;
-      const covered = { version: 1, dialler, listener, diallerNonce: theirs, listenerNonce: mine };
+      const covered = { version: peerVersion, dialler, listener, diallerNonce: theirs, listenerNonce: mine };
       const proof = proofOf(theirSecret, 'dialler', covered);
-      const honest = encodeAnswer({ version: 1, dialler, listener, nonce: theirs, proof });
+      const honest = encodeAnswer({ version: peerVersion, dialler, listener, nonce: theirs, proof });
       const answer = damaged(honest, what);
-      const verdict = verifyAnswer({ id: 1, secret, nonce: mine }, (peer) => peer <= 3, answer, 1);
-      const isRight = answer.equals(honest) && listener === 1 && dialler > 1 && dialler <= 3 && theirSecret === secret;
+      const verdict = verifyAnswer({ id: 1, secret, nonce: mine }, (peer) => peer <= 3, answer);
+      const isRight = answer.equals(honest) && listener === 1 && dialler !== 1 && theirSecret === secret;
       assert.is(verdict.ok, isRight, verdict.ok ? 'let in' : verdict.refusal);
     }),
     3,

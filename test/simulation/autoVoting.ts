@@ -5,7 +5,6 @@
  */
 
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import type { FaultContext } from './faults.ts';
 
@@ -33,16 +32,6 @@ export function loseDisks(place: FaultContext, mayLoseQuorum: boolean): string |
   }
   for (const id of lost) if (random.chance(0.5)) place.start(id);
   return `the disks of ${lost.join(' ')} are lost`;
-}
-
-/** Voters cannot change until the cluster has left format 1. */
-export function agreeOnFormat(cluster: SimulatedCluster): void {
-  const order = { revision: null, change: { format: newestFormat } };
-  for (let tries = 0; tries < 60 && cluster.invariants.configurations.length === 0; tries++) {
-    const { leader } = cluster;
-    if (leader !== null) cluster.ask(leader, 'council', { type: 'order.given', order, settle: () => undefined });
-    cluster.run(500);
-  }
 }
 
 /** Runs until learners have got all the votes that they can get. */

@@ -347,13 +347,4 @@ Formation('agrees on the newest format after a power cut during the first start 
     }
 });
 
-Formation('keeps the format of founders with an older release, also after a restart with this one (R40)', () => {
-  const scenario = Scenario.up({ foundersFormat: 7 });
-  const { cluster } = scenario;
-  scenario.run(1000);
-  for (const id of cluster.voters) cluster.kill(id);
-  cluster.start();
-  assert.is(formatAtFirstMessage(scenario, 1), 7);
-});
-
 Formation.run();

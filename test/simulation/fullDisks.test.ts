@@ -24,8 +24,6 @@ function aNodeBehind(): Scenario {
   scenario.run(1000);
   const { diskFull, lastId, lastIndex } = cluster.node(1).facade.status();
   assert.ok(diskFull && lastId >= allThere && lastIndex < allGone, `${lastId}`);
-  // The format that supports trimming is agreed on without node 1.
-  for (const format of [2, 3]) assert.is(scenario.ordered(2, { format }).kind, 'done');
   return scenario;
 }
 

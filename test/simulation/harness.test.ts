@@ -136,7 +136,6 @@ Harness('starts only the second found disk of a node if a rescue has lost the fi
     assert.ok(faults.found(place));
     return place.replaced.get(1) as NodeId;
   };
-  for (const format of [2, 3, 4]) scenario.ordered(3, { format });
   const first = loseDisk();
   assert.match(faults.rescue(place) ?? '', /its log is rescued/);
   cluster.start(1);

@@ -72,9 +72,7 @@ export class Operators {
     const { invariants } = this.#cluster;
     const life = this.#cluster.node(at);
     const seen = life.facade.cluster();
-    const { agreed } = seen.format;
-    const change: Change =
-      agreed < (isTrim ? 3 : 2) ? { format: agreed + 1 } : isTrim ? this.#trim(life) : { voters: this.#choose(seen) };
+    const change: Change = isTrim ? this.#trim(life) : { voters: this.#choose(seen) };
     const revision = this.#random.chance(0.3) ? seen.revision : null;
     const words = `${describeChange(change)}, requested at ${at}`;
     const asked: SentRequest = { words, at, life, answers: 0 };

@@ -30,7 +30,7 @@ import { type Broken, epochWords } from '../support/invariants.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { type Ending, type LogLine, SimulatedCluster } from '../support/simulatedCluster.ts';
 import { ArchiveRun } from './archive/archiveRun.ts';
-import { agreeOnFormat, checkVotes, hasQuorumOfDisks, settleVotes } from './autoVoting.ts';
+import { checkVotes, hasQuorumOfDisks, settleVotes } from './autoVoting.ts';
 import { CompactionRun } from './compaction/compactionRun.ts';
 import { TwinReader } from './compaction/twinReader.ts';
 import { type Counts, noCounts } from './counts.ts';
@@ -153,10 +153,6 @@ class Run implements FaultContext {
       timing,
       autoVote: this.plan.autoVote,
       membership: this.#peers,
-      // A cluster with older founders can stay on format 1, and is then upgraded while the faults strike (R40).
-      ...(Number(this.#seed) % 5 === 0 && { foundersFormat: 7 }),
-      // One that the last release has founded starts in that release's format.
-      ...(Number(this.#seed) % 10 === 9 && { foundersFormat: 9 }),
       ...(keyMemory && { keyMemory }),
       ...(namedStreams && { streamSizes: namedStreams.sizes }),
       ...(archive && { archive }),
@@ -297,7 +293,6 @@ class Run implements FaultContext {
       cluster.crashAtFailpoint(random.pick(plan.voters), 'roster.persisted');
     const leads = waitFor(cluster, () => cluster.leader !== null, startMsMax);
     cluster.invariants.check(leads, 'I16', () => `no leader after ${startMsMax} ms`);
-    if (plan.autoVote) agreeOnFormat(cluster);
     // As in a StatefulSet that has grown, a node that restarts from now on has all others in its PEERS.
     if (this.#losses.length > 0) for (const id of cluster.nodes) this.#peers.set(id, cluster.nodes);
   }

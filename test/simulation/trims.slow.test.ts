@@ -24,8 +24,6 @@ const key = (name: string) => ({ key: { key: name, bodyHash: Buffer.alloc(16, na
 Trims('removes messages at every node, and a repeated key still returns its original id', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
-  assert.is(order(scenario, 1, { format: 2 }).kind, 'done');
-  assert.is(order(scenario, 1, { format: 3 }).kind, 'done');
   const first = scenario.written(2, key('first')) as Appended;
   assert.is(first.firstId, 1);
   for (let i = 0; i < 300; i++) scenario.written(((i % 3) + 1) as NodeId, i % 10 === 0 ? key(`k${i}`) : {}, 20);
@@ -95,7 +93,6 @@ Trims('needs no more round trips after many earlier trims, and still knows all t
   const latencyMs = 20;
   const scenario = Scenario.up({ latencyMs, segmentBytes: 1024 * 1024 });
   const { clock } = scenario.cluster;
-  for (const format of [2, 3]) order(scenario, 3, { format });
   const roundTrips = Array.from({ length: 40 }, (_, i) => {
     scenario.written(3, key(`k${i}`));
     const { firstId } = scenario.written(3) as Appended;
@@ -113,7 +110,6 @@ Trims('needs no more round trips after many earlier trims, and still knows all t
 Trims('removes messages by age, and writes nothing while the log is empty and idle', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
-  for (const format of [2, 3]) order(scenario, 1, { format });
   order(scenario, 1, { keep: { bytes: 0, seconds: 20 } });
   scenario.writeAlways(50, { contents: [Buffer.alloc(2000, 'x')] });
   scenario.run(40_000);
@@ -138,7 +134,6 @@ Trims('removes messages by age, and writes nothing while the log is empty and id
 Trims('removes whole segments by size, and keeps about the requested amount', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
-  for (const format of [2, 3]) order(scenario, 1, { format });
   for (let i = 0; i < 250; i++) scenario.written(2, {}, 100);
   const before = segmentsOf(scenario, 3).length;
   // Do what the leader does every ten seconds, but with a limit below the minimum that users may set.
@@ -182,7 +177,6 @@ Trims('lets a learner catch up over a slow link during writes, without starting 
   };
   const scenario = Scenario.up({ segmentBytes: 64 * 1024, tailBytes: 256 * 1024, watch });
   const { cluster } = scenario;
-  for (const format of [2, 3]) order(scenario, 1, { format });
   scenario.writeAlways(20, { contents: [Buffer.alloc(4000, 'x')] });
   // Keep five seconds of writes, so that about three segments are removed per second.
   const limit = (): void => {
@@ -214,7 +208,6 @@ Trims('lets a learner catch up over a slow link during writes, without starting 
 Trims('works when all disks are full, and then writes resume by themselves', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096, totalBytes: 400 * 1024 });
   const { cluster } = scenario;
-  for (const format of [2, 3]) order(scenario, 1, { format });
   let last = scenario.written(1, key('first'), 10);
   while (last.kind === 'done') last = scenario.written(2, {}, 100);
   assert.equal([last.code, last.outcome], ['DISK_FULL', 'not_done']);

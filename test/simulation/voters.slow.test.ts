@@ -28,7 +28,6 @@ Voters('a new machine replaces a lost one, without data loss', () => {
   const { cluster } = scenario;
   scenario.writeAlways(2);
   scenario.run(500);
-  assert.is(order(scenario, 1, { format: 2 }).kind, 'done');
   cluster.join(4);
   cluster.start(4);
   scenario.run(2000);
@@ -45,7 +44,7 @@ Voters('a new machine replaces a lost one, without data loss', () => {
   assert.equal(scenario.verdict([2, 3, 4]), []);
 });
 
-Voters('a machine that was lost before the log format was upgraded can also be replaced', () => {
+Voters('a machine that was lost at the very start can be replaced, and copies the log when it returns', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(2);
@@ -54,7 +53,6 @@ Voters('a machine that was lost before the log format was upgraded can also be r
   cluster.join(4);
   cluster.start(4);
   scenario.run(2000);
-  assert.is(order(scenario, 2, { format: 2 }).kind, 'done');
   assert.is(order(scenario, 2, { voters: [{ id: 2 }, { id: 3 }, { id: 4 }] }).kind, 'done');
   cluster.start(1);
   scenario.run(2000);
@@ -121,7 +119,6 @@ heavy(Voters)('a new node that is far behind finds the current voters, and can b
   const { cluster } = scenario;
   assert.ok(cluster.runUntil(() => hasAll(scenario, 6), 8000));
   cluster.kill(6);
-  assert.is(order(scenario, 3, { format: 2 }).kind, 'done');
   for (const id of [4, 5]) {
     cluster.join(id);
     cluster.start(id);
@@ -154,7 +151,6 @@ heavy(Voters)('a new node that is far behind finds the current voters, and can b
 Voters('the response to an admin request from before a restart is not matched to a later request', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
-  assert.is(order(scenario, 3, { format: 2 }).kind, 'done');
   cluster.join(4);
   cluster.start(4);
   scenario.run(2000);
@@ -176,7 +172,6 @@ Voters('a leader that is replaced transfers leadership first, and then becomes a
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(2);
-  assert.is(order(scenario, 3, { format: 2 }).kind, 'done');
   cluster.join(4);
   cluster.start(4);
   scenario.run(2000);
@@ -193,7 +188,6 @@ Voters('a lost disk is replaced under the same id (R31)', () => {
     const scenario = Scenario.up({ seed: id });
     const { cluster } = scenario;
     scenario.writeAlways(2);
-    assert.is(order(scenario, 3, { format: 2 }).kind, 'done');
     cluster.crash(id);
     cluster.disk(id).wipe();
     scenario.run(500);
@@ -216,7 +210,6 @@ heavy(Voters)('the cluster grows from one to three to five voters, and shrinks t
   const scenario = Scenario.up({ voters: [2] });
   const { cluster } = scenario;
   scenario.writeAlways(2);
-  assert.is(order(scenario, 2, { format: 2 }).kind, 'done');
   for (const id of [1, 3, 4, 5]) {
     cluster.join(id);
     cluster.start(id);
@@ -240,7 +233,6 @@ Voters('a deposed leader does not report that its outdated voters are in place a
   const scenario = Scenario.up();
   const { cluster } = scenario;
   const voters = (...ids: readonly NodeId[]): Change => ({ voters: ids.map((id) => ({ id })) });
-  assert.is(order(scenario, 3, { format: 2 }).kind, 'done');
   cluster.join(4);
   cluster.start(4);
   scenario.run(2000);
@@ -259,7 +251,6 @@ Voters('a deposed leader does not report that its outdated voters are in place a
 Voters('a node that missed its own removal does not keep the voters from electing a leader (R15)', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
-  assert.is(order(scenario, 3, { format: 2 }).kind, 'done');
   cluster.kill(1);
   scenario.run(2000);
   assert.is(order(scenario, 3, { voters: [{ id: 3 }] }).kind, 'done');
@@ -283,7 +274,6 @@ Voters('a dangerous change is refused with a reason', () => {
     const told = order(scenario, 1, change, revision);
     return told.kind === 'refused' ? `${told.code}: ${told.reason}` : told.kind;
   };
-  assert.is(order(scenario, 1, { format: 2 }).kind, 'done');
   assert.match(refusal({ voters: [{ id: 1 }, { id: 2 }] }), /1, 3, 5 or 7 distinct voters, but got 1, 2/);
   assert.match(refusal({ voters: [{ id: 1 }, { id: 2 }, { id: 9 }] }), /node 9 is not connected: start it/);
   assert.is(refusal({ voters: [{ id: 3 }, { id: 1 }, { id: 2 }] }), 'done', 'it is so already');

@@ -9,6 +9,7 @@ import type { Epoch, NodeId, Position } from '../../actors/protocol/epoch.ts';
 import { ownerOf, start } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Ack, Append, Ping } from '../../actors/protocol/formats/frames.ts';
+import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import type { EncodedWrite } from '../../actors/protocol/formats/write.ts';
 import { type EpochRun, logStart } from '../../actors/protocol/logicalLog.ts';
 import { Pipeline } from '../../actors/replication/pipeline.ts';
@@ -204,7 +205,7 @@ export class PipelineWorld {
       priority: 0,
       maxFrameBytes: 1,
       memoryLost: false,
-      about: null,
+      about: { release: '', address: '', format: newestFormat },
     } as const;
     this.receive({ type: 'peer.connected', peer, key, hello });
   }

@@ -22,7 +22,7 @@ import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Hello } from '../../actors/protocol/formats/frames.ts';
 import { run } from '../../actors/protocol/task.ts';
 import type { HistoryRead } from '../../actors/runtime/archiveEvents.ts';
-import type { CommitAdvanced, FrameReceived, Mailboxes } from '../../actors/runtime/events.ts';
+import type { CommitAdvanced, Mailboxes } from '../../actors/runtime/events.ts';
 import { tell } from '../../actors/runtime/system.ts';
 import { openSurvivor } from '../../actors/store/survivor.ts';
 import { logInMemory } from '../../storage/memoryDisk.ts';
@@ -57,8 +57,6 @@ export interface ClusterOptions extends WireShape {
   readonly withoutCompaction?: readonly NodeId[];
   /** Until the cluster has formed, its nodes appear to each other as a release whose newest log format is this one (R40). */
   readonly foundersFormat?: number;
-  /** These nodes neither send nor get vitals, like those of 0.11.0 (R100). */
-  readonly withoutVitals?: readonly NodeId[];
   readonly priorities?: ReadonlyMap<NodeId, number>;
   readonly writeMs?: readonly [number, number];
   /** The size of each disk in bytes. Unlimited by default. */
@@ -414,7 +412,6 @@ export class SimulatedCluster {
           this.#appended(id, (event as unknown as { readonly batch: Batch }).batch);
         if (event.type === 'hello.received') this.#backdate((event as unknown as { readonly frame: Hello }).frame);
         if (event.type === 'node.bound' || event.type === 'roster.persist') this.#backdateAlone(event);
-        if (event.type === 'ping.received') this.#dropVitals(id, event as unknown as FrameReceived<'ping'>);
         watch?.event?.(id, target, event);
       },
       failed: (reason) => {
@@ -469,10 +466,6 @@ export class SimulatedCluster {
   /** The audit cannot tell how much a node sets aside because of rot. */
   #recovered(id: NodeId, lastIndex: number): void {
     if (!this.#machine(id).wasTampered) this.invariants.recovered(id, lastIndex);
-  }
-  #dropVitals(id: NodeId, { peer, frame }: FrameReceived<'ping'>): void {
-    if (this.#options.withoutVitals?.some((old) => old === id || old === peer))
-      Object.assign(frame, { vitals: undefined });
   }
   #backdate({ clusterId, about }: Hello): void {
     const format = this.#options.foundersFormat;

@@ -162,7 +162,6 @@ export class End implements Connection {
   readonly peer: NodeId;
   readonly dialled: boolean;
   readonly caller: Caller | null;
-  readonly version = 6;
   readonly address?: string;
   readonly process: SimulatedProcess;
   readonly #options: EndOptions;

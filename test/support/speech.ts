@@ -1,6 +1,8 @@
 /** Extracts the commitments that a node makes from the frames that it sends, rather than from its internal state. */
+
 import type { Epoch, Index } from '../../actors/protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
+import { emptyConfiguration } from '../../actors/protocol/membership/configuration.ts';
 import type { BindingFrameKind } from './invariants.ts';
 
 const position = { epoch: 1, index: 1 };
@@ -9,7 +11,7 @@ const bindingKinds = new Map<number | undefined, BindingFrameKind>(
   (
     [
       { kind: 'prepare', epoch: 1, handover: null },
-      { kind: 'promise', epoch: 1, position, configuration: null },
+      { kind: 'promise', epoch: 1, position, configuration: emptyConfiguration },
       { kind: 'append', epoch: 1, previous: position, commit: 0, readRound: 0, quiet: true, batch: null },
       { kind: 'ack', epoch: 1, match: 1, readRound: 0, learner: false },
     ] as const

@@ -117,7 +117,7 @@ export class Voter {
       kind: 'promise',
       epoch: this.ballot.promised,
       position: start,
-      configuration: null,
+      configuration: this.ballot.table.configuration,
     });
     assert.is(this.state, 'establishing');
   }

@@ -1,7 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
-  agreedVersion,
   answerChallenge,
   decodeAnswer,
   decodeChallenge,
@@ -10,9 +9,9 @@ import {
   encodeChallenge,
   encodeWelcome,
   type HandshakeTranscript,
-  highestVersion,
   nonceBytes,
   nonceOf,
+  peerVersion,
   proofOf,
   type Self,
   verifyAnswer,
@@ -29,7 +28,7 @@ const aListener = (changes: Partial<Self> = {}): Self => ({ id: 1, secret, nonce
 const isPeer = (id: number): boolean => id <= 3;
 
 const challengeOf = (listener: Self): Buffer =>
-  encodeChallenge({ version: highestVersion, listener: listener.id, nonce: listener.nonce });
+  encodeChallenge({ version: peerVersion, listener: listener.id, nonce: listener.nonce });
 
 function answerOf(
   dialler: Self,
@@ -50,7 +49,7 @@ Handshake('lets two nodes with the same secret authenticate each other', () => {
   assert.is(refusalOf(verifyWelcome(aDialler(), transcript, verdict.welcome)), 'accepted');
 });
 
-Handshake('identifies the dialling process to the listener, unless the dialler is an older release', () => {
+Handshake('identifies the dialling process to the listener, if its nonce names one', () => {
   const name = { pid: 4711, life: '0123456789abcdef' };
   const processOf = (dialler: Self): unknown => {
     const verdict = verifyAnswer(aListener(), isPeer, answerOf(dialler, aListener()).answer);
@@ -92,18 +91,6 @@ Handshake("refuses a dialler's own proof sent back as the welcome", () => {
   assert.is(refusalOf(verifyWelcome(aDialler(), transcript, encodeWelcome(decoded))), 'wrong cluster secret');
 });
 
-Handshake('agrees on the highest version that both sides speak (R39)', () => {
-  const headers = [undefined, '1', '2', '6', '7', '', '0', '-1', '2.5', 'two', ['2', '1']];
-  assert.equal(headers.map(agreedVersion), [1, 1, 1, highestVersion, highestVersion, 1, 1, 1, 1, 1, 1]);
-  const listener = aListener();
-  const old = encodeChallenge({ version: 1, listener: listener.id, nonce: listener.nonce });
-  const answered = answerChallenge(aDialler(), listener.id, old);
-  assert.ok(answered.ok && answered.transcript.version === 1);
-  if (!answered.ok) return;
-  assert.ok(verifyAnswer(listener, isPeer, answered.answer, 1).ok);
-  assert.match(refusalOf(verifyAnswer(listener, isPeer, answered.answer, 6)), /version 1, this node speaks 6 here/);
-});
-
 Handshake('covers every field: a proof is valid for only one role, one pair of ids and one pair of nonces', () => {
   const transcript: HandshakeTranscript = {
     version: 1,
@@ -135,28 +122,27 @@ Handshake("does not accept one node's proof for another node's id", () => {
   assert.is(refusalOf(verifyAnswer(aListener(), isPeer, forged)), 'wrong cluster secret');
 });
 
-Handshake('gives a readable reason for an unknown id, a lower id, a wrong address and a different version', () => {
-  const answers = (id: number, listener: Self, version: number): string => {
-    const challenge = encodeChallenge({ version, listener: listener.id, nonce: listener.nonce });
-    const answered = answerChallenge(aDialler({ id }), listener.id, challenge);
-    return answered.ok ? refusalOf(verifyAnswer(listener, isPeer, answered.answer, version)) : 'no answer';
-  };
-  assert.is(answers(9, aListener(), 1), 'unknown id 9: not a peer of node 1');
-  assert.is(answers(1, aListener({ id: 2 }), 1), 'the node with the higher id must connect, but 1 is lower than 2');
+Handshake('lets any node with the secret join, whatever its id', () => {
   for (const [id, listener] of [
     [9, aListener()],
     [1, aListener({ id: 2 })],
   ] as const)
-    assert.is(answers(id, listener, highestVersion), 'accepted', 'it may join');
+    assert.is(refusalOf(verifyAnswer(listener, isPeer, answerOf(aDialler({ id }), listener).answer)), 'accepted');
+});
+
+Handshake('gives a readable reason for a wrong address and a different version (R39)', () => {
   assert.match(
     refusalOf(answerChallenge(aDialler(), 1, challengeOf(aListener({ id: 3 })))),
     /node 3 answers at the address of node 1/,
   );
   const { answer: elsewhere } = answerOf(aDialler(), aListener({ id: 3 }));
   assert.is(refusalOf(verifyAnswer(aListener(), isPeer, elsewhere)), 'this is node 1, not 3');
-  for (const version of [0, 5, highestVersion + 1]) {
+  for (const version of [0, 1, 5, peerVersion + 1]) {
     const challenge = encodeChallenge({ version, listener: 1, nonce: nonce(1) });
-    assert.match(refusalOf(answerChallenge(aDialler(), 1, challenge)), `version ${version}, this node speaks 1 and 6`);
+    assert.match(
+      refusalOf(answerChallenge(aDialler(), 1, challenge)),
+      `version ${version}, this node speaks 6: stop all nodes`,
+    );
   }
 });
 

@@ -5,8 +5,6 @@ import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
-import { requestError } from '../support/faultyFacade.ts';
-import { anHttpWorld } from '../support/httpWorld.ts';
 import { heavy } from '../support/seeds.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 import { until } from '../support/waiting.ts';
@@ -112,14 +110,5 @@ test('a token with a prefix sees only its own streams', () =>
       });
     },
   ));
-
-heavy(test)('says so if the log format has no streams', async () => {
-  const world = await anHttpWorld();
-  world.node.streams.view = () => requestError('FORMAT_TOO_OLD');
-  await inBrowser(async (browser) => {
-    const { page } = await visitOf(browser, `${world.url}/dashboard#messages`);
-    await page.getByRole('tree').getByText('distributed-log upgrade').waitFor();
-  }).finally(() => world.stop());
-});
 
 Tree.run();

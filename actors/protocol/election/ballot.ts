@@ -343,10 +343,10 @@ export class Ballot {
   get hasPreVoteMajority(): boolean {
     return this.table.decides((id) => this.oks.has(id));
   }
-  notePromise(id: NodeId, position: Position, configuration: Configuration | null): void {
+  notePromise(id: NodeId, position: Position, configuration: Configuration = this.table.configuration): void {
     const disk = this.table.diskOf(id);
     if (disk === undefined) return;
-    this.promises.set(id, { disk, position, configuration: configuration ?? this.table.configuration });
+    this.promises.set(id, { disk, position, configuration });
   }
   /** The most complete log among the nodes that promised. This node's own log wins a tie (R4). */
   best(): { readonly id: NodeId; readonly position: Position } {

@@ -35,7 +35,6 @@ import {
   refusals,
   unelectableReasons,
 } from './frames.ts';
-import { formatOfChanges } from './logFormats.ts';
 import { readVitals, writeVitals } from './vitals.ts';
 import { maxOneOf, maxPartBytes, maxQuestionBytes, maxViewBytes } from './watching.ts';
 import { checkWrite, type EncodedWrite } from './write.ts';
@@ -148,12 +147,6 @@ function withWrites(
   return all.done ? { epoch: fields.epoch, writes } : 'malformed';
 }
 
-function readAbout(from: ByteReader): FrameOf<'hello'>['about'] {
-  const [release, address, format] = [from.text(64), from.text(maxAddressBytes), from.u16()];
-  if (format < formatOfChanges) from.fail();
-  return { release, address, format };
-}
-
 function readPlace(from: ByteReader): FrameOf<'voters'>['voters'][number] {
   const [id, address] = [from.u16(), from.text(maxAddressBytes)];
   if (!isNodeId(id) || address === '') from.fail();
@@ -181,7 +174,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
         .u16(f.priority + 32_768)
         .u32(f.maxFrameBytes)
         .bool(f.memoryLost);
-      if (f.about) out.text(f.about.release).text(f.about.address).u16(f.about.format);
+      out.text(f.about.release).text(f.about.address).u16(f.about.format);
     },
     read: (from) => ({
       version: from.u16(),
@@ -194,7 +187,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
       priority: readSignedSmall(from),
       maxFrameBytes: from.u32(),
       memoryLost: from.bool(),
-      about: from.left > 0 ? readAbout(from) : null,
+      about: { release: from.text(64), address: from.text(maxAddressBytes), format: from.u16() },
     }),
   },
   proposal: {
@@ -268,12 +261,12 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     write: (out, f) => {
       out.f64(f.epoch);
       writePosition(out, f.position);
-      if (f.configuration) out.raw(isNobody(f.configuration) ? nobody : encodeConfiguration(f.configuration));
+      out.raw(isNobody(f.configuration) ? nobody : encodeConfiguration(f.configuration));
     },
     read: (from) => ({
       epoch: from.integer(),
       position: readPosition(from),
-      configuration: from.left > 0 ? readVoters(from) : null,
+      configuration: readVoters(from),
     }),
   },
   nack: {

@@ -9,8 +9,6 @@ import type { Wanted } from './watching.ts';
 import type { EncodedWrite } from './write.ts';
 
 export const protocolVersion = 1;
-/** Whether a connection carries only the frames and fields of release 0.1.0 (R39). Its version is 1 then, and 6 otherwise. */
-export const isLegacy = ({ version }: { readonly version: number }): boolean => version === 1;
 /** The largest frame: one batch plus space for the fields before it. */
 export const maxFrameBytes = maxBatchBytes + 4096;
 /** The maximum number of writes in one FORWARD. */
@@ -32,8 +30,7 @@ export interface Hello {
   readonly maxFrameBytes: number;
   /** Whether the sender kept its log only in memory and has lost it. */
   readonly memoryLost: boolean;
-  /** Null on legacy connections. */
-  readonly about: (About & Knowledge) | null;
+  readonly about: About & Knowledge;
 }
 /** Information about a node for operators and for other nodes. */
 export interface About {
@@ -45,14 +42,13 @@ interface Knowledge {
   /** The newest log format that the node supports. */
   readonly format: number;
 }
-export const formatOf = ({ about }: Pick<Hello, 'about'>): number => about?.format ?? 1;
 /** Cluster formation (R25): a node that has the roster sends it to voters that have not joined a cluster yet. */
 export interface Proposal extends Founding {
   readonly kind: 'proposal';
 }
 /**
  * The voters in the sender's newest configuration, with their addresses. It omits the sender and any voter whose address the
- * sender does not know. Not sent on legacy connections.
+ * sender does not know.
  */
 export interface Voters {
   readonly kind: 'voters';
@@ -102,11 +98,10 @@ export interface Ping {
   /** `confirmRound` is the newest read round received from the leader of `confirmEpoch`, or 0 for none. */
   readonly confirmEpoch: Epoch;
   readonly confirmRound: number;
-  /** The agreed start index of the log (R35). Set only by a leader, and 0 on legacy connections. */
+  /** The agreed start index of the log (R35). Set only by a leader. */
   readonly start: Index;
-  /** Null if unknown, and on legacy connections. */
+  /** Null if unknown. */
   readonly space: DiskSpace | null;
-  /** Only nodes that know log format 9 send and get these. */
   readonly vitals?: Vitals | undefined;
 }
 /** The size of the log and the free space on its disk, in bytes. */
@@ -152,8 +147,8 @@ export interface Promised {
   readonly kind: 'promise';
   readonly epoch: Epoch;
   readonly position: Position;
-  /** The newest configuration in the sender's log (R29). Null on legacy connections, where it cannot have changed. */
-  readonly configuration: Configuration | null;
+  /** The newest configuration in the sender's log (R29). */
+  readonly configuration: Configuration;
 }
 export interface Nack {
   readonly kind: 'nack';
@@ -200,7 +195,7 @@ export interface Append {
   readonly holdMs?: number;
   /**
    * The sender's log starts with this batch, either on disk or by agreement. A follower that lacks `previous` replaces its whole
-   * log with the batch (R34). Used only from log format 3 on.
+   * log with the batch (R34).
    */
   readonly begins?: true;
   readonly batch: Batch | null;
@@ -221,7 +216,7 @@ export interface Reject {
 }
 /**
  * The earliest point at which a write may have been tried: either the origin's commit index at that time, or the Lamport time
- * that the client gave. Both share one number, for compatibility with the first release, which reads any Lamport time as "now".
+ * that the client gave. Both share one number on the wire.
  */
 export type FirstTry = number;
 const lamportTimes = 2 ** 52;
@@ -253,7 +248,7 @@ export interface ForwardOk {
   readonly results: readonly ForwardResult[];
 }
 export const refusals = ['notLeader', 'overloaded', 'keyReused', 'keyExpired', 'diskFull', 'withdrawn'] as const;
-/** `keysFull` is always certain. The first release does not know this reason and reads it as 'overloaded'. */
+/** `keysFull` is always certain. */
 export type Refusal = (typeof refusals)[number] | 'keysFull';
 export interface ForwardNo {
   readonly kind: 'forwardNo';
@@ -262,7 +257,7 @@ export interface ForwardNo {
   readonly certain: boolean;
   readonly reason: Refusal;
 }
-/** Takes back the waiting claim that was forwarded as `n`. If the leader still holds it, it refuses it. Used from log format 7 on. */
+/** Takes back the waiting claim that was forwarded as `n`. If the leader still holds it, it refuses it. */
 export interface Withdraw {
   readonly kind: 'withdraw';
   readonly n: number;
@@ -276,11 +271,11 @@ export interface ReadIndex {
   readonly nonce: number;
   /**
    * The epoch that the sender has promised, if it counts as a voter. For this read, that confirms the leader of that epoch
-   * (R6a). Null for non-voters and on legacy connections, which lack this field.
+   * (R6a). Null for non-voters.
    */
   readonly epoch: Epoch | null;
 }
-/** A READ_INDEX with this nonce only says that the follower has readers. No read has it, so an older leader's reply is ignored. */
+/** A READ_INDEX with this nonce only says that the follower has readers. No read has it, and it gets no reply. */
 export const readersNonce = 0;
 export interface ReadIndexOk {
   readonly kind: 'readIndexOk';
@@ -293,7 +288,7 @@ export interface ReadIndexNo {
   readonly nonce: number;
 }
 
-/** An admin request forwarded to the leader (R28). TOLD is the reply. Not sent on legacy connections. */
+/** An admin request forwarded to the leader (R28). TOLD is the reply. */
 export interface Ask {
   readonly kind: 'ask';
   readonly nonce: number;
@@ -321,7 +316,7 @@ export interface View {
   readonly bytes: Buffer;
 }
 
-/** Asks for the recipient's incident history of some period. Not sent on legacy connections. */
+/** Asks for the recipient's incident history of some period. */
 export interface RecallAsked {
   readonly kind: 'recall';
   readonly nonce: number;
@@ -342,8 +337,8 @@ export interface Recalled {
 }
 
 /**
- * Reports a duplicate node: two processes run with one identity. Sent only to peers with a higher id whose release identifies
- * its process. Other peers either do not know this frame or are dialled by both processes and notice it themselves.
+ * Reports a duplicate node: two processes run with one identity. Sent only to peers with a higher id. The others are dialled
+ * by both processes, and notice it themselves.
  */
 export interface Doubled {
   readonly kind: 'doubled';

@@ -16,6 +16,11 @@ export const newestFormat = 10;
 
 /** The oldest format in which this release makes decisions. A leader raises an older log to it before it writes anything else. */
 export const floorFormat = 10;
+/** The first release that knows the floor format. Nodes of earlier releases are refused. */
+export const floorRelease = '0.13.0';
+
+/** The format in which every log begins. */
+export const firstFormat = 1;
 
 /** The log holds configurations, so the members can change. */
 export const formatOfChanges = 2;

@@ -2,7 +2,7 @@
  * Admin requests: the changes that an operator can ask for, and how the leader decides on them (R28, R40). Pure.
  *
  *   {voters: [8001, 8002, {id: 8003, disk: '9f…'}]}   set the voters; the disk defaults to the voting or connected one
- *   {format: 3}                                       allow a log format that older releases cannot read
+ *   {format: 10}                                      agree on a log format, which earlier releases may not know
  *   {first_id: 1200000}                               trim the messages before this id (R32)
  *   {keep: {bytes: 50e9, seconds: 0}}                 set the retention; 0 means no limit (R37)
  *   {next_id: 1200000}                                set the next message's id, so that a restore keeps the backup's ids
@@ -14,7 +14,7 @@
  */
 
 import { type Index, isNodeId, type Lamport, type NodeId } from '../epoch.ts';
-import { formatOfChanges, formatOfRemovedDisks, formatOfTrims, newestFormat } from '../formats/logFormats.ts';
+import { firstFormat, floorFormat, newestFormat } from '../formats/logFormats.ts';
 import {
   Configuration,
   type Incarnation,
@@ -48,7 +48,7 @@ export interface Order {
    */
   readonly revision: Index | null;
   readonly change: Change;
-  /** Set if a node asks for its own vote. Such a request cannot undo an operator's removal (R59). Older releases ignore it. */
+  /** Set if a node asks for its own vote. Such a request cannot undo an operator's removal (R59). */
   readonly isAutomatic?: true;
 }
 
@@ -117,13 +117,8 @@ function judgeChange(
   return judgeVoters(change.voters, configuration, connected, isAutomatic);
 }
 
-const tooOld = refuse(
-  `removing messages requires format ${formatOfTrims}, which the cluster has not agreed on yet: upgrade it first`,
-);
-
-function judgeStart(firstId: number, { format, start }: Configuration, lastId: number): Verdict {
+function judgeStart(firstId: number, { start }: Configuration, lastId: number): Verdict {
   if (firstId <= start.firstId) return { kind: 'done' };
-  if (format < formatOfTrims) return tooOld;
   if (firstId > lastId)
     return refuse(
       lastId === 0 ? 'there are no messages yet' : `the newest message is ${lastId}, and it cannot be removed`,
@@ -137,9 +132,8 @@ export const minRetention: Keep = { bytes: 256 * 1024 * 1024, seconds: 10 };
 export const minRetainedBytesOf = (segmentBytes: number): number => Math.min(minRetention.bytes, 2 * segmentBytes);
 
 function judgeRetention({ bytes, seconds }: Keep, configuration: Configuration, minBytes: number): Verdict {
-  const { format, keep } = configuration;
+  const { keep } = configuration;
   if (bytes === keep.bytes && seconds === keep.seconds) return { kind: 'done' };
-  if (format < formatOfTrims) return tooOld;
   if (bytes > 0 && bytes < minBytes) return refuse(`the retention limit must be at least ${minBytes} bytes`);
   if (seconds > 0 && seconds < minRetention.seconds)
     return refuse(`the retention limit must be at least ${minRetention.seconds} seconds`);
@@ -167,7 +161,7 @@ function judgeArchive(change: ArchiveChange, configuration: Configuration, conne
   return seconds === archive.seconds ? { kind: 'done' } : becomes({ ...archive, seconds });
 }
 
-function judgeFormat(format: number, configuration: Configuration, connected: readonly Candidate[]): Verdict {
+export function judgeFormat(format: number, configuration: Configuration, connected: readonly Candidate[]): Verdict {
   if (format <= configuration.format) return { kind: 'done' };
   if (format > newestFormat) return refuse(`this release supports formats up to ${newestFormat}`);
   const { voters } = configuration;
@@ -177,11 +171,10 @@ function judgeFormat(format: number, configuration: Configuration, connected: re
     return refuse(
       `${listed(old.map(({ id }) => id))} run an older release that does not support this format: upgrade them first`,
     );
-  // Do not wait for voters that are down: they may be lost for good, and only this format lets us replace them. If one comes
-  // back with an old release, it is refused (R39).
+  // Do not wait for voters that are down, because they may be lost for good. If one comes back with an older release, it is refused (R39).
   if (there.length * 2 <= voters.length) return refuse('a majority of the voters must be connected: start them first');
-  // Format 2 starts with an empty entry, because older releases can store that. Going from 1 to a later format takes two entries.
-  if (configuration.format < formatOfChanges) return { kind: 'append', configuration: () => null };
+  // The first format has no configurations. An empty entry introduces them, so leaving that format takes two entries.
+  if (configuration.format === firstFormat) return { kind: 'append', configuration: () => null };
   return {
     kind: 'append',
     configuration: (index) => new Configuration({ ...configuration, format, revision: index }),
@@ -190,8 +183,6 @@ function judgeFormat(format: number, configuration: Configuration, connected: re
 
 function judgeNextId(wanted: number, configuration: Configuration, nextId: number): Verdict {
   if (wanted === nextId) return { kind: 'done' };
-  if (configuration.format < formatOfTrims)
-    return refuse(`id gaps require format ${formatOfTrims}, which the cluster has not agreed on yet: upgrade it first`);
   // A configuration holds only one gap, and the record of a rescue must not be overwritten.
   if (configuration.gap.wallTime > 0)
     return refuse('this log was rescued and already has an id gap: restore into a new cluster');
@@ -203,22 +194,13 @@ function judgeNextId(wanted: number, configuration: Configuration, nextId: numbe
 }
 
 /**
- * A new cluster agrees by itself on the newest format that all its founders knew (R40), before its first message. Anything newer
- * waits for `upgrade`, so that its nodes can still go back. `foundersFormat` stands in for the voters that are not connected. A cluster
- * that an older release helped to form has not recorded it, and so needs all of them.
+ * The format on which a new cluster agrees by itself, before its first message (R40). That is the newest one that all its founders knew,
+ * so that its nodes can still go back to their release. `foundersFormat` stands in for the voters that are not connected.
  */
-export function judgeInitialFormat(
-  configuration: Configuration,
-  connected: readonly Candidate[],
-  maxFormat: number,
-  foundersFormat = 0,
-): Verdict {
+export function initialFormat({ voters }: Configuration, connected: readonly Candidate[], foundersFormat = 0): number {
   const knownTo = ({ id, disk }: Voter): number =>
     connected.find((one) => one.id === id && one.disk === disk)?.format ?? foundersFormat;
-  // Format 2 is the first of two steps, and already closes the way back. So even a leader that has forgotten the goal goes on.
-  const limit = configuration.format === formatOfChanges && maxFormat < formatOfTrims ? newestFormat : maxFormat;
-  const format = Math.min(limit, ...configuration.voters.map(knownTo));
-  return format >= formatOfTrims ? judgeFormat(format, configuration, connected) : { kind: 'done' };
+  return Math.max(floorFormat, Math.min(foundersFormat, ...voters.map(knownTo)));
 }
 
 function judgeVoters(
@@ -227,7 +209,6 @@ function judgeVoters(
   connected: readonly Candidate[],
   isAutomatic: boolean,
 ): Verdict {
-  const { format } = configuration;
   const voters = configuration.voters.map((voter) => located(voter, connected));
   const ids = wanted.map(({ id }) => id);
   if (ids.length % 2 === 0 || ids.length > maxVoters || new Set(ids).size < ids.length)
@@ -251,8 +232,6 @@ function judgeVoters(
   const has = (those: readonly Voter[], { id, disk }: RemovedDisk): boolean =>
     those.some((one) => one.id === id && one.disk === disk);
   if (chosen.length === voters.length && chosen.every((voter) => has(voters, voter))) return { kind: 'done' };
-  if (format < formatOfChanges)
-    return refuse('changing the voters requires format 2, which the cluster has not agreed on yet: upgrade it first');
   const there = (those: readonly Voter[]): number =>
     those.filter(({ id, disk }) => connected.some((one) => one.id === id && one.disk === disk && one.isNear)).length;
   for (const [set, name] of [
@@ -265,8 +244,7 @@ function judgeVoters(
     ...voters.map((voter) => ({ ...voter, isNow: has(chosen, voter), isBefore: true })),
     ...chosen.filter((voter) => !has(voters, voter)),
   ].sort((a, b) => a.id - b.id);
-  const isRemembered = !isAutomatic && format >= formatOfRemovedDisks;
-  const removed = [...configuration.removed, ...(isRemembered ? voters : [])]
+  const removed = [...configuration.removed, ...(isAutomatic ? [] : voters)]
     .filter((one) => !has(chosen, one))
     .map(({ id, disk }) => ({ id, disk }))
     .slice(-maxRemovedDisks);
@@ -317,7 +295,7 @@ export function changeIn(value: unknown): Change | null {
 }
 const isCount = (value: unknown, least: number): value is number =>
   Number.isSafeInteger(value) && (value as number) >= least;
-/** Only `POST /v1/restore` makes this request, and only from log format 8, because an older leader cannot parse it. */
+/** Only `POST /v1/restore` makes this request. */
 function skipIn(value: unknown): Change | null {
   const { first_offset } = Object(value);
   return isCount(first_offset, 1) && first_offset <= maxFirstOffset ? { first_offset } : null;

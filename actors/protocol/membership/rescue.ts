@@ -11,7 +11,7 @@
 import { type Lamport, nextEpoch, type Position } from '../epoch.ts';
 import { type Batch, encodeBatch } from '../formats/batch.ts';
 import type { Identity } from '../formats/identityRecord.ts';
-import { formatOfStreams } from '../formats/logFormats.ts';
+import { floorFormat } from '../formats/logFormats.ts';
 import type { RecoveredLog } from '../logicalLog.ts';
 import { Configuration, type ConfigurationFields } from './configuration.ts';
 
@@ -46,7 +46,7 @@ export function rescued(identity: Identity, { gap, last, disk, suffix }: Choice)
     promised: nextEpoch(nodeId, Math.max(promised, last.epoch)),
     promisedTo: disk,
     damaged: false,
-    format: Math.max(3, identity.format ?? 1),
+    format: Math.max(floorFormat, identity.format ?? 1),
     rescue: gap,
   };
 }
@@ -56,22 +56,18 @@ export function rescued(identity: Identity, { gap, last, disk, suffix }: Choice)
  * entry of a trim. That entry will never arrive now, so the rescue moves the start itself. If the checkpoint of the stream table
  * is lost too, the table is what the remaining log yields (R49).
  */
-function startAtFiles({ start, format, tableFrom }: Configuration, log: Files): Partial<ConfigurationFields> {
+function startAtFiles({ start, tableFrom }: Configuration, log: Files): Partial<ConfigurationFields> {
   const { beginning, lowestId = 1, lowestLamport = 1, hasStreams } = log;
   const index = (beginning?.index ?? 0) + 1;
   if (index <= start.index) return {};
-  const streams = {
-    format: Math.max(format, formatOfStreams),
-    tableFrom: Math.max(tableFrom, index),
-    startLamport: lowestLamport,
-  };
+  const streams = { tableFrom: Math.max(tableFrom, index), startLamport: lowestLamport };
   return {
     start: { index, firstId: Math.max(lowestId, start.firstId) },
     ...((hasStreams || tableFrom > 0) && streams),
   };
 }
 
-/** The `config` entry that records the rescue in the log. It uses the epoch that `rescued` opened just for this entry. */
+/** The `config` entry that records the rescue in the log. It uses the epoch that `rescued` opened just for this entry, and it raises an older log (R40). */
 export function entryOfRescue(
   { nodeId, incarnation: disk, promised: epoch }: Identity,
   gap: Gap,
@@ -83,7 +79,7 @@ export function entryOfRescue(
   const voters = [{ id: nodeId, disk, address, isNow: true, isBefore: true }];
   const configuration = new Configuration({
     ...newest,
-    format: Math.max(3, newest.format),
+    format: Math.max(floorFormat, newest.format),
     ...startAtFiles(newest, log),
     revision: baseIndex,
     voters,

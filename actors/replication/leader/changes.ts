@@ -5,7 +5,7 @@
  *
  * - No change is appended until the barrier and the previous configuration are committed.
  * - A change that an earlier leader started is completed even without a request, but only by a voter of the new set (R30).
- * - A new cluster agrees on the newest log format that all its founders support before it takes its first message (R40).
+ * - An older log is raised to the floor format before anything else is written, and a new one to the format of its founders (R40).
  * - Requests are handled one at a time. Each is validated only when its turn comes.
  * - A request that needs no entry succeeds only after a read round, because a deposed leader has an outdated configuration.
  */
@@ -13,11 +13,12 @@
 import { type TrimTarget, withGaps } from '../../protocol/archive/state.ts';
 import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
 import type { AdminReply } from '../../protocol/formats/frames.ts';
-import { formatOfTrims } from '../../protocol/formats/logFormats.ts';
+import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import {
   type Candidate,
+  initialFormat,
   judgeAdminRequest,
-  judgeInitialFormat,
+  judgeFormat,
   type Order,
   settled,
   type Verdict,
@@ -93,6 +94,7 @@ export class Changes {
 
   /** Looks whether compaction needs an entry. Call this on each heartbeat, once the barrier is committed. */
   look(): void {
+    if (this.isRaising) return;
     this.checkpointer.look();
     this.#horizon.look();
   }
@@ -102,20 +104,15 @@ export class Changes {
     return this.retention.isDue(now) || (this.#waiting !== null && now >= this.#waiting.until);
   }
 
-  /** Whether a new cluster is still agreeing on its format. Messages wait for that, which takes a round trip or two. */
-  get isBeginning(): boolean {
-    if (!this.#isEmpty) return false;
+  /** Whether the log's format is still to be raised. Nothing is decided until that is committed, which takes a round trip or two. */
+  get isRaising(): boolean {
     const { log } = this.#core;
-    if (log.configurations.newestIndex > log.commit) return true;
-    // The agreement can only begin once the barrier is committed and a majority is connected. No message may get in before it.
-    return this.#judgeInitialFormat().kind !== 'done';
+    return log.configurations.committedAt(log.commit).format < this.#requiredFormat;
   }
-  #judgeInitialFormat(): Verdict {
-    const { configuration, maxInitialFormat, foundersFormat } = this.#core;
-    return judgeInitialFormat(configuration, this.#leadership.connected(), maxInitialFormat, foundersFormat);
-  }
-  get #isEmpty(): boolean {
-    return this.#core.log.nextId === 1 && this.#core.configuration.tableFrom === 0;
+  get #requiredFormat(): number {
+    const { log, configuration, foundersFormat } = this.#core;
+    const isEmpty = log.nextId === 1 && configuration.tableFrom === 0;
+    return isEmpty ? initialFormat(configuration, this.#leadership.connected(), foundersFormat) : floorFormat;
   }
 
   /** Returns the next entry that a change needs, if any. Call this only after the barrier is committed. */
@@ -124,8 +121,7 @@ export class Changes {
     const { newest, newestIndex } = log.configurations;
     if (newestIndex > log.commit) return null;
     if (!newest.isSettled) return newest.isNow(self, disk) ? this.#entry(() => settled(newest)) : null;
-    const beginning = this.#isEmpty ? this.#judgeInitialFormat() : null;
-    if (beginning?.kind === 'append') return this.#entry(beginning.configuration);
+    if (this.isRaising) return this.#raise();
     const archive = this.archiving.next();
     if (archive) return this.#entry(() => new Configuration({ ...newest, archive }));
     if (this.checkpointer.isDue) return this.#dated(this.checkpointer.next());
@@ -149,6 +145,12 @@ export class Changes {
       return this.#dated(due);
     }
     return this.#trim(due);
+  }
+
+  /** Returns null while too few voters are connected. */
+  #raise(): InternalEntry | null {
+    const verdict = judgeFormat(this.#requiredFormat, this.#core.configuration, this.#leadership.connected());
+    return verdict.kind === 'append' ? this.#entry(verdict.configuration) : null;
   }
 
   #judge(order: Order): Verdict {
@@ -216,7 +218,7 @@ export class Changes {
   /** Stamps a configuration entry with the total time for which the cluster has had a leader. Retention by age uses it (R37). */
   #dated(entry: InternalEntry | null): InternalEntry | null {
     const { log, time } = this.#core;
-    if (entry?.type !== 'config' || log.configurations.newest.format < formatOfTrims) return entry;
+    if (entry?.type !== 'config') return entry;
     const { content } = entry;
     return {
       ...entry,

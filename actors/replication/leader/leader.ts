@@ -166,7 +166,8 @@ export class Leader {
     if (this.#submissions.hasStreamWrites && !hasTable) this.changes.checkpointer.want();
     const mayForm = this.established && !isBlocked();
     const change = mayForm ? this.#nextChange(hasTable) : null;
-    const entry = change ?? (mayForm ? this.#ownWrites(hasTable) : null);
+    const { isRaising } = this.changes;
+    const entry = change ?? (mayForm && !isRaising ? this.#ownWrites(hasTable) : null);
     if (entry)
       return this.#form({
         writes: [],
@@ -175,7 +176,7 @@ export class Leader {
         decidesHeld: !change,
         isChange: change !== null,
       });
-    if (this.changes.isBeginning) return;
+    if (isRaising) return;
     const decidesStreams = this.established && hasTable; // Stream writes need the table at the end of the log (R43).
     while (this.#submissions.hasWrites(decidesStreams)) {
       if (isBlocked() || this.#nextTurn.isSet || this.changes.trimmer.isClosing) return;
@@ -444,11 +445,11 @@ export class Leader {
 
   // ------------------------------------------------------------------------------------------------- reading
 
-  /** Handles a read index request, which requires a committed barrier (R6). */
+  /** Handles a read index request, which requires a committed barrier (R6). The reader is to find the log raised, too (R40). */
   readIndex(peer: NodeId, { nonce, epoch }: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
     this.followers.hasReaders(peer);
     if (nonce === readersNonce) return;
-    if (this.established) this.reads.ask(peer, nonce, epoch);
+    if (this.established && !this.changes.isRaising) this.reads.ask(peer, nonce, epoch);
     else this.reads.refuse(peer, nonce);
   }
 

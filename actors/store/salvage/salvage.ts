@@ -14,7 +14,7 @@ import type { Disk } from '../../ports.ts';
 import { type Index, samePosition } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import type { Identity } from '../../protocol/formats/identityRecord.ts';
-import { formatOfCompaction } from '../../protocol/formats/logFormats.ts';
+import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { Configuration } from '../../protocol/membership/configuration.ts';
 import { entryOfRescue, type Gap, leapFrom } from '../../protocol/membership/rescue.ts';
 import { type Task, wait } from '../../protocol/task.ts';
@@ -144,7 +144,7 @@ function* recover(segments: SegmentedLog): Task<Recovered> {
 function* writeLog(input: SalvageInput, plan: SalvagePlan, identity: Identity, writer: GroupWriter): Task<Batch> {
   const { outline, table, configuration, nextId, cuts } = plan;
   const gap = identity.rescue as Gap;
-  const format = Math.max(formatOfCompaction, configuration.format);
+  const format = Math.max(floorFormat, configuration.format);
   // The hole before the checkpoint reaches past every `asOf`, so no node waits for a lost entry (R135).
   const hole = entriesBeyond(outline) + 1;
   const index = outline.last.index + hole + 1;

@@ -44,7 +44,12 @@ Campaign('sends PREPARE only when its own promise is durable (R1, R2)', () => {
 Campaign('does not win on the promises of others until its own is durable (R4)', () => {
   const voter = aCandidate();
   for (const peer of [1, 3])
-    voter.receive(peer, { kind: 'promise', epoch: voter.ballot.promised, position: start, configuration: null });
+    voter.receive(peer, {
+      kind: 'promise',
+      epoch: voter.ballot.promised,
+      position: start,
+      configuration: voter.ballot.table.configuration,
+    });
   assert.is(voter.state, 'candidate');
   voter.persisted();
   assert.is(voter.state, 'establishing');
@@ -89,14 +94,19 @@ Campaign('ignores promises for another epoch', () => {
   const voter = aCandidate();
   voter.persisted();
   for (const epoch of [e(0, 2), e(9, 2)])
-    voter.receive(1, { kind: 'promise', epoch, position: start, configuration: null });
+    voter.receive(1, { kind: 'promise', epoch, position: start, configuration: voter.ballot.table.configuration });
   assert.is(voter.state, 'candidate');
 });
 
 Campaign('adopts the most complete log before it leads (R5)', () => {
   const voter = aCandidate({ position: at(e(1, 1), 900) });
   voter.persisted(voter.ballot.promised, at(e(1, 1), 900));
-  voter.receive(3, { kind: 'promise', epoch: voter.ballot.promised, position: at(e(2, 3), 7), configuration: null });
+  voter.receive(3, {
+    kind: 'promise',
+    epoch: voter.ballot.promised,
+    position: at(e(2, 3), 7),
+    configuration: voter.ballot.table.configuration,
+  });
   assert.is(voter.state, 'adopting');
   assert.equal(voter.ear.to('replicator').at(-1), {
     type: 'office.adopting',
@@ -114,7 +124,12 @@ Campaign('keeps adopting while batches arrive, and gives up when they stop or th
   const adopting = (): Voter => {
     const voter = aCandidate();
     voter.persisted();
-    voter.receive(3, { kind: 'promise', epoch: voter.ballot.promised, position: at(e(2, 3), 7), configuration: null });
+    voter.receive(3, {
+      kind: 'promise',
+      epoch: voter.ballot.promised,
+      position: at(e(2, 3), 7),
+      configuration: voter.ballot.table.configuration,
+    });
     return voter;
   };
   const slow = adopting();

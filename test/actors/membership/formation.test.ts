@@ -5,6 +5,7 @@ import { type FormationInput, formation, identityProblem, judge } from '../../..
 import type { Hello } from '../../../actors/protocol/formats/frames.ts';
 import { protocolVersion } from '../../../actors/protocol/formats/frames.ts';
 import type { Identity } from '../../../actors/protocol/formats/identityRecord.ts';
+import { floorFormat, newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { emptyConfiguration, formedWith, type Roster } from '../../../actors/protocol/membership/configuration.ts';
 import type { LinkEvent } from '../../../actors/runtime/events.ts';
 import { aLog, aMachine, type MachineWorld } from '../../support/actorWorld.ts';
@@ -24,7 +25,7 @@ const aHello = (from: number, more: Partial<Hello> = {}): Hello => ({
   priority: 0,
   maxFrameBytes: 1,
   memoryLost: false,
-  about: { release: '1', address: '', format: 3 },
+  about: { release: '1', address: '', format: newestFormat },
   ...more,
 });
 const virgin = (nodeId: number): Identity => ({
@@ -40,8 +41,6 @@ const virgin = (nodeId: number): Identity => ({
 });
 const bound = (nodeId: number): Identity => ({ ...virgin(nodeId), clusterId: 'ours', roster });
 
-const old = (more: Partial<Hello>): Hello => aHello(2, { about: null, ...more });
-
 const Judging = suite('validating a HELLO (R25)');
 
 for (const [name, mine, hello, verdict] of [
@@ -55,8 +54,6 @@ for (const [name, mine, hello, verdict] of [
   ['another disk', bound(1), aHello(2, { clusterId: 'ours', incarnation: 'new' }), 'accept'],
   ['a wiped disk', bound(1), aHello(2, { incarnation: 'new' }), 'wait'],
   ['an unknown node', bound(1), aHello(9, { clusterId: 'ours' }), 'accept'],
-  ['an old release with other voters', bound(1), old({ clusterId: 'ours', membership: [1, 2] }), 'mismatch'],
-  ['an old release on another disk', bound(1), old({ clusterId: 'ours', incarnation: 'new' }), 'incarnation'],
   ['another version', bound(1), aHello(2, { clusterId: 'ours', version: 2 }), 'version'],
 ] as const)
   Judging(`${name}: ${verdict}`, () => {
@@ -64,17 +61,21 @@ for (const [name, mine, hello, verdict] of [
     assert.is(judgement.kind === 'refuse' ? judgement.because : judgement.kind, verdict);
   });
 
-Judging('an old release that does not know the agreed format of the cluster (R40): version', () => {
-  const judgement = judge(bound(1), old({ clusterId: 'ours' }), 2);
-  assert.ok(
-    judgement.kind === 'refuse' &&
-      judgement.because === 'version' &&
-      /does not support: upgrade it/.test(judgement.reason),
-  );
-  assert.is(judge(bound(1), aHello(2, { clusterId: 'ours' }), 3).kind, 'accept');
-  const about = { release: '0.3.0', address: '', format: 2 };
-  assert.is(judge(bound(1), aHello(2, { clusterId: 'ours', about }), 2).kind, 'accept');
-  assert.is(judge(bound(1), aHello(2, { clusterId: 'ours', about }), 3).kind, 'refuse');
+Judging('a release that does not know the floor format is refused, and told the way forward (R39)', () => {
+  const about = { release: '0.12.0', address: '', format: floorFormat - 1 };
+  for (const mine of [virgin(1), bound(1)]) {
+    const judgement = judge(mine, aHello(2, { clusterId: mine.clusterId, about }), 1);
+    assert.ok(judgement.kind === 'refuse' && judgement.because === 'version');
+    assert.match(judgement.reason, /it runs 0\.12\.0: restart each node with 0\.13\.0 first, or stop all nodes/);
+  }
+});
+
+Judging('a release that does not know the agreed format of the cluster is refused (R40)', () => {
+  const hello = aHello(2, { clusterId: 'ours' });
+  assert.is(judge(bound(1), hello, newestFormat).kind, 'accept');
+  const judgement = judge(bound(1), hello, newestFormat + 1);
+  assert.ok(judgement.kind === 'refuse' && judgement.because === 'version');
+  assert.match(judgement.reason, 'does not support: upgrade it');
 });
 Judging.run();
 

@@ -24,7 +24,7 @@ const hello: Hello = {
   priority: 0,
   maxFrameBytes: 1024,
   memoryLost: false,
-  about: null,
+  about: { release: '', address: '', format: 10 },
 };
 const greeted: Greeted = { kind: 'greeted', epoch: 0, appended: 0, last: 0 };
 
@@ -32,7 +32,6 @@ const aConnection = (peer: number, process?: string): Connection => ({
   peer,
   dialled: process === undefined,
   caller: process === undefined ? null : { process, place: `at ${process}` },
-  version: 6,
   send: () => undefined,
   bufferedBytes: 0,
   receivedBytes: 0,
@@ -379,24 +378,6 @@ Wires('encode outgoing frames and decode incoming ones, with their Lamport time'
   assert.equal(world.story(), ['clock:frame.received']);
 });
 
-Wires('omit the ping fields that a peer of an older release does not know (R39)', () => {
-  for (const [version, start] of [
-    [1, 0],
-    [6, 17],
-  ] as const) {
-    const world = aWire();
-    world.wire.receive({
-      type: 'wire.attach',
-      key: 1,
-      connection: { ...(world.connection as unknown as Connection), version },
-    });
-    world.wire.receive({ type: 'frame.out', frame: hello, lamport: 0 });
-    world.wire.receive({ type: 'frame.out', frame: aPing({ start: 17 }), lamport: 0 });
-    const read = decodeFrame(world.out.at(-1) as Buffer);
-    assert.is(read !== 'malformed' && read.frame.kind === 'ping' && read.frame.start, start);
-  }
-});
-
 Wires('drop and count frames that arrive on another connection or while detached', () => {
   const world = aWire();
   world.arrive(probe, 7);
@@ -425,21 +406,12 @@ Wires('send nothing before their HELLO, and accept only the handshake until the 
   assert.is(world.story().length, 2);
 });
 
-Wires('send VOTERS only to releases that know this frame (R39)', () => {
-  const frame: Frame = { kind: 'voters', revision: 1, voters: [{ id: 3, address: 'there:1' }] };
-  for (const version of [1, 6]) {
-    const world = aWire(true, { version });
-    world.wire.receive({ type: 'frame.out', frame, lamport: 0 });
-    assert.is(world.out.length, version === 1 ? 0 : 1, `version ${version}`);
-  }
-});
-
 Wires('fill in the host of a peer that does not know its own, from the dialled or the remote address', () => {
   const greets = (address: string, more: Partial<Connection>): string | undefined => {
     const world = aWire(false, more);
     world.arrive(encodeFrame({ ...hello, about: { release: '', address, format: 3 } }, 0));
     const [frame] = world.received();
-    return frame?.kind === 'hello' ? frame.about?.address : undefined;
+    return frame?.kind === 'hello' ? frame.about.address : undefined;
   };
   const caller = { process: 'p', place: 'there', host: '10.0.0.9' };
   assert.is(greets(':9000', { caller }), '10.0.0.9:9000');

@@ -105,8 +105,8 @@ function victoriesOf(setting: Setting, world: World, i: number): readonly Victor
   for (let subset = 0; subset < 1 << others.length; subset++) {
     const promisers = others.filter((_, bit) => subset & (1 << bit));
     ballot.promises.clear();
-    ballot.notePromise(i + 1, setting.logs.last(log), null);
-    for (const q of promisers) ballot.notePromise(q + 1, setting.logs.last(promises[q] as LogId), null);
+    ballot.notePromise(i + 1, setting.logs.last(log));
+    for (const q of promisers) ballot.notePromise(q + 1, setting.logs.last(promises[q] as LogId));
     if (!ballot.won) continue;
     const donor = setting.rules.bestByPosition ? ballot.best().id - 1 : longest(setting, log, i, promises, promisers);
     victories.push({ promisers, donor });

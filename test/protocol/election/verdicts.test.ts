@@ -43,9 +43,9 @@ Promises('a ping raises the highest seen epoch but does not change the promise',
 Promises('a candidate wins with the promises of a majority that includes its own durable promise (R4)', () => {
   const ballot = aBallot({ voters: [1, 2, 3, 4, 5] });
   ballot.openEpoch();
-  for (const peer of [1, 3, 4]) ballot.notePromise(peer, start, null);
+  for (const peer of [1, 3, 4]) ballot.notePromise(peer, start);
   assert.not.ok(ballot.won, 'without its own');
-  ballot.notePromise(2, start, null);
+  ballot.notePromise(2, start);
   assert.ok(ballot.won);
   ballot.promises.delete(1);
   assert.ok(ballot.won);
@@ -56,8 +56,8 @@ Promises('a candidate wins with the promises of a majority that includes its own
 Promises('promises from an earlier campaign do not count in the next one', () => {
   const ballot = aBallot();
   ballot.openEpoch();
-  ballot.notePromise(1, start, null);
-  ballot.notePromise(2, start, null);
+  ballot.notePromise(1, start);
+  ballot.notePromise(2, start);
   ballot.openEpoch();
   assert.not.ok(ballot.won);
 });
@@ -65,11 +65,11 @@ Promises('promises from an earlier campaign do not count in the next one', () =>
 Promises('the most complete log has the greatest position, and the candidate wins a tie (R4)', () => {
   const ballot = aBallot();
   ballot.openEpoch();
-  ballot.notePromise(1, at(e(1, 1), 900), null);
-  ballot.notePromise(2, at(e(2, 1), 5), null);
-  ballot.notePromise(3, at(e(2, 1), 5), null);
+  ballot.notePromise(1, at(e(1, 1), 900));
+  ballot.notePromise(2, at(e(2, 1), 5));
+  ballot.notePromise(3, at(e(2, 1), 5));
   assert.is(ballot.best().id, 2);
-  ballot.notePromise(3, at(e(2, 1), 6), null);
+  ballot.notePromise(3, at(e(2, 1), 6));
   assert.equal(ballot.best(), { id: 3, position: at(e(2, 1), 6) });
 });
 
@@ -77,9 +77,9 @@ Promises('a promise with a better log is ignored if the voters in that log are u
   const ballot = aBallot();
   ballot.openEpoch();
   ballot.notePromise(1, at(e(1, 1), 2), votersAre([1, 4, 5]));
-  ballot.notePromise(2, at(e(1, 1), 1), null);
+  ballot.notePromise(2, at(e(1, 1), 1));
   assert.not.ok(ballot.won, 'its own and one that names others');
-  ballot.notePromise(3, start, null);
+  ballot.notePromise(3, start);
   assert.ok(ballot.won);
   assert.equal(ballot.best(), { id: 2, position: at(e(1, 1), 1) });
 });

@@ -12,7 +12,12 @@ import {
   unelectableReasons,
 } from '../../../actors/protocol/formats/frames.ts';
 import { maxOneOf, maxViewBytes } from '../../../actors/protocol/formats/watching.ts';
-import { maxAddressBytes, maxMembers, maxVoters } from '../../../actors/protocol/membership/configuration.ts';
+import {
+  formedWith,
+  maxAddressBytes,
+  maxMembers,
+  maxVoters,
+} from '../../../actors/protocol/membership/configuration.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 
@@ -46,7 +51,7 @@ const makers: Makers = {
     priority: d.int(2001) - 1000,
     maxFrameBytes: d.int(2 ** 32),
     memoryLost: bool(d),
-    about: bool(d) ? null : { release: hex(d), address: hex(d), format: 2 + d.int(60_000) },
+    about: { release: hex(d), address: hex(d), format: 2 + d.int(60_000) },
   }),
   proposal: (d) => ({ clusterId: hex(d), roster: new Map(list(d, maxVoters, () => [id(d), hex(d)] as const)) }),
   voters: (d) => ({
@@ -76,7 +81,7 @@ const makers: Makers = {
   probeOk: (d) => ({ nonce: whole(d), seenEpoch: whole(d) }),
   probeNo: (d) => ({ nonce: whole(d), reason: d.pick(probeNoReasons), seenEpoch: whole(d) }),
   prepare: (d) => ({ epoch: whole(d), handover: bool(d) ? null : { epoch: whole(d), by: id(d) } }),
-  promise: (d) => ({ epoch: whole(d), position: position(d), configuration: null }),
+  promise: (d) => ({ epoch: whole(d), position: position(d), configuration: formedWith(new Map([[id(d), 'a disk']])) }),
   nack: (d) => ({ refused: whole(d), seenEpoch: whole(d), leaderEpoch: whole(d) }),
   fetch: (d) => ({ epoch: whole(d), after: position(d) }),
   fetchBack: (d) => ({ epoch: whole(d), hint: position(d) }),

@@ -1,11 +1,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
+import { floorFormat, newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import {
   type Candidate,
   changeIn,
+  initialFormat,
   judgeAdminRequest,
-  judgeInitialFormat,
   settled,
 } from '../../../actors/protocol/membership/changes.ts';
 import { Configuration, formedWith } from '../../../actors/protocol/membership/configuration.ts';
@@ -16,7 +16,7 @@ const connected = (...formats: readonly number[]): readonly Candidate[] =>
 
 const Formats = suite('agreeing on a format (R40)');
 
-Formats('an upgrade starts with the empty entry that the oldest release can store', () => {
+Formats('leaving the first format takes an empty entry, and then one that names the format', () => {
   const order = { revision: 0, change: { format: 3 } };
   const first = judgeAdminRequest(order, formed, connected(3, 3, 3));
   assert.is(first.kind === 'append' && first.configuration(5), null);
@@ -39,35 +39,15 @@ Formats('an upgrade needs a connected majority, and every connected voter must s
   assert.match(refusal(newestFormat + 1, 3, 3, 3), /supports formats up to/);
 });
 
-Formats('without a recorded format, a new cluster agrees on none if a founder is absent or too old', () => {
-  const begins = (...formats: readonly number[]): string => judgeInitialFormat(formed, connected(...formats), 3).kind;
-  assert.is(begins(3, 3, 3), 'append');
-  for (const old of [1, 2]) assert.is(begins(3, old, 3), 'done');
-  assert.is(begins(3, 3), 'done');
-  assert.is(judgeInitialFormat(new Configuration({ ...formed, format: 3 }), connected(3, 3, 3), 3).kind, 'done');
+Formats('a new cluster starts with the newest format that its founders knew, and never below the floor', () => {
+  const next = floorFormat + 1;
+  assert.is(initialFormat(formed, connected(next, next, next), next), next);
+  assert.is(initialFormat(formed, connected(next, next), next), next, 'an absent founder');
+  assert.is(initialFormat(formed, connected(next, floorFormat), next), floorFormat, 'a founder that went back');
+  assert.is(initialFormat(formed, connected(next, next, next), floorFormat), floorFormat, 'a rolling restart');
+  assert.is(initialFormat(formed, connected(next, next, next), floorFormat - 1), floorFormat, 'old founders');
+  assert.is(initialFormat(formed, connected(next, next, next)), floorFormat, 'no record');
 });
-
-Formats('an empty cluster keeps its format when only a rolling restart made all nodes know a newer one', () => {
-  assert.is(judgeInitialFormat(formed, connected(4, 4, 4), 1).kind, 'done');
-  assert.is(judgeInitialFormat(new Configuration({ ...formed, format: 3 }), connected(4, 4, 4), 3).kind, 'done');
-});
-
-Formats('founders that run different releases start with the newest format that they all support', () => {
-  const begins = (...formats: readonly number[]): number | undefined => {
-    const verdict = judgeInitialFormat(new Configuration({ ...formed, format: 2 }), connected(...formats), 1);
-    return verdict.kind === 'append' ? verdict.configuration(6)?.format : undefined;
-  };
-  assert.equal([begins(4, 3, 4), begins(4, 4, 4), begins(99, 99, 99)], [3, 4, newestFormat]);
-});
-
-Formats(
-  "the founders' recorded format stands in for absent voters, but not for one that went back to an older release",
-  () => {
-    const begins = (...formats: readonly number[]): string =>
-      judgeInitialFormat(formed, connected(...formats), 8, 8).kind;
-    assert.equal([begins(8, 8), begins(8), begins(8, 1)], ['append', 'refused', 'done']);
-  },
-);
 
 Formats.run();
 
@@ -84,7 +64,6 @@ Ids('a restore can set any next id in an empty log, and otherwise only one after
   assert.equal(gapOf(500, 1), { firstId: 1, nextId: 500, wallTime: 0 });
   assert.equal([gapOf(500, 500), gapOf(501, 500), gapOf(499, 500)], ['done', 'refused', 'refused']);
   assert.equal(gapOf(1_000_500, 500), { firstId: 500, nextId: 1_000_500, wallTime: 0 });
-  assert.is(judged(500, 1, formed).kind, 'refused', 'format 3');
   const rescued = new Configuration({ ...agreed, gap: { firstId: 1, nextId: 500, wallTime: 5 } });
   assert.is(judged(2_000_000, 500, rescued).kind, 'refused');
 });
@@ -105,14 +84,6 @@ Ids('the next id in an admin request is validated', () => {
 Ids.run();
 
 const Changing = suite('a membership change (R28)');
-
-Changing('needs a log that can hold configurations', () => {
-  const verdict = judgeAdminRequest({ revision: null, change: { voters: [{ id: 1 }] } }, formed, connected(3, 3, 3));
-  assert.match(
-    verdict.kind === 'refused' ? verdict.reason : verdict.kind,
-    'requires format 2, which the cluster has not agreed on',
-  );
-});
 
 Changing('preserves the rest of the configuration', () => {
   const gap = { firstId: 10, nextId: 1000, wallTime: 5 };

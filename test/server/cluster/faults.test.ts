@@ -118,7 +118,6 @@ function aConnection(peer: number) {
     bufferedBytes: 0,
     receivedBytes: 7,
     caller: null,
-    version: 2,
     send: (frame) => sent.push(String(frame)),
     close: (reason) => closed.push(reason),
   };

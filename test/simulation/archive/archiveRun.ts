@@ -2,7 +2,6 @@
 
 import { ArchiveError } from '../../../actors/archive/tasks.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { formatOfArchives } from '../../../actors/protocol/formats/logFormats.ts';
 import type { Change } from '../../../actors/protocol/membership/changes.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
@@ -102,11 +101,8 @@ export class ArchiveRun {
     this.#note(this.#cluster.leader ?? 1, `the bucket's fault ${name} is ${bucket.faults[name]}`);
   }
 
-  /** A cluster may have an older format if its founders were older (R40). */
   #operate(node: NodeId): void {
-    const { format } = this.#cluster.node(node).facade.cluster();
-    if (format.agreed < formatOfArchives) this.#order(node, { format: formatOfArchives });
-    else if (this.#plan.expires)
+    if (this.#plan.expires)
       this.#order(node, { archive: { seconds: this.#random.chance(0.9) ? retentionSeconds : 0 } });
   }
   #order(node: NodeId, change: Change): void {
@@ -153,7 +149,6 @@ export class ArchiveRun {
     const hasCaughtUp = (): boolean => {
       const { leader } = cluster;
       if (leader === null) return false;
-      if (cluster.node(leader).facade.cluster().format.agreed < formatOfArchives) return true;
       return cluster.node(leader).facade.status().archive?.error === null && (this.audit.current?.end ?? 0) >= commit;
     };
     for (let ms = 0; ms < catchUpMsMax && !hasCaughtUp(); ms += 100) cluster.run(100);

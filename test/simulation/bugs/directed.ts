@@ -90,7 +90,6 @@ export const keyAgain: Script = (seed) => {
 export const keyOfGone: Script = (seed) => {
   const scenario = Scenario.up({ timing: calm, seed, segmentBytes: 16 * 1024, tailBytes: 4096 });
   const keyed = { key: { key: 'k', bodyHash: Buffer.alloc(16) } };
-  for (const format of [2, 3]) scenario.ordered(1, { format });
   scenario.writeText(1, ['again'], keyed);
   for (let i = 0; i < 40; i++) scenario.written(2, {}, 50);
   scenario.ordered(3, { first_id: 1800 + (seed % 100) });

@@ -11,10 +11,9 @@ import { end } from './directed.ts';
 const calm = { ...defaultTiming, stableMs: 60_000 };
 const keyed = { key: { key: 'k', bodyHash: Buffer.alloc(16) } };
 
-/** Starts a cluster with small segments and a format that supports trimming. */
+/** Starts a cluster with small segments. */
 function up(seed: number, more: ClusterOptions = {}): Scenario {
   const scenario = Scenario.up({ timing: calm, seed, segmentBytes: 16 * 1024, tailBytes: 4096, ...more });
-  for (const format of [2, 3]) scenario.ordered(1, { format });
   return scenario;
 }
 

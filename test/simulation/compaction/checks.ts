@@ -1,6 +1,5 @@
 /** What must hold of compaction once a healthy cluster has no more clients (I43, I46). */
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { formatOfCompaction } from '../../../actors/protocol/formats/logFormats.ts';
 import { frameBytes } from '../../../actors/protocol/formats/record.ts';
 import type { Pipeline } from '../../../actors/replication/pipeline.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
@@ -65,7 +64,7 @@ function liveBytesFrom({ twin }: SimulatedCluster, baseIndex: number, compactedB
 /** At rest, the files hold at most twice the live data, besides a few checkpoints and the garbage that is too little to care about. */
 export function checkGarbage(cluster: SimulatedCluster, node: NodeId): void {
   const { log, applier, configuration } = coreOf(cluster, node);
-  if (configuration.format < formatOfCompaction || configuration.archive || configuration.horizonHold) return;
+  if (configuration.archive || configuration.horizonHold) return;
   const { quietGarbageBytes, fileOverheadBytes, compactedBatchBytes } = applier.streamSizes;
   const checkpoints = cluster.twin.originalsIn({
     baseIndex: configuration.horizon || configuration.tableFrom,

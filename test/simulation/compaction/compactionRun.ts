@@ -1,7 +1,6 @@
 /** Compaction's part of a random run: garbage, faults that are aimed at it, and the checks after healing. */
 import type { FailpointName } from '../../../actors/ports.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { formatOfCompaction } from '../../../actors/protocol/formats/logFormats.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { FaultContext, Wire } from '../faults.ts';
 import { checkGarbage, checkKeys, checkRest } from './checks.ts';
@@ -32,7 +31,6 @@ export class CompactionRun {
   start(): void {
     this.#isAiming = true;
     this.#aimLater();
-    this.#upgrade();
   }
   heal(): void {
     this.#isAiming = false;
@@ -46,17 +44,6 @@ export class CompactionRun {
       if (random.chance(0.5)) this.#leaveBehind(node);
       else this.#crashInRewrite(node);
       this.#aimLater();
-    });
-  }
-  /** A cluster may have an older format if its founders were older (R40). */
-  #upgrade(): void {
-    const { cluster } = this.#place;
-    this.#place.later(this.#random.between(0, aimEveryMs), () => {
-      if (!this.#isAiming || (cluster.invariants.configurations.at(-1)?.format ?? 0) >= formatOfCompaction) return;
-      const { leader } = cluster;
-      const order = { revision: null, change: { format: formatOfCompaction } };
-      if (leader !== null) cluster.ask(leader, 'council', { type: 'order.given', order, settle: () => undefined });
-      this.#upgrade();
     });
   }
   #crashInRewrite(node: NodeId): void {

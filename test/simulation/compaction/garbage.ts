@@ -2,7 +2,7 @@
  * Writes large messages to streams of its own, and soon deletes most of them. The other clients alone would seldom fill a segment.
  * It waits for no response, and only the twin knows what has become of its writes.
  */
-import { formatFor, requestCodec } from '../../../actors/database/schema/requests.ts';
+import { requestCodec } from '../../../actors/database/schema/requests.ts';
 import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
@@ -53,7 +53,7 @@ export class GarbageWriter {
     const key = { key: `${random.pick(['~1~garbage:', 'garbage '])}${number}`, bodyHash: bodyHashOf(contents) };
     const keySince = cluster.invariants.committedLog.at(-1)?.endLamport ?? 0;
     const keyed = random.chance(0.5) && { key, keySince };
-    const request = { contents, format: formatFor(steps), timeoutMs: 1000, isStreams: true as const, ...keyed };
+    const request = { contents, timeoutMs: 1000, isStreams: true as const, ...keyed };
     const settle = ({ kind }: { readonly kind: string }): void => {
       if (kind !== 'done') return;
       this.#doomed.push(name);

@@ -1,7 +1,6 @@
 /** When a leader writes checkpoints for compaction (R151), and how far it moves the horizon (R131, R142). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import type { Configuration } from '../../../actors/protocol/membership/configuration.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { append, create, remove } from '../../support/streamWorld.ts';
@@ -86,18 +85,6 @@ Horizon('passes garbage that was written just before all nodes restarted', async
   log.restartAll();
   await log.rest();
   assert.ok(log.newest.horizon > deletion);
-});
-
-Horizon('passes the garbage of an older log format after an upgrade, without another write', async () => {
-  const log = new Log({ foundersFormat: 9, streamSizes: { checkpointGapBytes: 30_000 } });
-  const deletion = await log.makeGarbage();
-  await log.rest();
-  assert.equal([log.newest.format, log.newest.horizon], [9, 0]);
-  log.restartAll();
-  assert.is(log.scenario.ordered(3, { format: newestFormat }).kind, 'done');
-  await log.rest();
-  assert.ok(log.newest.horizon > deletion);
-  await log.staysIdle();
 });
 
 Horizon('waits for a follower that is down, and moves on when that has caught up', async () => {

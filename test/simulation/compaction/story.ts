@@ -1,5 +1,5 @@
 /** A simulated cluster that compacts every few kilobytes, and the steps that directed scenarios take in it. */
-import { formatFor, requestCodec, type StreamRequest } from '../../../actors/database/schema/requests.ts';
+import { requestCodec, type StreamRequest } from '../../../actors/database/schema/requests.ts';
 import type { Step } from '../../../actors/database/schema/steps.ts';
 import type { Appended, RequestError } from '../../../actors/facade.ts';
 import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
@@ -77,7 +77,6 @@ export class CompactionStory extends Scenario {
     const request = {
       contents: requestCodec.encode([step]),
       key,
-      format: formatFor([step]),
       timeoutMs: 3000,
       isStreams: true as const,
     };

@@ -26,12 +26,11 @@ function assertNone(wrong: readonly string[], plan: object = {}): void {
   assert.is(wrong.length, 0, `${JSON.stringify(plan)}: ${wrong.slice(0, 2).join('\n')}`);
 }
 
-/** Any size, rank and distance. One of the healthy nodes may be of an older release. */
+/** Any size, rank and distance. */
 function planOf(random: SeededRandom, seed: number): Sick {
   const size = random.pick([3, 3, 5, 7]);
   const victim = random.chance(0.6) ? size : 1 + random.int(size);
-  const old = random.pick(Array.from({ length: size }, (_, i) => i + 1).filter((id) => id !== victim));
-  return { seed, size, victim, inRegions: random.chance(0.4), withoutVitals: random.chance(0.3) ? [old] : [] };
+  return { seed, size, victim, inRegions: random.chance(0.4) };
 }
 const drawn = (name: string, count: number) =>
   seeds(count).map((seed) => {
@@ -42,7 +41,7 @@ const drawn = (name: string, count: number) =>
 Fitness('moves no timer with a wrong clock, and gives up the lead (R100, R101)', async () => {
   assertNone(await wrongClock({ seed: 1 }, 2 * hour, 'start'));
   assertNone(await wrongClock({ seed: 2 }, year, 'step'));
-  assertNone(await wrongClock({ seed: 3, size: 5, inRegions: true, withoutVitals: [1] }, -5 * 60_000, 'step'));
+  assertNone(await wrongClock({ seed: 3, size: 5, inRegions: true }, -5 * 60_000, 'step'));
   for (const { plan, random } of drawn('clock', 60)) {
     const offMs = random.pick([-1, 1]) * random.pick([120_000, 2 * hour, year]);
     assertNone(await wrongClock(plan, offMs, random.pick(['start', 'step'] as const)), { ...plan, offMs });

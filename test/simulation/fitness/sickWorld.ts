@@ -9,7 +9,6 @@ import { QueueWorld, step } from '../jobs/queueWorld.ts';
 export interface Shape {
   readonly size?: number;
   readonly inRegions?: boolean;
-  readonly withoutVitals?: readonly NodeId[];
 }
 
 interface SetTimer {
@@ -28,13 +27,9 @@ const pollMs = 50;
 export class SickWorld extends QueueWorld {
   readonly #timers: SetTimer[] = [];
 
-  constructor(
-    seed: number,
-    { size = 3, inRegions = false, withoutVitals = [] }: Shape = {},
-    more: ClusterOptions = {},
-  ) {
+  constructor(seed: number, { size = 3, inRegions = false }: Shape = {}, more: ClusterOptions = {}) {
     const voters = Array.from({ length: size }, (_, i) => i + 1);
-    super(seed, { voters, withoutVitals, segmentBytes: 4 * 1024 * 1024, ...more });
+    super(seed, { voters, segmentBytes: 4 * 1024 * 1024, ...more });
     const regionOf = (id: NodeId) => regions[id % regions.length]!;
     for (const from of inRegions ? voters : [])
       for (const to of voters)

@@ -16,7 +16,7 @@ function begin({ seed, victim, ...shape }: Sick, more: ClusterOptions = {}) {
   const { voters } = world.cluster;
   const sick = victim ?? Math.max(...voters);
   const others = voters.filter((id) => id !== sick);
-  const witness = others.find((id) => !shape.withoutVitals?.includes(id)) as NodeId;
+  const witness = others[0] as NodeId;
   const wrong: string[] = [];
   const check = (holds: boolean, words: string): void => {
     if (!holds) wrong.push(world.scenario.withLogLines(words));
@@ -148,10 +148,8 @@ export function unsteadyNode(plan: Sick, forMs: number, pauseMs?: number): strin
   const changes = world.changesSince(since);
   check(changes <= 4, `R100: the leader has changed ${changes} times`);
   const fitness = world.fitnessAt(witness, sick);
-  // Only a leader counts failures, and one of an older release cannot tell the witness.
-  const isTold = !plan.withoutVitals?.some((old) => old === cluster.leader);
   // A short pause is a failure only if it costs the node the lead.
-  if (isTold && (changes > 0 || pauseMs === undefined))
+  if (changes > 0 || pauseMs === undefined)
     check(fitness.state === 'sick', `R100: node ${sick} is ${JSON.stringify(fitness)}`);
   return [...wrong, ...scenario.verdict()];
 }

@@ -5,7 +5,7 @@
 
 import { cutOf, type StreamRange } from '../../../actors/database/reading/reading.ts';
 import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
-import { formatFor, requestCodec } from '../../../actors/database/schema/requests.ts';
+import { requestCodec } from '../../../actors/database/schema/requests.ts';
 import type { StreamRow } from '../../../actors/database/schema/rows.ts';
 import type { Appended, RequestError, StreamsView } from '../../../actors/facade.ts';
 import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
@@ -83,7 +83,6 @@ export class StreamCalls {
     const requests = steps.map((step) => requestOf(step, number));
     const contents = requestCodec.encode(requests);
     const options = {
-      format: formatFor(requests),
       ...(key && { key: { key, bodyHash: bodyHashOf(contents) } }),
       ...(keyed?.since !== undefined && { keySince: keyed.since }),
     };

@@ -15,7 +15,6 @@ import {
 } from '../../../protocol/archive/state.ts';
 import type { Index } from '../../../protocol/epoch.ts';
 import { drawId } from '../../../protocol/formats/identityRecord.ts';
-import { formatOfArchives } from '../../../protocol/formats/logFormats.ts';
 import { startOf } from '../../../protocol/membership/configuration.ts';
 import type { ArchiveReport, ChunkPurpose } from '../../../runtime/archiveEvents.ts';
 import { tell } from '../../../runtime/system.ts';
@@ -58,7 +57,7 @@ export class Archiving {
   /** Returns the archive's next state, if it must change. The newest configuration must be committed. */
   next(): ArchiveState | null {
     const { archiveRandom: random, clusterId, configuration } = this.#core;
-    if (!random || clusterId === null || configuration.format < formatOfArchives) return null;
+    if (!random || clusterId === null) return null;
     const { archive, revision } = configuration;
     if (!archive || !this.#core.ownTimeline(archive)) {
       const name = timelineName(clusterId, drawId(() => random.next()).slice(0, 8));

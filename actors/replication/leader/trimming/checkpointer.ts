@@ -10,7 +10,6 @@
 
 import { Checkpoint } from '../../../database/table/checkpoint.ts';
 import type { Index } from '../../../protocol/epoch.ts';
-import { formatOfCompaction } from '../../../protocol/formats/logFormats.ts';
 import type { CheckpointSizes } from '../../../protocol/membership/compactionState.ts';
 import { Configuration } from '../../../protocol/membership/configuration.ts';
 import type { Core } from '../../core.ts';
@@ -86,7 +85,7 @@ export class Checkpointer {
     }
     this.#running = null;
     this.#wanted = Math.max(0, this.#wanted - 1);
-    const compaction = configuration.format >= formatOfCompaction && {
+    const compaction = {
       ...this.#horizon.towards(configuration.tableFrom),
       checkpointSizes: sizes,
     };

@@ -13,7 +13,6 @@
 
 import type { LogPlace } from '../../../protocol/dedup/keyedWrites.ts';
 import type { Index } from '../../../protocol/epoch.ts';
-import { formatOfCompaction } from '../../../protocol/formats/logFormats.ts';
 import type { CompactionState, HorizonHold } from '../../../protocol/membership/compactionState.ts';
 import { Configuration } from '../../../protocol/membership/configuration.ts';
 import type { Core } from '../../core.ts';
@@ -92,7 +91,7 @@ export class Horizon {
 
   #moveWorthAnEntry(): Move | null {
     const { configuration: before, log, keys, clock, applier } = this.#core;
-    if (before.format < formatOfCompaction || before.tableFrom === 0) return null;
+    if (before.tableFrom === 0) return null;
     const move = this.towards(log.configurations.previousTableFrom);
     const hold = move.horizonHold;
     // The archive advances by whole chunks, but a follower would cause an entry for each of its pings.

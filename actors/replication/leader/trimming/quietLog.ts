@@ -11,7 +11,6 @@
  */
 
 import type { Index } from '../../../protocol/epoch.ts';
-import { formatOfCompaction } from '../../../protocol/formats/logFormats.ts';
 import type { CheckpointSizes } from '../../../protocol/membership/compactionState.ts';
 import type { Core } from '../../core.ts';
 
@@ -36,7 +35,7 @@ export class QuietLog {
     const earlierBytes = this.#sizes.checkpointBytes + streams.writesSinceCheckpoint.bytes;
     return { checkpointBytes: Math.ceil(table.checkpointBytes), earlierBytes };
   }
-  /** An older log format has recorded no sizes, so there the whole log counts as its newest checkpoint. */
+  /** A log that has just been raised has recorded no sizes, so the whole log counts as its newest checkpoint. */
   get #sizes(): CheckpointSizes {
     const { configuration, space, applier } = this.#core;
     const unknownBytes = configuration.tableFrom > 0 ? (space?.log ?? applier.streamSizes.checkpointGapBytes) : 0;
@@ -46,8 +45,8 @@ export class QuietLog {
   /** Returns whether a pair is due. Call this on each heartbeat, unless a checkpoint is under way. */
   look(): boolean {
     const { compacts, configuration, applier, room, diskFull, clock } = this.#core;
-    const { format, tableFrom } = configuration;
-    if (!compacts || format < formatOfCompaction || tableFrom === 0) return false;
+    const { tableFrom } = configuration;
+    if (!compacts || tableFrom === 0) return false;
     const { quietMs, quietGarbageBytes } = applier.streamSizes;
     const isShort = diskFull || room.isShort;
     const seen = this.#seen;
