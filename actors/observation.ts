@@ -206,10 +206,10 @@ export interface ActorView {
 interface Repeated {
   /** When it last happened. */
   readonly wallMs: number;
-  /** How often it has happened since watching began. Older releases omit it. */
-  readonly times?: number;
-  /** The value of `events` when it last happened, which orders the entries of both lists. Older releases omit it. */
-  readonly number?: number;
+  /** How often it has happened since watching began. */
+  readonly times: number;
+  /** The value of `events` when it last happened, which orders the entries of both lists. */
+  readonly number: number;
 }
 
 /** A statechart as data, from which the dashboard draws it. */

@@ -1,7 +1,6 @@
 /** `distributed-log COMMAND …`: dispatches to a subcommand. Subcommands are loaded lazily to keep startup fast. */
 import { writeVisibly } from '../server/program/visible.ts';
 import { release } from '../server/release.ts';
-import { withoutAlias } from './shared/alias.ts';
 import { called } from './shared/called.ts';
 import type { Command, Io } from './shared/command.ts';
 import { exitCodes } from './shared/exitError.ts';
@@ -47,7 +46,7 @@ export function askedBy(given: readonly string[], words: readonly string[]): Ask
   if (options.has('--version')) return { what: 'version' };
   if (first === '--help' || first === '-h') return { what: 'list' };
   const named = !first.startsWith('-');
-  const word = named ? withoutAlias(first) : 'start';
+  const word = named ? first : 'start';
   if (!words.includes(word)) return { what: 'unknown', word };
   return { what: wantsHelp ? 'help' : 'run', word, args: named ? given.slice(1) : given };
 }

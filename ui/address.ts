@@ -7,16 +7,10 @@ export const clusterRoutes = ['incidents', 'network', 'cluster', 'trace', 'actor
 export const routes = ['overview', ...applicationRoutes, ...clusterRoutes] as const;
 export type Route = (typeof routes)[number];
 
-/** Redirects for links from earlier releases. */
-const moved: Readonly<Record<string, string>> = {
-  '#network/timeline': '#incidents',
-  '#overview/violations': '#messages/violations',
-};
-const hashNow = (): string => moved[location.hash] ?? location.hash;
 /** #trace/8002:1043 has the route `trace` and the place `8002:1043`, which the page interprets. */
-const hash = signal(hashNow());
+const hash = signal(location.hash);
 addEventListener('hashchange', () => {
-  hash.value = hashNow();
+  hash.value = location.hash;
   wantsSignIn.value = false;
 });
 /** The pages that the user may open. A token that is limited to prefixes cannot use the feed, which the other pages need. */

@@ -1,6 +1,7 @@
 /** The cluster's health in one statement: a verdict and its reasons, as far as the serving node can know them. Pure. */
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../actors/status.ts';
+import { awaitsUpgrade } from '../diagnosis/cluster/oldFormat.ts';
 import type { Application, GroupStall } from '../http/live/protocol.ts';
 import { isHeard, leaderByOthers, leaderOf, type Member, type Opinion, reaches, roundOf, votes } from './cluster.ts';
 import type { Formats } from './format.ts';
@@ -38,7 +39,7 @@ const laggingMs = 3000;
 /** A pause is intended, and work that fails or hangs is tried again. Only missing workers need someone now. */
 export const isUrgent = ({ cause }: GroupStall): boolean => cause === 'unclaimed';
 export const hasTroubles = ({ stalls, dead, failing }: NonNullable<Evidence['application']>): boolean =>
-  !!(stalls.length || dead || failing?.length);
+  !!(stalls.length || dead || failing.length);
 
 export function healthOf(evidence: Evidence): Health {
   const { self, members, cluster, split, leaderlessMs, heardAtMs, listenedMs, application } = evidence;
@@ -52,6 +53,8 @@ export function healthOf(evidence: Evidence): Health {
   const other = leader === null ? leaderByOthers(members, self) : undefined;
   const shortfall = other || (leader !== null && leader !== self) ? undefined : shortfallOf(cluster, evidence);
   if (leader !== null && !shortfall) {
+    if (awaitsUpgrade(cluster, self, own.status.lastId))
+      problems.unshift((w) => w.oldFormat(self, cluster.format.agreed));
     const hasSickness = !!own.status.clocksApartMs || members.some(({ fitness }) => fitness.state === 'sick');
     if (problems.length > 0 || hasSickness || application?.stalls.some(isUrgent))
       return { kind: 'degraded', reasons: problems };

@@ -50,7 +50,7 @@ export class LiveState {
   readonly faults = signal<readonly ActiveFault[]>([]);
   /** The cluster's membership as the serving node sees it, or null until it has reported. */
   readonly cluster = signal<ClusterStatus | null>(null);
-  readonly application = signal<Application>({ streams: 0, groups: 0, stalls: [] });
+  readonly application = signal<Application>({ streams: 0, groups: 0, dead: 0, failing: [], stalls: [] });
   /** Increments with every change of `messages`. */
   readonly messagesVersion = signal(0);
   readonly messages = new MessageRing(maxRows);

@@ -1,6 +1,6 @@
 /** `distributed-log append`: appends lines as messages, in order. */
 import { nameError } from '../../actors/database/schema/limits.ts';
-import { defaultPriority, hasRouting, worstPriority } from '../../actors/database/schema/rows.ts';
+import { defaultPriority, worstPriority } from '../../actors/database/schema/rows.ts';
 import { LogError } from '../../client/node.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { called } from '../shared/called.ts';
@@ -8,8 +8,7 @@ import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { isPipe, linesOf, nameOf, type Reading } from '../shared/inputs.ts';
 import { firstIn } from '../shared/missing.ts';
-import { routingFeature, routingIn, routingOptions } from '../shared/routing.ts';
-import { withUpgradeHint } from '../shared/streamCalls.ts';
+import { routingIn, routingOptions } from '../shared/routing.ts';
 import { jsonTexts, jsonValues, plainTexts, type TextReader } from '../shared/texts.ts';
 import { inSession, inWrites, type Job, toMessages, toStream } from './appending.ts';
 
@@ -44,7 +43,6 @@ export const append = clientCommand({
     const settings = { ttlSeconds: given.integer('ttl'), ...routingIn(given) };
     for (const option of streamOptions)
       if (given.has(option) && stream === undefined) given.faults.push(`--${option}: needs --stream`);
-    const feature = hasRouting(settings) ? routingFeature : given.has('ttl') ? '--ttl' : undefined;
     const files = given.files.length === 0 ? ['-'] : given.files;
     const kept = ['urls', 'session', 'stream', ...streamOptions].flatMap((name) =>
       given.has(name) ? [`--${name}`, given.text(name) ?? ''] : [],
@@ -64,8 +62,7 @@ export const append = clientCommand({
       const total = await validateInput({ files, readerOf }, context);
       await awaitLeader(context);
       const job: Job = { texts: textsOf({ files, readerOf, from }, context), from, total, again };
-      if (stream !== undefined)
-        await withUpgradeHint(inWrites(job, toStream(context.log, stream, isNdjson, settings), context), feature);
+      if (stream !== undefined) await inWrites(job, toStream(context.log, stream, isNdjson, settings), context);
       else
         await (session === undefined
           ? inWrites(job, toMessages(context.log), context)

@@ -1,6 +1,5 @@
 /** `distributed-log archive ACTION …`: dispatches to the commands that work on the archive. */
 import { reportFaults } from '../../server/program/arguments.ts';
-import { withoutAlias } from '../shared/alias.ts';
 import { called } from '../shared/called.ts';
 import type { Command } from '../shared/command.ts';
 import { archiveRestore } from './archiveRestore.ts';
@@ -18,7 +17,7 @@ export const archive: Command = {
   summary: 'check or restore the archive in an object store, or set what it keeps',
   help: [...actions.values()].map(({ help }) => help).join('\n\n'),
   run: async ([word = '', ...args], io) =>
-    actions.get(withoutAlias(word))?.run(args, io) ??
+    actions.get(word)?.run(args, io) ??
     reportFaults(
       `${called} archive`,
       [`ACTION: ${word || '(nothing given)'}; accepted: ${[...actions.keys()].join(', ')}`],

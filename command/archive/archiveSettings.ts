@@ -1,7 +1,6 @@
 /** `distributed-log archive retention` and `archive off`: change what a running cluster does with its archive. */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { formatOfArchives } from '../../actors/protocol/formats/logFormats.ts';
 import type { ArchiveChange } from '../../actors/protocol/membership/changes.ts';
 import { named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
@@ -75,7 +74,7 @@ the cluster can never read it again. First restart all nodes without ARCHIVE_URL
       context.warn(`${wordsOfOff(view, view.archive).join('\n')}\n`);
       await confirm(given.has('yes'), context);
       await change(seen, 'off', context);
-    } else if (view.format.agreed >= formatOfArchives) await confirmState(seen, { archive: 'off' }, context);
+    } else await confirmState(seen, { archive: 'off' }, context);
     await context.report({ archive: 'off' }, 'The archive is off.');
   },
 });

@@ -14,12 +14,12 @@ import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { clientFor } from '../shared/clientFor.ts';
-import { clusterSeenBy } from '../shared/clusterCalls.ts';
+import { currentView, refuseOldNodes } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { fileError } from '../shared/inputs.ts';
 import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing } from '../shared/missing.ts';
-import { askNodes, hasLeader } from '../shared/nodes.ts';
+import { askNodes, awaitsUpgrade, hasLeader } from '../shared/nodes.ts';
 import { bookmarkPathOf, fingerprintOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
 import { BackupFile } from './backupFile.ts';
 import { checksumsOf, hasChangedMessage } from './checksums.ts';
@@ -43,6 +43,7 @@ FILE.streams, which every run writes anew. restore reads both files.
     const [path = ''] = given.files;
     const isStale = given.has('stale');
     const { isJson, out, signal } = context;
+    await refuseOldNodes(context.target);
     const log = isStale ? await connectToFullestNode(context) : context.log;
     const isNew = !existsSync(path);
     try {
@@ -52,17 +53,15 @@ FILE.streams, which every run writes anew. restore reads both files.
       const { count, bytes } = file;
       const plainLine = `${counted(count, 'message')}, ${sizeOf(bytes)}: ${added} new\n`;
       if (!isJson && count > 0) await out.say(plainLine);
-      const saved = await saveStreams({ ...job, plain: { fingerprint: fingerprintOf(file), last_id: file.lastId } });
+      const streams = await saveStreams({ ...job, plain: { fingerprint: fingerprintOf(file), last_id: file.lastId } });
       await saveBookmark(file, log.bookmark, await checksumsOf(path, count, job)).catch((error: Error) =>
         context.warn(`Warning: ${error.message}\n`),
       );
-      const streams = saved?.totals;
       // A log of jobs has no plain messages, and a line of zeros would look as if nothing was saved.
       if (!isJson && count === 0 && !streams?.streams) await out.say(plainLine);
       if (isJson)
         await out.say(`${JSON.stringify({ count, new: added, bytes, ...(isStale && { stale: true }), streams })}\n`);
       else if (streams) await out.say(`${wordsOfTotals(streams)}, ${sizeOf(streams.bytes)}: ${streamsPathOf(path)}\n`);
-      if (saved?.unsavedGroups.length) throw withoutGroups(saved.unsavedGroups);
     } catch (error) {
       if (isNew) removeIfNothingIsSaved(path);
       if (error instanceof LogError && !isStale && !signal.aborted) await suggestStale(context);
@@ -77,13 +76,6 @@ FILE.streams, which every run writes anew. restore reads both files.
 function removeIfNothingIsSaved(path: string): void {
   if (existsSync(path) && statSync(path).size === 0 && !existsSync(streamsPathOf(path))) rmSync(path);
 }
-
-const withoutGroups = (names: readonly string[]): ExitError =>
-  new ExitError(
-    'partly',
-    `The messages and streams are saved, but not these consumer groups: ${names.join(', ')}\n` +
-      'Nodes before 0.10.0 cannot list their positions. Restart all nodes with the new release, then run backup again.',
-  );
 
 export async function saveLog(job: BackupJob): Promise<{ file: BackupFile; added: number }> {
   const { log, path, isStale, warn } = job;
@@ -163,8 +155,8 @@ async function copyMessages(file: BackupFile, job: BackupJob): Promise<number> {
 }
 
 async function hasRetention({ target }: BackupJob): Promise<boolean> {
-  const seen = await clusterSeenBy(await askNodes(target), target);
-  return seen !== undefined && 'view' in seen && seen.view.keep.bytes + seen.view.keep.seconds > 0;
+  const view = await currentView(target);
+  return view !== undefined && view.keep.bytes + view.keep.seconds > 0;
 }
 
 const overtaken = ({ path, firstId, lastId }: BackupFile, startId: number): ExitError =>
@@ -203,6 +195,8 @@ async function connectToFullestNode({ target, signal }: CommandContext): Promise
 
 async function suggestStale({ target, warn }: CommandContext): Promise<void> {
   const nodes = await askNodes(target);
-  if (hasLeader(nodes) || nodes.every(({ health }) => health === undefined)) return;
-  warn(`A backup needs a majority. To save what the remaining nodes have: ${called} backup --stale FILE\n`);
+  const command = `${called} backup --stale FILE`;
+  if (nodes.some(awaitsUpgrade)) warn(`To save what the nodes have before you upgrade the log: ${command}\n`);
+  else if (!hasLeader(nodes) && nodes.some(({ health }) => health !== undefined))
+    warn(`A backup needs a majority. To save what the remaining nodes have: ${command}\n`);
 }

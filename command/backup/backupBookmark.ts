@@ -22,7 +22,7 @@ export function saveBookmark(file: NamedFile, bookmark: string, sums?: Checksums
 }
 
 interface Loaded {
-  /** Nodes of release 0.1.0 do not name their log, so a backup of those has neither this nor `logId`. */
+  /** A bookmark file that does not name its log has neither this nor `logId`. */
   readonly bookmark?: string | undefined;
   readonly logId?: string | undefined;
   readonly checksums?: Checksums | undefined;

@@ -8,7 +8,7 @@
 
 import { createHash } from 'node:crypto';
 import { pathOf } from '../../client/raw.ts';
-import { hasCode, lacksStreams, type StreamCalls } from '../shared/streamCalls.ts';
+import { hasCode, type StreamCalls } from '../shared/streamCalls.ts';
 import type { Header, Totals } from './streamsFile.ts';
 
 export class Checkpoint {
@@ -23,9 +23,7 @@ export class Checkpoint {
 
   /** Resolves with what an earlier run has verified, if it came that far. */
   async read(): Promise<Totals | undefined> {
-    const [row] = await this.#calls
-      .listPage({ prefix: this.stream, limit: 1 })
-      .catch((error: unknown) => (lacksStreams(error) ? [] : Promise.reject(error)));
+    const [row] = await this.#calls.listPage({ prefix: this.stream, limit: 1 });
     if (row?.stream !== this.stream) return undefined;
     this.#exists = true;
     const [first] = (await this.#calls.read(row, '-1')).messages;

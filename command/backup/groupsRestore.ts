@@ -19,7 +19,7 @@ import type { ListedGroup } from '../../http/api/groupStatus.ts';
 import { positionsInWrite } from '../../http/api/restore.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { hasCode, isMissing, type StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { hasCode, isMissing, type StreamCalls } from '../shared/streamCalls.ts';
 import type { RestoreJob } from './jobs.ts';
 import { LettersRestore } from './lettersRestore.ts';
 import { LossNotes } from './lossNotes.ts';
@@ -50,10 +50,10 @@ export class GroupsRestore {
   readonly #calls: StreamCalls;
   readonly #job: RestoreJob;
   /** The groups that the backup lacks, but that connected workers have created for its queues. They are paused and resumed too. */
-  #adopted: readonly GroupSummary[] = [];
+  #adopted: readonly string[] = [];
+  /** The groups of the backup that the leader has deleted since an earlier run (migration/deadGroups.ts). */
+  readonly #retired = new Set<string>();
   #stage: 'new' | 'paused' | 'inUse' = 'new';
-  /** Whether the cluster is too old to be told the order of the ready streams. */
-  #losesOrder = false;
 
   constructor(groups: readonly ListedGroup[], queues: QueuesRestore, calls: StreamCalls, job: RestoreJob) {
     this.#groups = groups;
@@ -69,6 +69,10 @@ export class GroupsRestore {
   /** If so, workers would get whatever is written to the streams. */
   get isInUse(): boolean {
     return this.#stage === 'inUse';
+  }
+  /** The groups of the backup that outlast the restore. */
+  get #lasting(): readonly ListedGroup[] {
+    return this.#groups.filter((group) => !this.#queues.isDeadGroup(group));
   }
   get #isEmpty(): boolean {
     return this.count + this.#queues.count === 0;
@@ -93,11 +97,11 @@ export class GroupsRestore {
   /** Finds out whether the cluster can take the groups, and how far an earlier run has come. It changes nothing. */
   async check(isVerified: boolean): Promise<void> {
     if (this.#isEmpty) return;
-    await withUpgradeHint(this.#calls.requireFormat7(), 'restoring consumer groups');
     const hasStreams = (await this.#calls.listPage({ limit: 1 })).length > 0;
     const existing = await this.#existing();
     let isRunning = this.#queues.isAnyReady;
-    for (const { group, streams } of this.#groups) {
+    for (const saved of this.#groups) {
+      const { group, streams } = saved;
       const found = existing.get(group);
       existing.delete(group);
       if (found && found.streams !== streams)
@@ -105,24 +109,29 @@ export class GroupsRestore {
           'failed',
           `The group ${group} reads ${found.streams} in the cluster, but ${streams} in the backup. Stop its workers and delete it, or restore into a new cluster.`,
         );
+      if (this.#queues.isDeadGroup(saved)) {
+        if (!found && hasStreams) this.#retired.add(group);
+        continue;
+      }
       if (!found && hasStreams)
         throw new ExitError('failed', `the cluster has streams, but not the group ${group}: the cluster is not new`);
       if (found && !found.paused) isRunning = true;
     }
     if (hasStreams) this.#stage = isRunning && !isVerified ? 'inUse' : 'paused';
-    if (!this.isInUse) this.#adopted = [...existing.values()].filter((group) => this.#queues.owns(group));
-    for (const { group } of this.#adopted) existing.delete(group);
-    if (existing.size > 0)
-      this.#job.warn(
-        `These groups are not in the backup, and get all restored messages: ${[...existing.keys()].join(', ')}\n`,
-      );
+    const unsaved = [...existing.values()]
+      .filter((group) => !this.#queues.isDeadGroup(group))
+      .map(({ group }) => group);
+    if (!this.isInUse) this.#adopted = unsaved.filter((group) => this.#queues.has(group));
+    const others = unsaved.filter((group) => !this.#adopted.includes(group));
+    if (others.length > 0)
+      this.#job.warn(`These groups are not in the backup, and get all restored messages: ${others.join(', ')}\n`);
     if (this.isInUse)
       this.#job.warn('Groups are already running in this cluster, so its streams are only compared with the backup.\n');
   }
 
   /** Call this before the first stream is written. A group that a worker has created gets the settings of the backup. */
   async createPaused(): Promise<void> {
-    for (const { group } of this.#adopted) await this.#calls.send('POST', `${groupPathOf(group)}/pause`, {});
+    for (const group of this.#adopted) await this.#calls.send('POST', `${groupPathOf(group)}/pause`, {});
     if (this.#stage !== 'new') return;
     for (const { group, paused, letters, queue, ...settings } of this.#groups) {
       try {
@@ -136,26 +145,22 @@ export class GroupsRestore {
   }
 
   async place(placements: readonly Placement[]): Promise<void> {
-    for (let from = 0; from < placements.length; from += positionsInWrite)
-      await this.#placeAtOnce(placements.slice(from, from + positionsInWrite));
+    const wanted = placements.filter(({ position }) => !this.#retired.has(position.group));
+    for (let from = 0; from < wanted.length; from += positionsInWrite)
+      await this.#placeAtOnce(wanted.slice(from, from + positionsInWrite));
   }
 
   /** One missing stream fails the whole write, so this halves the list until it has found that stream. */
   async #placeAtOnce(placements: readonly Placement[]): Promise<void> {
-    const setsOrder = !this.#losesOrder && !this.isInUse && placements.some(({ position }) => position.ready_since);
     const positions = placements.map(({ stream, offset, position: { lost, ready_since, ...state } }) => ({
       stream,
       offset,
       ...state,
-      ...(setsOrder && { ready_since }),
+      ...(!this.isInUse && { ready_since }),
     }));
     try {
       await this.#calls.restore({ positions });
     } catch (error) {
-      if (setsOrder && hasCode(error, 'FORMAT_TOO_OLD', 'PARAMETER_INVALID')) {
-        this.#losesOrder = true;
-        return this.#placeAtOnce(placements);
-      }
       if (hasCode(error, 'GROUP_RUNNING')) await this.requirePaused();
       if (!isMissing(error) || !placements.some((each) => each.mayHaveExpired())) throw error;
       if (placements.length === 1) return;
@@ -167,22 +172,22 @@ export class GroupsRestore {
 
   /** Call this after all positions are set. */
   async markLetters(): Promise<void> {
-    for (const letters of this.#letters.values()) await letters.apply(this.#calls);
+    for (const letters of this.#letters.values())
+      if (!this.#retired.has(letters.group)) await letters.apply(this.#calls);
   }
 
-  /** A queue cannot become ready while its helper group is paused, so a pause of that group is not restored. */
-  async resumeHelpers(): Promise<void> {
-    const helpers = [...this.#groups, ...this.#adopted].filter((group) => this.#queues.isHelper(group));
-    if (helpers.length > 0) await this.#calls.restore({ resume: helpers.map(({ group }) => group) });
+  /** Under a leader of 0.13.0, a queue cannot become ready while its `QUEUE.dead` is paused. So a pause of that group is not restored. */
+  async resumeDeadGroups(): Promise<void> {
+    if (this.#queues.count === 0) return;
+    const paused = (await this.#calls.listGroups()).filter((group) => group.paused && this.#queues.isDeadGroup(group));
+    if (paused.length > 0) await this.#calls.restore({ resume: paused.map(({ group }) => group) });
   }
 
   /** From here on, workers get messages. */
   async resume(): Promise<void> {
     if (this.#isEmpty) return;
-    const resume = [...this.#groups.filter(({ paused }) => !paused), ...this.#adopted].map(({ group }) => group);
-    await this.#calls.restore({ resume });
-    if (this.#losesOrder)
-      this.#job.warn('Waiting jobs and streams have lost their order, because restoring that needs log format 10.\n');
+    const running = this.#lasting.filter(({ paused }) => !paused).map(({ group }) => group);
+    await this.#calls.restore({ resume: [...running, ...this.#adopted] });
     const { lost } = this.notes;
     if (lost > 0)
       this.#job.warn(
@@ -193,9 +198,9 @@ export class GroupsRestore {
   async requirePaused(): Promise<void> {
     if (this.#isEmpty) return;
     const existing = await this.#existing();
-    const names = [...this.#groups, ...this.#adopted]
-      .map(({ group }) => group)
-      .filter((group) => !existing.get(group)?.paused);
+    const names = [...this.#lasting.map(({ group }) => group), ...this.#adopted].filter(
+      (group) => !existing.get(group)?.paused,
+    );
     if (names.length === 0) return;
     throw new ExitError(
       'failed',

@@ -30,7 +30,7 @@ const addedBytes = 40;
 
 export class LettersRestore {
   readonly stream: string;
-  readonly #group: string;
+  readonly group: string;
   readonly #finishedTo: string;
   readonly #finished: ReadonlySet<string>;
   readonly #replaying: ReadonlySet<string>;
@@ -40,7 +40,7 @@ export class LettersRestore {
 
   constructor({ group, letters }: ListedGroup) {
     this.stream = deadLettersOf(group);
-    this.#group = group;
+    this.group = group;
     this.#finishedTo = letters.finished_to;
     this.#finished = new Set(letters.finished);
     this.#replaying = new Set(letters.replaying);
@@ -82,7 +82,7 @@ export class LettersRestore {
   async #take(messages: readonly RawMessage[], firstIndex: number, calls: StreamCalls): Promise<void> {
     for (const action of actions) {
       const letters = messages.filter((_, i) => this.#actions[firstIndex + i] === action).map(({ offset }) => offset);
-      if (letters.length > 0) await calls.send('POST', `${groupPathOf(this.#group)}/${action}`, { letters });
+      if (letters.length > 0) await calls.send('POST', `${groupPathOf(this.group)}/${action}`, { letters });
     }
   }
 }

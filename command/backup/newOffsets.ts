@@ -4,7 +4,7 @@
  * Consumers give those to other systems as idempotency keys and fencing tokens. If they began at zero again, such a system would take new
  * messages for repeats, or refuse every lease. The old cluster went on after the backup, so the leap must cover that time too.
  */
-import { hasCode, lacksStreams, type StreamCalls } from '../shared/streamCalls.ts';
+import { hasCode, type StreamCalls } from '../shared/streamCalls.ts';
 import type { RestoreJob } from './jobs.ts';
 import type { Header } from './streamsFile.ts';
 
@@ -24,9 +24,9 @@ export async function skipOldOffsets(header: Header, calls: StreamCalls, { warn 
   try {
     await calls.restore({ first_offset: firstOffsetAfter(header) });
   } catch (error) {
-    if (!lacksStreams(error) && !hasCode(error, 'PARAMETER_INVALID', 'RIGHT_MISSING')) throw error;
+    if (!hasCode(error, 'RIGHT_MISSING')) throw error;
     warn(
-      'Warning: this cluster will reuse the offsets and lease numbers of the old one, because skipping them needs log format 8 and ' +
+      'Warning: this cluster will reuse the offsets and lease numbers of the old one, because skipping them needs ' +
         'the right to write all streams. If other systems remember them as idempotency keys or fencing tokens, reset those.\n',
     );
   }

@@ -1,5 +1,5 @@
 /**
- * The part of `restore` that brings back job queues, from log format 8.
+ * The part of `restore` that brings back job queues.
  *
  * The leader adds writes of its own to the streams of a queue, so those would never equal the backup. A restore therefore *suspends* its
  * queues before the first stream, and *releases* them after it has verified the last. The leader then works out the state of each job.
@@ -8,39 +8,25 @@
  * keeps a stream named `restore-…`, which lets it continue after an interruption.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
-import {
-  hasCompanionSettings,
-  legacyDeadGroupName,
-  placeOf,
-  prefixOf,
-  queueNamePattern,
-} from '../../actors/database/schema/jobNames.ts';
+import { placeOf, prefixOf, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
 import type { QueueJson } from '../../client/wire.ts';
 import type { ListedGroup } from '../../http/api/groupStatus.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { listQueues } from '../shared/queueCalls.ts';
-import { lacksStreams, type Restoration, type StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import type { Restoration, StreamCalls } from '../shared/streamCalls.ts';
 import type { RestoreJob } from './jobs.ts';
-
-type Named = Pick<ListedGroup, 'group' | 'streams'>;
+import { type GroupSettings, isDeadGroupOf } from './migration/deadGroups.ts';
 
 const queuesInWrite = 100;
 const maxPollMs = 500;
 
-/** The library's workers create this second group for a queue. While it is paused, the queue stays suspended. */
-const isHelperOf = (queue: string, { group, streams }: Named): boolean =>
-  group === legacyDeadGroupName(queue) && streams === deadLettersOf(queue);
-
 function isQueue({ group, streams, queue }: ListedGroup, all: readonly ListedGroup[]): boolean {
   if (!queueNamePattern.test(group) || streams !== `${prefixOf(group)}*`) return false;
-  const isLibrarys = (other: ListedGroup): boolean =>
-    isHelperOf(group, other) && hasCompanionSettings({ tries: other.tries, maxBackoffMs: other.max_backoff_ms });
-  return queue !== undefined || all.some(isLibrarys);
+  return queue !== undefined || all.some((other) => isDeadGroupOf(group, other));
 }
 
 export class QueuesRestore {
-  /** The queues that the backup declares, with their settings unless it is from log format 7. */
+  /** The queues that the backup declares, with their settings if it has them. */
   readonly saved: ReadonlyMap<string, ListedGroup['queue']>;
   /** The names that would be queues if the cluster had declared them. */
   readonly #candidates = new Set<string>();
@@ -55,7 +41,7 @@ export class QueuesRestore {
     this.#job = job;
   }
 
-  /** The number of queues to suspend, which is 0 before log format 8. */
+  /** The number of queues to suspend. */
   get count(): number {
     return this.#names.length;
   }
@@ -63,11 +49,11 @@ export class QueuesRestore {
   get isAnyReady(): boolean {
     return this.#isAnyReady;
   }
-  isHelper(group: Named): boolean {
-    return this.#names.some((queue) => isHelperOf(queue, group));
+  has(name: string): boolean {
+    return this.#names.includes(name);
   }
-  owns(group: Named): boolean {
-    return this.#names.includes(group.group) || this.isHelper(group);
+  isDeadGroup(group: GroupSettings): boolean {
+    return this.#names.some((queue) => isDeadGroupOf(queue, group));
   }
 
   /** Call this for each stream of the file. */
@@ -79,12 +65,7 @@ export class QueuesRestore {
   /** Finds the queues that the restore writes to, including those that only connected workers have declared. It changes nothing. */
   async check(): Promise<void> {
     if (this.saved.size + this.#candidates.size === 0) return;
-    const needsFormat8 = [...this.saved.values()].some((settings) => settings !== undefined);
-    const listing = this.#list().catch((error: unknown): undefined => {
-      if (needsFormat8 || !lacksStreams(error)) throw error;
-    });
-    const existing = await withUpgradeHint(listing, 'the queues of this backup');
-    if (existing === undefined) return;
+    const existing = await this.#list();
     const written = existing.filter(({ queue }) => this.saved.has(queue) || this.#candidates.has(queue));
     this.#names = [...new Set([...this.saved.keys(), ...written.map(({ queue }) => queue)])];
     this.#isAnyReady = written.some(({ ready }) => ready);

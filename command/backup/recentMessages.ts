@@ -46,12 +46,12 @@ export class RecentMessages {
     this.#calls = calls;
   }
 
-  /** Reads up to the log's commit, or until it has passed `upTo`, but nothing at or before `after`. */
-  async catchUp(after: string, upTo?: string): Promise<void> {
+  /** Reads the messages after `after`, until it has passed `upTo` or reached the log's commit. */
+  async catchUp(after: string, upTo: string): Promise<void> {
     for await (const { messages, next } of this.#calls.scan(this.#after > after ? this.#after : after)) {
       this.add(messages);
       this.#after = next;
-      if (upTo && next >= upTo) return;
+      if (next >= upTo) return;
     }
   }
 

@@ -6,13 +6,11 @@
  */
 
 import { createHash, type Hash } from 'node:crypto';
-import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
-import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
 import { LogError, type Message } from '../../client/node.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
-import { changeCluster, clusterNow } from '../shared/clusterCalls.ts';
+import { changeCluster, clusterNow, refuseOldNodes } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { isPipe, linesOf, nameOf } from '../shared/inputs.ts';
@@ -30,8 +28,8 @@ export const restore = clientCommand({
   mayCreateLog: true,
   summary: 'load a backup into a new cluster',
   usage: 'FILE [--partial]',
-  help: `The cluster must be new and empty. Ids, order and contents are kept, but times are not. If the backup skips ids, the log is
-upgraded to the newest format. At the end, every message is read back and compared. If a restore is interrupted, run it again.
+  help: `The cluster must be new and empty. Ids, order and contents are kept, but times are not. At the end, every message is read
+back and compared. If a restore is interrupted, run it again.
 Named streams, groups and queues are restored from FILE.streams, if it exists, and so never from standard input. Messages of
 streams get new, higher offsets. The groups are paused until all is restored, and then continue where they were.
 
@@ -44,6 +42,7 @@ streams get new, higher offsets. The groups are paused until all is restored, an
     const [path = '-'] = given.files;
     const { isJson, out, warn } = context;
     const job = { ...context, path };
+    await refuseOldNodes(context.target);
     const plan = await planStreams(job);
     const count = await restoreLog(job, given.has('partial'));
     const streams = plan && (await restoreStreams(plan, job));
@@ -164,20 +163,9 @@ async function checkNothingElse(existing: Messages, lastId: number): Promise<voi
 
 /** Makes the cluster skip ids, so that its next message gets `nextId` (R42). */
 async function skipTo(nextId: number, context: Pick<CommandContext, 'target' | 'signal'>): Promise<void> {
-  for (;;) {
-    const { url, view } = await clusterNow(context);
-    const { format, revision } = view;
-    if (format.known < formatOfTrims)
-      throw new ExitError(
-        'failed',
-        `The backup skips to id ${nextId}, which these nodes cannot do. Upgrade them first.`,
-      );
-    const isUpgraded = format.agreed >= formatOfTrims;
-    const change: Change = isUpgraded ? { next_id: nextId } : { format: format.known };
-    const result = await changeCluster({ url, revision, change }, context);
-    if (result.kind === 'refused') throw new ExitError('failed', result.words);
-    if (isUpgraded) return;
-  }
+  const { url, view } = await clusterNow(context);
+  const result = await changeCluster({ url, revision: view.revision, change: { next_id: nextId } }, context);
+  if (result.kind === 'refused') throw new ExitError('failed', result.words);
 }
 
 async function write({ firstId, texts }: Piece, { log, signal }: RestoreJob): Promise<void> {

@@ -1,6 +1,6 @@
 /** Looks up the streams of the cluster that a restore writes to. */
 import type { ListedStream } from '../../client/node.ts';
-import { type StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import type { StreamCalls } from '../shared/streamCalls.ts';
 
 /** Names in ascending order, as a backup has them, need one request for each page. */
 export class RowFinder {
@@ -20,7 +20,7 @@ export class RowFinder {
     return this.#rows.get(name);
   }
   async #load(after: string): Promise<void> {
-    const rows = await withUpgradeHint(this.#calls.listPage({ after }));
+    const rows = await this.#calls.listPage({ after });
     [this.#rows, this.#after, this.#last] = [new Map(rows.map((row) => [row.stream, row])), after, rows.at(-1)?.stream];
   }
 }

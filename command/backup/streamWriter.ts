@@ -17,7 +17,6 @@ import {
   type StreamCalls,
   type StreamSettings,
   type WriteCall,
-  withUpgradeHint,
 } from '../shared/streamCalls.ts';
 import { haveSameLimits, type KeepLimits } from './savedFinish.ts';
 import { timersWithoutTie } from './sequenceOrder.ts';
@@ -169,7 +168,7 @@ export class StreamWriter {
     if ((await this.#written?.next())?.value) throw notNew(stream);
     let newTail = tail;
     if (missing.length > 0) newTail = await (isFinished ? this.#finish(missing, tail) : this.#append(missing, tail));
-    await withUpgradeHint(this.#plan.calls.truncate(stream, 'now'), 'truncation');
+    await this.#plan.calls.truncate(stream, 'now');
     return newTail;
   }
 

@@ -5,8 +5,7 @@
  * same listing has the consumer groups and their positions, so an acknowledgement is in the backup exactly if its results are.
  * A stream that is deleted or truncated before it has been read cannot be left out: the file would show a state that the log never
  * had. The backup then moves on to a later offset. That draft copies what the previous one has, and needs only the messages since.
- * Those come with its listing, so later deletions no longer matter. Before log format 8, it fetches them just before and just after
- * the listing, which leaves a short race.
+ * Those come with its listing, so later deletions no longer matter.
  *
  * The file is written under another name and then renamed: after any failure, the previous one is still there. Whatever grows with
  * the number of streams is in temporary files too.
@@ -16,7 +15,6 @@ import { existsSync, statSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { offsetText } from '../../actors/database/schema/envelopes.ts';
-import { formatOfJobs, formatOfStreams } from '../../actors/protocol/formats/logFormats.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
 import { clusterSeenBy } from '../shared/clusterCalls.ts';
@@ -28,7 +26,6 @@ import { askNodes } from '../shared/nodes.ts';
 import {
   hasCode,
   isMissing,
-  lacksStreams,
   offsetsPerRequest,
   parallelStreams,
   type RawMessage,
@@ -46,7 +43,6 @@ import {
   streamsPathOf,
   type Totals,
   timerLines,
-  unsavedGroupsIn,
 } from './streamsFile.ts';
 import { downloadListing, type Entry, entriesIn, type Listing, messagesIn } from './streamsListing.ts';
 
@@ -54,15 +50,11 @@ interface Source {
   readonly offset: string;
   readonly calls: StreamCalls;
   readonly rescue: Header['rescue'];
-  readonly groups: readonly string[];
-  /** Whether every node is new enough to add messages to a listing. */
-  readonly listsMessages: boolean;
+  readonly hasGroups: boolean;
 }
 
-export interface SavedStreams {
-  readonly totals: Totals & { readonly bytes: number };
-  /** The groups that the file lacks, because the node was too old to list their positions. */
-  readonly unsavedGroups: readonly string[];
+export interface SavedStreams extends Totals {
+  readonly bytes: number;
 }
 
 const maxDrafts = 10;
@@ -88,36 +80,30 @@ export async function saveStreams(job: BackupJob): Promise<SavedStreams | undefi
   const path = streamsPathOf(job.path);
   const source = await findStreams(job);
   const previous = existsSync(path) ? await headerOf(path, job) : undefined;
-  if (previous && (source === undefined || source.offset < previous.up_to))
-    throw irreplaceable(path, 'it is newer than what these nodes have');
-  if (previous && previous.rescue !== source?.rescue)
+  if (previous && source.offset < previous.up_to) throw irreplaceable(path, 'it is newer than what these nodes have');
+  if (previous && previous.rescue !== source.rescue)
     throw irreplaceable(path, 'it is from before a rescue, and may have messages that the log has lost');
-  if (source === undefined) return undefined;
-  if (!previous && source.groups.length === 0 && (await source.calls.listPage({ limit: 1 })).length === 0)
-    return undefined;
+  if (!previous && !source.hasGroups && (await source.calls.listPage({ limit: 1 })).length === 0) return undefined;
   try {
-    const { trimmed, offset, totals, header } = await replaceFile(path, previous, source, job);
+    const { trimmed, offset, totals, header } = await replaceFile(path, source, job);
     if (trimmed > 0)
       job.warn(`Older messages of ${counted(trimmed, 'stream')} have been trimmed. The backup has the rest.\n`);
     if (job.isStale) job.warn(`Writes to streams after the offset ${offset} may be missing.\n`);
-    return {
-      totals: { ...totals, groups: header.saved_groups?.length, bytes: statSync(path).size },
-      unsavedGroups: unsavedGroupsIn(header),
-    };
+    return { ...totals, groups: header.saved_groups?.length, bytes: statSync(path).size };
   } catch (error) {
     throw fileError(path, error);
   }
 }
 
 /** Writes drafts until one is complete, and renames that one to `path`. */
-async function replaceFile(path: string, replaced: Header | undefined, source: Source, job: BackupJob): Promise<Draft> {
+async function replaceFile(path: string, source: Source, job: BackupJob): Promise<Draft> {
   const drafts: Draft[] = [];
   const recentFile = new ScratchFile(job.path);
   const recent = new RecentMessages(recentFile, source.calls);
   try {
     for (let count = 0; count < maxDrafts; count++) {
       const [previous] = drafts;
-      const listing = await listAfter(previous, source, recent, job);
+      const listing = await downloadListing(source.calls, job, previous?.offset);
       try {
         if (previous) for await (const messages of messagesIn(listing.file, job)) recent.add(messages);
         if (!previous && listing.count > parallelStreams)
@@ -127,8 +113,6 @@ async function replaceFile(path: string, replaced: Header | undefined, source: S
           );
         const draft = new Draft(source, listing, job);
         drafts.unshift(draft);
-        if (replaced?.saved_groups && unsavedGroupsIn(draft.header).length > 0)
-          throw irreplaceable(path, 'it holds consumer groups, but the node that answered is too old to list them');
         if (!(await draft.write(previous, recent))) continue;
         await rename(draft.file.path, path);
         syncNames(dirname(path));
@@ -148,40 +132,23 @@ async function replaceFile(path: string, replaced: Header | undefined, source: S
   );
 }
 
-async function listAfter(
-  previous: Draft | undefined,
-  { calls, listsMessages }: Source,
-  recent: RecentMessages,
-  job: BackupJob,
-): Promise<Listing> {
-  if (!previous) return downloadListing(calls, job);
-  if (listsMessages) return downloadListing(calls, job, { messagesAfter: previous.offset });
-  const catchUp = (): Promise<void> => recent.catchUp(previous.offset);
-  await catchUp();
-  return downloadListing(calls, job, { onBegun: catchUp });
-}
-
-/** Chooses the nodes to read from. Returns undefined if the cluster is too old to have streams. */
-async function findStreams(job: BackupJob): Promise<Source | undefined> {
+/** Chooses the nodes to read from. */
+async function findStreams(job: BackupJob): Promise<Source> {
   const { target, isStale } = job;
   const nodes = await askNodes(target);
-  // Below this format a listing waits for the leader, or for an empty log to be upgraded.
   const seen = await clusterSeenBy(nodes, target);
-  if (seen && ('view' in seen ? seen.view.format.agreed < formatOfStreams : seen.isTooOld)) return undefined;
   const view = seen && 'view' in seen ? seen.view : undefined;
-  const listsMessages = (view?.format.agreed ?? 0) >= formatOfJobs;
   const listAt = async (urls: readonly string[]): Promise<Source> => {
     const calls = new StreamCalls(
       { ...job, target: { ...target, urls } },
       { isStale, touches: false, logId: logIdOf(job) },
     );
-    const groups = (await calls.listGroups()).map(({ group }) => group);
+    const hasGroups = (await calls.listGroups()).length > 0;
     // The response has advanced the session to its commit.
     return {
       calls,
       rescue: view?.rescue?.next_id,
-      groups,
-      listsMessages,
+      hasGroups,
       offset: offsetText(calls.source.memory.lamport),
     };
   };
@@ -192,7 +159,6 @@ async function findStreams(job: BackupJob): Promise<Source | undefined> {
   const sources = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
   const errors = answers.flatMap((answer) => (answer.status === 'rejected' ? [answer.reason] : []));
   if (sources.length > 0) return sources.reduce((best, one) => (one.offset > best.offset ? one : best));
-  if (view === undefined && errors.every(lacksStreams)) return undefined;
   throw errors[0];
 }
 
@@ -221,7 +187,7 @@ function unlessOvertaken(error: unknown): undefined {
 }
 
 function headerFor(source: Source, { offset, groups }: Listing, { isStale, plain }: BackupJob): Header {
-  const names = groups?.map(({ group }) => group) ?? source.groups;
+  const names = groups.map(({ group }) => group);
   return {
     log_id: source.calls.logId,
     up_to: offset,

@@ -11,7 +11,6 @@
  * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break. A stream
  * whose oldest messages were truncated has `"truncated":true`. savedGroups.ts describes what groups add to the header and to streams,
  * and savedFinish.ts what a finish adds. The first message of a job's record also has its `time` (addedTimes.ts).
- * A schedule's line does not say `timer`, so that an older release refuses it instead of restoring a timer that fires once.
  */
 
 import { isJson } from '../../actors/database/schema/envelopes.ts';
@@ -20,7 +19,6 @@ import { nameError } from '../../actors/database/schema/limits.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { objectIn } from '../../client/raw.ts';
 import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts';
-import { normalizeTime } from '../../http/request/times.ts';
 import { routingOf } from '../../http/streams/routing.ts';
 import { timersIn } from '../../http/streams/timerFields.ts';
 import { counted } from '../shared/counted.ts';
@@ -35,6 +33,7 @@ import {
   type StreamSettings,
   type Timing,
 } from '../shared/streamCalls.ts';
+import { repairExpiry } from './migration/oldExpiry.ts';
 import type { NameSet } from './nameSet.ts';
 import { finishError, type ListedFinish, type SavedFinish, savedFinishOf } from './savedFinish.ts';
 import { areGroups, arePositions, type SavedPosition, savedPositionOf } from './savedGroups.ts';
@@ -44,17 +43,17 @@ export const streamsPathOf = (path: string): string => `${path}.streams`;
 export interface Header {
   readonly log_id: string | null;
   readonly up_to: string;
-  /** When the backup was made. Releases before 0.11.0 did not record it. */
+  /** When the backup was made. Old backups lack it. */
   readonly time?: string;
-  /** The first file as the same run left it (pairing.ts). Releases before 0.11.0 did not record it. */
+  /** The first file as the same run left it (pairing.ts). Old backups lack it. */
   readonly plain?: { readonly fingerprint: string; readonly last_id: number } | undefined;
   /** The `next_id` of the log's most recent rescue. */
   readonly rescue?: number | undefined;
   /** No majority confirmed `up_to`. */
   readonly stale?: true;
-  /** The names of the log's consumer groups. A restore that cannot bring them back says so, also that of an older release. */
+  /** The names of the log's consumer groups. */
   readonly groups?: readonly string[];
-  /** Missing if the command or the node was from before 0.10.0. */
+  /** Missing if the log has no groups, or the backup has only their names (migration/oldHeaders.ts). */
   readonly saved_groups?: readonly ListedGroup[] | undefined;
 }
 interface StreamLine extends StreamSettings, ListedFinish {
@@ -72,17 +71,7 @@ export const wordsOfTotals = ({ streams, messages, timers, groups }: Totals): st
   (groups ? `${counted(groups, 'group')} and ` : '') +
   `${counted(streams, 'stream')} with ${counted(messages, 'message')}${timers ? ` and ${counted(timers, 'timer')}` : ''}`;
 
-export const unsavedGroupsIn = ({ groups, saved_groups }: Header): readonly string[] =>
-  Array.isArray(groups) && !saved_groups ? groups : [];
-
-export const wordsOfUnsavedGroups = (names: readonly string[]): string =>
-  `This backup does not hold consumer groups, because it was made with a release before 0.10.0. Create these again: ${names.join(', ')}\n` +
-  'They will get every message again, unless you create them with --from now.\n';
-
 export const jsonLine = (fields: Header | StreamLine | Totals): string => `${JSON.stringify(fields)}\n`;
-
-/** Nodes before 0.10.0 accepted days such as February 30, and read them as days of the next month. A restore must send the real day. */
-const repairExpiry = (text: string): string => normalizeTime(text) ?? new Date(text).toJSON() ?? text;
 
 /** Leaves out the fields of a listing that a restore does not keep. */
 export function settingsOf(row: StreamSettings & Pick<ListedStream, 'truncated_to'>): StreamSettings {

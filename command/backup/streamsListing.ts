@@ -7,14 +7,7 @@ import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts'
 import { linesOf, type Reading } from '../shared/inputs.ts';
 import { InputFault } from '../shared/lines.ts';
 import { storedIn } from '../shared/storedLines.ts';
-import {
-  byDueTime,
-  type ListingOptions,
-  listedAtOnce,
-  type RawMessage,
-  type SavedTimer,
-  type StreamCalls,
-} from '../shared/streamCalls.ts';
+import { byDueTime, listedAtOnce, type RawMessage, type SavedTimer, type StreamCalls } from '../shared/streamCalls.ts';
 import type { BackupJob } from './jobs.ts';
 import { areGroups } from './savedGroups.ts';
 import { ScratchFile } from './scratchFile.ts';
@@ -23,8 +16,7 @@ export interface Listing {
   readonly file: ScratchFile;
   readonly offset: string;
   readonly count: number;
-  /** Undefined if the node is too old to list them. */
-  readonly groups: readonly ListedGroup[] | undefined;
+  readonly groups: readonly ListedGroup[];
 }
 export interface Entry {
   readonly row: ListedStream & { readonly positions?: readonly ListedPosition[] };
@@ -34,21 +26,20 @@ export interface Entry {
 
 const maxDownloads = 3;
 
-export async function downloadListing(
-  calls: StreamCalls,
-  job: BackupJob,
-  options: ListingOptions = {},
-): Promise<Listing> {
+export async function downloadListing(calls: StreamCalls, job: BackupJob, messagesAfter?: string): Promise<Listing> {
   for (let downloads = 1; downloads <= maxDownloads; downloads++) {
     const file = new ScratchFile(job.path);
-    let count: number | undefined;
+    let listing: Listing | undefined;
     try {
-      const offset = await calls.downloadAll((bytes) => file.append(bytes), options);
-      count = offset === undefined ? undefined : await countIfWhole(file, offset, calls, job);
-      if (offset !== undefined && count !== undefined)
-        return { file, offset, count, groups: await groupsIn(file, job) };
+      const offset = await calls.downloadAll((bytes) => file.append(bytes), messagesAfter);
+      if (offset === undefined) continue;
+      const count = await countIfWhole(file, offset, calls, job);
+      const groups = count === undefined ? undefined : await groupsIn(file, job);
+      if (count === undefined || groups === undefined) continue;
+      listing = { file, offset, count, groups };
+      return listing;
     } finally {
-      if (count === undefined) file.remove();
+      if (!listing) file.remove();
     }
   }
   throw new LogError('UNREACHABLE', `the list of streams was cut off ${maxDownloads} times in a row`);
@@ -75,6 +66,7 @@ async function countIfWhole(file: ScratchFile, offset: string, calls: StreamCall
   return count;
 }
 
+/** A whole listing begins with the groups, even if there are none. */
 async function groupsIn({ path }: ScratchFile, reading: Reading): Promise<ListedGroup[] | undefined> {
   for await (const [line] of linesOf(path, reading)) if (line) return objectIn(line.text).groups;
   return undefined;

@@ -1,19 +1,17 @@
 /** The first pass of a restore over `FILE.streams`, and what the later ones need to know from it. */
 import { existsSync } from 'node:fs';
-import { isStepEntry } from '../../actors/database/reading/jobSteps.ts';
-import { recordOfSteps } from '../../actors/database/schema/jobNames.ts';
-import { hasRouting } from '../../actors/database/schema/rows.ts';
-import { formatOfSteps } from '../../actors/protocol/formats/logFormats.ts';
+import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
 import type { ListedStream } from '../../client/node.ts';
-import { tooOld } from '../../client/raw.ts';
-import { clusterNow } from '../shared/clusterCalls.ts';
+import { called } from '../shared/called.ts';
+import { currentView, unchanged } from '../shared/clusterCalls.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { isPipe } from '../shared/inputs.ts';
-import { isSchedule, StreamCalls, type StreamSettings, withUpgradeHint } from '../shared/streamCalls.ts';
+import { StreamCalls, type StreamSettings } from '../shared/streamCalls.ts';
 import { AddedTimes } from './addedTimes.ts';
 import { Checkpoint } from './checkpoint.ts';
 import { GroupsRestore } from './groupsRestore.ts';
 import type { RestoreJob } from './jobs.ts';
+import { warningOfUnsavedGroups } from './migration/oldHeaders.ts';
 import { NameSet } from './nameSet.ts';
 import { QueuesRestore } from './queuesRestore.ts';
 import { RowFinder } from './rowFinder.ts';
@@ -28,8 +26,6 @@ import {
   settingsOf,
   streamsPathOf,
   type Totals,
-  unsavedGroupsIn,
-  wordsOfUnsavedGroups,
 } from './streamsFile.ts';
 
 export interface StreamsPlan {
@@ -65,22 +61,17 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   const addedTimes = new AddedTimes([...queues.saved.keys()]);
   const checkpoint = new Checkpoint(header, calls);
   const verified = await checkpoint.read();
+  await requireFloor(job); // After a linearizable read, a new cluster has agreed on its format.
   const sequenceOrder = new SequenceOrder();
   const plan = { calls, names, groups, queues, addedTimes, sequenceOrder, checkpoint, verified, overdue, header };
   const finder = new RowFinder(calls);
-  let needsFormat7 = false;
-  let hasFinishes = false;
-  let hasSteps = false;
   for await (const piece of piecesIn(path, job, names)) {
     const { settings, isLast, timers, positions } = piece;
     groups.learn(piece);
     queues.learn(settings.stream);
     addedTimes.learn(piece);
     sequenceOrder.learn(piece);
-    hasFinishes ||= piece.finish !== undefined;
-    hasSteps ||= holdsSteps(piece);
     if (!isLast || verified) continue;
-    needsFormat7 ||= hasRouting(settings) || timers.some(isSchedule);
     const { stream, expires_at } = settings;
     const row = await finder.find(stream);
     // Only its timers or a pause have kept such a stream alive. Created with that time, it would expire before they are set.
@@ -93,25 +84,20 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
     job.progress.tell(() => `checking stream ${names.size}`);
   }
   for (const stream of groups.notes.streams) names.add(stream);
-  const unsaved = unsavedGroupsIn(header);
-  if (unsaved.length > 0) job.warn(wordsOfUnsavedGroups(unsaved));
+  const warning = warningOfUnsavedGroups(header);
+  if (warning) job.warn(warning);
   if (names.size === 0 && groups.count === 0) return undefined;
   if (!verified) await checkNothingElse(plan);
   await queues.check();
   await groups.check(verified !== undefined);
-  if (needsFormat7) await withUpgradeHint(calls.requireFormat7(), 'schedules, tenants and priorities');
-  else if (hasFinishes) await withUpgradeHint(calls.requireFormat7(), 'finished streams');
-  if (hasSteps && queues.count > 0) await withUpgradeHint(requireSteps(job), 'the steps of jobs');
   return { ...plan, beganAt: Date.now() };
 }
 
-const holdsSteps = ({ settings, finish, values: [first] }: StreamPiece): boolean =>
-  recordOfSteps(settings.stream) !== undefined && finish !== undefined && first !== undefined && isStepEntry(first);
-
-/** In an older log format, the nodes would take each stream of steps for a job, and workers would repeat the stored steps. */
-async function requireSteps(job: RestoreJob): Promise<void> {
-  const { view } = await clusterNow(job);
-  if (view.format.agreed < formatOfSteps) throw tooOld();
+/** Only a leader of the previous release leaves a log below the floor. It would take the steps of jobs for jobs, among other things. */
+async function requireFloor({ target }: RestoreJob): Promise<void> {
+  const view = await currentView(target);
+  if (view && view.format.agreed < floorFormat)
+    throw unchanged(`the cluster uses log format ${view.format.agreed}. First run: ${called} upgrade`);
 }
 
 /** Adds the settings that a stream gets after its creation, because an earlier run may have stopped before that. */

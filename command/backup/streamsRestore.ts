@@ -31,7 +31,7 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
     if (queues.count === 0) await checkpoint.remove();
     else if (!groups.isInUse && !plan.verified) await checkpoint.write(totals);
     await queues.release();
-    await groups.resumeHelpers();
+    await groups.resumeDeadGroups();
     await queues.untilReady();
     await groups.resume();
     await checkpoint.remove();

@@ -6,7 +6,7 @@
 import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
 import { maxStreamsInWrite } from '../../actors/database/schema/limits.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { hasCode, parallelStreams } from '../shared/streamCalls.ts';
+import { parallelStreams } from '../shared/streamCalls.ts';
 import type { RestoreJob } from './jobs.ts';
 import { RowFinder } from './rowFinder.ts';
 import { timersWithoutTie } from './sequenceOrder.ts';
@@ -78,11 +78,5 @@ async function createAll(pieces: readonly StreamPiece[], plan: StreamsPlan): Pro
       timers,
     );
   });
-  try {
-    await plan.calls.appendAll(appends);
-  } catch (error) {
-    // Before log format 6, only a PUT can give a stream a time to live.
-    if (!hasCode(error, 'PARAMETER_INVALID', 'FORMAT_TOO_OLD')) throw error;
-    for (const piece of pieces) await new StreamWriter(piece.settings, undefined, plan).write(piece);
-  }
+  await plan.calls.appendAll(appends);
 }

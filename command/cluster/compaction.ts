@@ -1,8 +1,7 @@
-/** The lines of `status` about compaction. Nodes before 0.13.0 report nothing, and are left out. */
+/** The lines of `status` about compaction. */
 import { named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import type { CompactionView } from '../../diagnosis/cluster/space/spaceView.ts';
-import { english, holdLine } from '../../diagnosis/cluster/space/words.ts';
-import { called } from '../shared/called.ts';
+import { english, holdText } from '../../diagnosis/cluster/space/words.ts';
 import type { NodeAnswer } from '../shared/nodes.ts';
 
 type Report = CompactionView & { readonly id: number };
@@ -30,8 +29,7 @@ function formatHolds(reports: readonly Report[], nodeCount: number): string[] {
   const idsByReason = new Map<string, number[]>();
   for (const { id, held_back: hold } of reports) {
     if (!hold) continue;
-    const { text, command } = holdLine(hold);
-    const reason = command ? `${text}: ${called} ${command}` : text;
+    const reason = holdText(hold);
     idsByReason.set(reason, [...(idsByReason.get(reason) ?? []), id]);
   }
   return [...idsByReason].map(([reason, ids]) => (ids.length === nodeCount ? reason : `[${named(ids)}] ${reason}`));

@@ -5,12 +5,10 @@
  */
 
 import { isNodeId } from '../../actors/protocol/epoch.ts';
-import { formatOfChanges } from '../../actors/protocol/formats/logFormats.ts';
 import type { VoterChoice } from '../../actors/protocol/membership/changes.ts';
 import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
 import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterView.ts';
-import { called } from '../shared/called.ts';
 
 /** Parses a list such as `8001,8002 8004`. Returns an error message if it is invalid. */
 export function idsIn(words: readonly string[], name: string): readonly number[] | string {
@@ -43,7 +41,7 @@ export type Plan =
 const refused = (words: string): Plan => ({ kind: 'refused', words });
 
 export function planOf(ids: readonly number[], newDisks: readonly number[], view: ClusterView): Plan {
-  const { nodes, format } = view;
+  const { nodes } = view;
   const voters = nodes.filter(({ role }) => role !== 'copies' && role !== 'leaves');
   const copying = nodes.filter(({ role }) => role === 'copies');
   const newcomers: MemberView[] = [];
@@ -61,8 +59,6 @@ export function planOf(ids: readonly number[], newDisks: readonly number[], view
   if (stray !== undefined) return refused(`--new-disk ${stray} is not in the list of voters.`);
   const leaving = voters.filter(({ id }) => !ids.includes(id));
   if (newcomers.length === 0 && leaving.length === 0) return unchanged(voters, copying);
-  if (format.agreed < formatOfChanges)
-    return refused(`To change the voters, upgrade the log format first: ${called} upgrade\n${meaningOfUpgrade}`);
   const lines = [
     ...newcomers.map(({ id, missing }) => {
       const change = newDisks.includes(id) ? 'will become a voter in place of its lost disk' : 'will become a voter';
@@ -80,9 +76,6 @@ export function planOf(ids: readonly number[], newDisks: readonly number[], view
   });
   return { kind: 'change', voters: choices, newcomers, words: lines.join('\n') };
 }
-
-export const meaningOfUpgrade =
-  'After an upgrade, nodes on older releases cannot join or rejoin, and older releases cannot open the data folders.';
 
 /** The list matches the current voters. If one of them now runs on another disk, the user probably forgot `--new-disk`. */
 function unchanged(voters: readonly MemberView[], copying: readonly MemberView[]): Plan {

@@ -7,8 +7,9 @@ import { causeWords, duration, factsOf, sentence } from '../../diagnosis/inciden
 import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/request/span.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
+import { refuseOldNodes } from '../shared/clusterCalls.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { callNode, lacksRoute } from '../shared/nodeCall.ts';
+import { callNode } from '../shared/nodeCall.ts';
 import { askNodes, knowsLeader, withoutLeader } from '../shared/nodes.ts';
 import { aligned } from '../shared/table.ts';
 
@@ -70,15 +71,14 @@ async function ask(target: CommandContext['target'], query: string): Promise<Inc
       isResult: (body, status) => status === 200 && [body.incidents, body.leaders, body.nodes].every(Array.isArray),
     });
     if (reply.kind === 'result') return reply.body;
-    failure ??= lacksRoute(reply)
-      ? `${url} runs release 0.1.0, which keeps no incident history`
-      : `Cannot read the incidents from ${url}: ${reply.words}`;
+    failure ??= `Cannot read the incidents from ${url}: ${reply.words}`;
   }
+  await refuseOldNodes(target);
   throw failure === undefined ? withoutLeader(nodes) : new ExitError('failed', failure);
 }
 
 function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: boolean): string {
-  // Like the dashboard, we judge the histories ourselves, because the node may run an older release.
+  // Like the dashboard, we judge the histories ourselves, because the node may run another release.
   const { incidents: found, outages, leaders } = judge(nodes, from, known_until);
   const grouped = new Set(outages.flatMap(({ details }) => details));
   const rows = [
@@ -112,7 +112,6 @@ function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: bo
 /** Explains which part of a node's history is missing from the response. */
 function missing({ id, heard, since }: NodePast, from: number): readonly string[] {
   if (heard === 'unreachable') return [`Node ${id} is unreachable; its history will be available when it is back.`];
-  if (heard === 'too_old') return [`Node ${id} has no history: it runs release 0.1.0.`];
   return since !== null && since > from ? [`Node ${id} has history only since ${timeOf(since)}.`] : [];
 }
 

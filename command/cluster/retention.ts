@@ -3,13 +3,12 @@
  *
  * On full disks, it gives up once retention has made no progress for three times `--timeout`. By default, that makes 30 seconds.
  */
-import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import { keepLess, reasonFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { retentionCommand } from '../../diagnosis/cluster/space/sizeLimit.ts';
 import { called } from '../shared/called.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
-import { changeCluster, checkReleases, clusterNow, confirmState, oldestAt, unchanged } from '../shared/clusterCalls.ts';
+import { changeCluster, clusterNow, confirmState, oldestAt, unchanged } from '../shared/clusterCalls.ts';
 import { ageIn, bothLimits, bytesInGb, type Limits, secondsInDay, sizeIn, stayInArchive } from '../shared/limits.ts';
 import { confirm } from '../shared/question.ts';
 import { warnOfUnkeptStreams } from '../streams/streams.ts';
@@ -22,7 +21,6 @@ export const retention = clientCommand({
   help: `Sets both retention limits: one that you leave out is removed. A message is deleted once it exceeds either limit.
 With an archive, it is deleted only from the disks, and stays in the bucket. Describes the change and asks for confirmation.
 On full disks, it waits until writes are accepted again. If the limits do not achieve that, it says why and exits with 1.
-The command is also called keep.
 
   --days N              delete messages older than N days
   --gb N                delete the oldest messages when a node's log exceeds N GB, such as 50 or 0.5
@@ -46,7 +44,6 @@ The command is also called keep.
       if (view.keep.bytes === limits.bytes && view.keep.seconds === limits.seconds)
         await confirmState(seen, change, context);
       else {
-        checkReleases(view, formatOfTrims);
         context.warn(`${[wordsOf(limits, view), ...removedLimits(view.keep, limits)].join('\n')}\n`);
         const step = keepLess(view, limits, expectedBytes(view, limits, await oldestAt(seen, context.target)));
         if (step !== null) context.warn(`${reasonFor(step)}: ${called} ${step.command}\n`);

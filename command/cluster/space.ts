@@ -21,7 +21,7 @@ const confirmations = 4;
 /** By default this is 30 seconds, in which retention looks at the log three times. */
 const timeoutsWithoutProgress = 3;
 
-/** Undefined if the call fails, as it does at nodes before 0.11.0. */
+/** Undefined if the call fails. */
 export async function spaceAt({ url }: Seen, { auth, timeoutMs, fetch }: Target): Promise<SpaceView | undefined> {
   const isResult = (body: SpaceView, status: number): boolean => status === 200 && Array.isArray(body.full_nodes);
   const reply = await callNode<SpaceView>(url, { path: '/cluster/space', auth, fetch, timeoutMs, isResult });

@@ -31,10 +31,10 @@ for example without the right token.
     const { target, isJson, out } = context;
     const nodes = await askNodes(target);
     const mixed = mixedLogs(nodes);
-    const found = mixed === undefined ? await clusterSeenBy(nodes, target) : { isTooOld: false, words: mixed };
+    const found = mixed === undefined ? await clusterSeenBy(nodes, target) : { words: mixed };
     const [seen, unseen] = found && 'view' in found ? [found] : [undefined, found];
     const cluster = seen?.view;
-    const fault = unseen && !unseen.isTooOld ? [unseen.words] : [];
+    const fault = unseen ? [unseen.words] : [];
     // Before a cluster is formed, a node knows only itself.
     const formed = cluster?.nodes.some(({ role }) => role !== 'copies') ? seen : undefined;
     const stalls = formed && hasLeader(nodes) ? await stalledGroups(formed, context) : [];

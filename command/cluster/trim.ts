@@ -3,18 +3,10 @@
  *
  * A trim that is refused after it has removed something exits with 4.
  */
-import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import type { LimitStep, SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
 import { english, limitLines } from '../../diagnosis/cluster/space/words.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
-import {
-  changeCluster,
-  checkReleases,
-  clusterNow,
-  OutcomeUnknown,
-  type Seen,
-  unchanged,
-} from '../shared/clusterCalls.ts';
+import { changeCluster, clusterNow, OutcomeUnknown, type Seen, unchanged } from '../shared/clusterCalls.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { stayInArchive } from '../shared/limits.ts';
 import { confirm } from '../shared/question.ts';
@@ -53,7 +45,6 @@ With an archive, the messages stay in the bucket and can still be read. The comm
       }
       // The first id only grows, so a stale view cannot show a trim that has not happened.
       if (id > first) {
-        checkReleases(view, formatOfTrims);
         const which = id === first + 1 ? `Message ${first}` : `Messages ${first} to ${id - 1}`;
         const fate = archive
           ? `removed from the disks of all nodes. ${stayInArchive(archive)}`
@@ -75,7 +66,7 @@ With an archive, the messages stay in the bucket and can still be read. The comm
 });
 
 const withoutPlainMessages = (limit: LimitStep): string =>
-  `the log has no plain messages to trim. From log format 10, compaction frees the space of deleted jobs and streams. A size limit does so too, but also deletes old messages.\n${textOf(limitLines(limit))}`;
+  `the log has no plain messages to trim. Compaction frees the space of deleted jobs and streams. A size limit does so too, but also deletes old messages.\n${textOf(limitLines(limit))}`;
 
 /** The state of the log before the trim. */
 interface Before {

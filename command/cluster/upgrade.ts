@@ -1,12 +1,15 @@
 /** `distributed-log upgrade`: switches the cluster to the newest log format. */
-import { formatOfCompaction, newestFormat } from '../../actors/protocol/formats/logFormats.ts';
-import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
+import { floorFormat, newestFormat } from '../../actors/protocol/formats/logFormats.ts';
+import { listed, named } from '../../diagnosis/cluster/clusterAdvice.ts';
+import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
-import { changeCluster, checkReleases, clusterNow, unchanged } from '../shared/clusterCalls.ts';
+import { changeCluster, clusterNow, unchanged } from '../shared/clusterCalls.ts';
 import { confirm } from '../shared/question.ts';
-import { meaningOfUpgrade } from './electorate.ts';
 
-const meaningOfCompaction = `Format ${formatOfCompaction} begins compaction: each node rewrites its files without the deleted data, and keeps all that can still be read. An archive that you turn on later cannot restore what is gone by then. To prevent compaction, first restart the nodes with COMPACTION=0, or give openLog() the option compaction: false.`;
+const meaningOfUpgrade =
+  'After an upgrade, nodes on older releases cannot join or rejoin, and older releases cannot open the data folders.';
+
+const meaningOfCompaction = `Format 10 begins compaction: each node rewrites its files without the deleted data, and keeps all that can still be read. An archive that you turn on later cannot restore what is gone by then. To prevent compaction, first restart the nodes with COMPACTION=0, or give openLog() the option compaction: false.`;
 
 const restartFirst = `To get format ${newestFormat}, first restart the nodes with this release. With openLog(), restart every program that has the folder open.`;
 
@@ -17,7 +20,7 @@ export const upgrade = clientCommand({
   help: `Run this once all nodes are on the new release and you no longer need to downgrade. Asks for confirmation.
 
   --yes                 do not ask for confirmation
-  --json                print JSON: {"format":2}`,
+  --json                print JSON: {"format":${newestFormat}}`,
   flags: ['yes'],
   values: [],
   plan: (given) => async (context) => {
@@ -32,10 +35,20 @@ export const upgrade = clientCommand({
     const down = view.nodes.filter(({ role, is_up }) => role === 'votes' && !is_up).map(({ id }) => id);
     const warning = down.length > 0 ? `\n${listed(down)} must come back with this release, or be replaced.` : '';
     context.warn(`The log will be upgraded to format ${known}. ${meaningOfUpgrade}${warning}\n`);
-    if (agreed < formatOfCompaction && known >= formatOfCompaction) context.warn(`${meaningOfCompaction}\n`);
+    if (agreed < floorFormat) context.warn(`${meaningOfCompaction}\n`);
     await confirm(given.has('yes'), context);
     const result = await changeCluster({ url, revision: view.revision, change: { format: known } }, context);
     if (result.kind === 'refused') throw unchanged(result.words);
     await tell(`The log has format ${known} now.`);
   },
 });
+
+/** Ends the command before it prompts if a connected voter does not know the format. */
+function checkReleases({ nodes }: ClusterView, needed: number): void {
+  const old = nodes.filter(({ role, is_up, format }) => role !== 'copies' && is_up && (format ?? needed) < needed);
+  if (old.length === 0) return;
+  const who = named(old.map(({ id }) => id));
+  throw unchanged(
+    `this needs log format ${needed}, which the release on ${who} does not support. Restart ${who} with the new release first`,
+  );
+}

@@ -5,14 +5,12 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { formatOfChanges } from '../../actors/protocol/formats/logFormats.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
 import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterView.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import {
   type ChangeResult,
   changeCluster,
-  checkReleases,
   clusterNow,
   confirmState,
   type Seen,
@@ -71,7 +69,6 @@ async function change(
     context.warn(`${plan.words}\n`);
     return revision;
   }
-  checkReleases(view, formatOfChanges);
   if (plan.kind === 'refused') {
     const doubt = `\nThis is the view of node ${seen.nodeId}, which is not the leader. If it is wrong, add the leader to --urls.`;
     throw new ExitError('failed', plan.words + (seen.isLeader ? '' : doubt));

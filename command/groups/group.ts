@@ -1,6 +1,6 @@
 /** `distributed-log group NAME`: creates, changes or deletes a consumer group. The other actions are in groupActions.ts. */
 import { defaultSettings, groupLimits } from '../../actors/database/schema/groupRows.ts';
-import { groupPathOf, objectIn, tooOld } from '../../client/raw.ts';
+import { groupPathOf, objectIn } from '../../client/raw.ts';
 import type { GroupBody, GroupSettingsJson } from '../../client/wire.ts';
 import { streamsError } from '../../http/groups/settings.ts';
 import { called } from '../shared/called.ts';
@@ -74,12 +74,10 @@ An ACTION applies to the whole group, unless you choose a stream or a letter:
       limit: limitChangeIn(given, ''),
       tenant_limit: limitChangeIn(given, 'tenant-'),
     };
-    const needsJobControl = act || given.has('max-backoff-ms');
-    const feature = wanted.limit || wanted.tenant_limit ? 'limits' : needsJobControl ? 'job control' : undefined;
     return async (context) => {
       try {
         const change = act ? act(context) : given.has('delete') ? remove(name, context) : put(name, wanted, context);
-        await orUnsure(change, `${called} groups ${name}`, context, feature);
+        await orUnsure(change, `${called} groups ${name}`, context);
       } catch (error) {
         if (hasCode(error, 'GROUP_NOT_FOUND'))
           throw new ExitError('failed', `There is no group ${name}. To create it, add --streams.`);
@@ -111,21 +109,17 @@ async function bodyOf(name: string, wanted: Wanted, calls: StreamCalls): Promise
   } satisfies GroupBody);
 }
 
-/** Nodes of older releases have no code of their own for a setting that they do not know. */
-function rethrowAsTooOld(error: unknown): never {
-  throw hasCode(error, 'PARAMETER_INVALID') && error.message.includes('is not a field') ? tooOld(error.outcome) : error;
-}
-
 async function put(name: string, wanted: Wanted, context: CommandContext): Promise<void> {
   const calls = new StreamCalls(context);
   const body = await bodyOf(name, wanted, calls);
   const headers = { 'Content-Type': 'application/json' };
-  const { settings, isNew } = await calls
-    .write({ method: 'PUT', path: groupPathOf(name), headers, body }, ({ status }, text) => {
+  const { settings, isNew } = await calls.write(
+    { method: 'PUT', path: groupPathOf(name), headers, body },
+    ({ status }, text) => {
       const settings: GroupSettingsJson = objectIn(text);
       return 'lease_ms' in settings ? { settings, isNew: status === 201 } : undefined;
-    })
-    .catch(rethrowAsTooOld);
+    },
+  );
   if (wanted.from !== undefined && !isNew) context.warn('The group exists already, so --from does not move it.\n');
   const words = `The group ${settings.group} reads ${settings.streams}.\n${wordsOfSettings(settings)}`;
   await context.report(settings, words);

@@ -2,13 +2,13 @@
 
 import { parseOffset } from '../../actors/database/schema/envelopes.ts';
 import { nameError } from '../../actors/database/schema/limits.ts';
-import { groupPathOf, objectIn, tooOld } from '../../client/raw.ts';
+import { groupPathOf, objectIn } from '../../client/raw.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { hasCode, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { StreamCalls } from '../shared/streamCalls.ts';
 import { cleanLetters, findLetterStream, warnOfFinishedLetters } from './cleanLetters.ts';
 
 export const actions = ['pause', 'resume', 'retry', 'replay', 'discard', 'clean'] as const;
@@ -65,12 +65,6 @@ async function timeForLetters(group: string, context: CommandContext): Promise<n
 async function retryAll(group: string, context: CommandContext): Promise<void> {
   const headers = { 'Content-Type': 'application/json' };
   const call = { path: `${groupPathOf(group)}/retry`, headers, body: '{"all":true}' };
-  const retrying = new StreamCalls(context)
-    .write<number>(call, (_, text) => objectIn(text).streams)
-    .catch((error: unknown) => {
-      // This is how nodes of 0.10.0 and earlier refuse the field.
-      throw hasCode(error, 'PARAMETER_INVALID') ? tooOld(error.outcome) : error;
-    });
-  const streams = await withUpgradeHint(retrying, '--retry without --stream');
+  const streams = await new StreamCalls(context).write<number>(call, (_, text) => objectIn(text).streams);
   await context.report({ group, streams }, `Ended the back-off of ${counted(streams, 'stream')}.`);
 }

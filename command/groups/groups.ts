@@ -1,8 +1,6 @@
 /** `distributed-log groups`: shows how far behind consumer groups are. */
 
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
-import { legacyDeadGroupName } from '../../actors/database/schema/jobNames.ts';
-import { formatOfStreams } from '../../actors/protocol/formats/logFormats.ts';
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import type { GroupSettingsJson } from '../../client/wire.ts';
@@ -13,7 +11,7 @@ import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import type { Seen } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';
 import { spanOf } from '../shared/span.ts';
-import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { StreamCalls } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
 import { noteOnRights } from '../shared/target.ts';
 import { staleCallsTo } from '../streams/streams.ts';
@@ -41,8 +39,8 @@ that it waits for, and the 20 tenants and 20 streams with the most lag.
     if (name !== undefined) checkGroupName(name, 'NAME', given);
     for (const word of more) given.faults.push(`${word}: unexpected argument`);
     if (given.has('dead') && name === undefined) given.faults.push('--dead: needs NAME');
-    if (given.has('dead')) return (context) => withUpgradeHint(listLetters(name as string, context), 'job control');
-    return (context) => withUpgradeHint(name === undefined ? list(context) : show(name, context));
+    if (given.has('dead')) return (context) => listLetters(name as string, context);
+    return (context) => (name === undefined ? list(context) : show(name, context));
   },
 });
 
@@ -149,26 +147,19 @@ function wordsOfStall(summary: Summary): string[] {
   ];
 }
 
-export function wordsOfSuspensions(all: readonly Summary[]): string[] {
-  const pausedNames = new Set(all.filter(({ paused }) => paused).map(({ group }) => group));
-  return all.flatMap(({ group, queue }) => {
-    if (queue?.deleting)
-      return `The queue ${group} is being deleted. If that was interrupted, finish it: distributed-log jobs ${group} --delete`;
-    const second = legacyDeadGroupName(group);
-    if (queue?.ready !== false || !pausedNames.has(second)) return [];
-    return (
-      `The queue ${group} is not ready, because its group ${second} is paused. ` +
-      `If a restore was interrupted, run it again. Otherwise resume it: distributed-log group ${second} --resume`
+export const wordsOfDeletions = (all: readonly Summary[]): string[] =>
+  all
+    .filter(({ queue }) => queue?.deleting)
+    .map(
+      ({ group }) =>
+        `The queue ${group} is being deleted. If that was interrupted, finish it: distributed-log jobs ${group} --delete`,
     );
-  });
-}
 
 /** What `status` says about the groups that the token may see. */
-export async function stalledGroups({ url, view }: Seen, context: CommandContext): Promise<string[]> {
-  if (view.format.agreed < formatOfStreams) return [];
+export async function stalledGroups({ url }: Seen, context: CommandContext): Promise<string[]> {
   try {
     const all = await staleCallsTo(url, context).listGroups();
-    return [...wordsOfSuspensions(all), ...all.flatMap(wordsOfStall)];
+    return [...wordsOfDeletions(all), ...all.flatMap(wordsOfStall)];
   } catch (error) {
     if (!(error instanceof LogError)) throw error;
     return [`Cannot check the queues and consumer groups: ${error.message}`];

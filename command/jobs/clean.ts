@@ -12,12 +12,7 @@ export async function clean(queue: string, context: CommandContext): Promise<voi
   const calls = new StreamCalls(context);
   let count = 0;
   for (let from: string | null = ''; from !== null;) {
-    const step: DeletionStep = await orUnsure(
-      deleteFinished(calls, queue, from),
-      `${called} jobs ${queue}`,
-      context,
-      'jobs --clean',
-    );
+    const step: DeletionStep = await orUnsure(deleteFinished(calls, queue, from), `${called} jobs ${queue}`, context);
     count += step.streams;
     from = step.next;
     context.progress.tell(() => `Deleted ${counted(count, 'record')} of finished jobs`);

@@ -5,14 +5,13 @@ import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { confirm } from '../shared/question.ts';
-import { withUpgradeHint } from '../shared/streamCalls.ts';
 
 const describeContents = ({ jobs, deadLetters, schedules }: QueueContents): string =>
   `${counted(jobs, 'job')}, ${counted(deadLetters, 'dead letter')} and ${counted(schedules, 'schedule')}`;
 
 export async function askAndDelete(queue: string, isSure: boolean, context: CommandContext): Promise<void> {
   const { log, signal, progress } = context;
-  const total = await withUpgradeHint(deleteQueue(log, queue, { dryRun: true, signal }), 'deleting a queue');
+  const total = await deleteQueue(log, queue, { dryRun: true, signal });
   if (total.streams + total.groups === 0)
     return context.report({ queue, deleted: false }, `There is no queue ${queue}.`);
   context.warn(

@@ -6,7 +6,7 @@ import { visible } from '../../server/program/visible.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { listSteps, type StepFacts, sendEvent, stepFactsOf } from '../shared/queueCalls.ts';
-import { hasCode, lacksStreams, orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { hasCode, orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { jsonValueError } from '../shared/texts.ts';
 import { type StepJson, tableOfSteps } from './stepWords.ts';
 import { checkOf, notFound, type Subject } from './subject.ts';
@@ -29,15 +29,14 @@ export async function readStepFacts({ queue, id }: Subject, context: CommandCont
 }
 
 function ignoreUnavailable(error: unknown): undefined {
-  if (lacksStreams(error) || hasCode(error, 'QUEUE_NOT_FOUND', 'QUEUE_NOT_READY', 'JOB_NOT_FOUND', 'RIGHT_MISSING'))
-    return undefined;
+  if (hasCode(error, 'QUEUE_NOT_FOUND', 'QUEUE_NOT_READY', 'JOB_NOT_FOUND', 'RIGHT_MISSING')) return undefined;
   throw error;
 }
 
 export async function showSteps(subject: Subject, context: CommandContext): Promise<void> {
   const { queue, id } = subject;
   const { log, signal, out, isJson, warn } = context;
-  const lines = await withUpgradeHint(listSteps(new StreamCalls(context), queue, id), 'steps').catch((error) => {
+  const lines = await listSteps(new StreamCalls(context), queue, id).catch((error) => {
     throw hasCode(error, 'JOB_NOT_FOUND') ? notFound(subject) : error;
   });
   if (lines.length === 0) return warn(`The job ${visible(id, true)} has stored no steps.\n`);
@@ -62,7 +61,7 @@ export function planSend(subject: Subject, given: Arguments): Work {
     const id = visible(subject.id, true);
     try {
       const sending = sendEvent(new StreamCalls(context), subject.queue, body);
-      await orUnsure(sending, checkOf(subject, '--steps'), context, 'steps');
+      await orUnsure(sending, checkOf(subject, '--steps'), context);
     } catch (error) {
       if (hasCode(error, 'JOB_NOT_FOUND')) throw notFound(subject);
       if (!hasCode(error, 'JOB_FINISHED')) throw error;

@@ -27,7 +27,7 @@ export function planAdd(name: string, given: Arguments): Work {
     const id = unique === undefined ? (options.id ?? queue.prepare(null).id) : undefined;
     const check = id === undefined ? `${called} jobs ${name} --list` : checkOf({ queue: name, id });
     const adding = queue.add(value, { ...options, id, signal: context.signal });
-    const job = await orUnsure(adding, check, context, unique === undefined ? 'job queues' : 'unique jobs');
+    const job = await orUnsure(adding, check, context);
     await warnOfClash(name, context);
     const subject = { queue: name, id: job.id, is_new: job.isNew };
     const reason = unique === undefined ? 'is known already' : 'has this key and has yet to start';
@@ -91,8 +91,7 @@ async function wait(job: Job<unknown>, subject: Subject, context: CommandContext
 async function cancel(job: Job<unknown>, subject: Subject, context: CommandContext): Promise<void> {
   const before = await statusOf(job, subject, context);
   const isCancelled =
-    before.state !== 'cancelled' &&
-    (await orUnsure(job.cancel({ signal: context.signal }), checkOf(subject), context, 'job queues'));
+    before.state !== 'cancelled' && (await orUnsure(job.cancel({ signal: context.signal }), checkOf(subject), context));
   if (isCancelled) return context.report({ ...subject, state: 'cancelled' }, wordsOf(job.id, { state: 'cancelled' }));
   const words = wordsOf(job.id, await statusOf(job, subject, context));
   throw new ExitError('failed', `There is nothing to cancel. ${words}`);

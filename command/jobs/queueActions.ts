@@ -14,7 +14,7 @@ import { type CommandContext, type Work, wordsOf } from '../shared/clientCommand
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { type JobFilter, stepOfAction } from '../shared/queueCalls.ts';
-import { orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { filterIn } from './jobInput.ts';
 
 const pastTenses = { retry: 'Retried', cancel: 'Cancelled' };
@@ -93,7 +93,7 @@ async function* stepsOf(
 ): AsyncGenerator<number> {
   for (const filter of filters) {
     for (let body: JobFilterBody = filter; ;) {
-      const { count, cursor } = await withUpgradeHint(stepOfAction(calls, queue, action, body), 'actions on many jobs');
+      const { count, cursor } = await stepOfAction(calls, queue, action, body);
       yield count;
       if (cursor === null) break;
       body = { ...filter, cursor };
@@ -103,7 +103,7 @@ async function* stepsOf(
 
 export async function pauseOrResume(queue: string, action: 'pause' | 'resume', context: CommandContext): Promise<void> {
   const change = new StreamCalls(context).send('POST', `/v1/queues/${queue}/${action}`, {});
-  await orUnsure(change, `${called} jobs ${queue}`, context, `jobs --${action}`);
+  await orUnsure(change, `${called} jobs ${queue}`, context);
   const streams = await context.log.listStreams({ prefix: prefixOf(queue), limit: 1, signal: context.signal });
   if (streams.length === 0)
     context.warn(`Warning: the queue ${queue} has no jobs at all. Check its name with: ${called} jobs\n`);

@@ -5,10 +5,10 @@ import { membersOf } from '../../actors/protocol/formats/json.ts';
 import type { JobJson, QueueJson } from '../../client/wire.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
-import { wordsOfSuspensions } from '../groups/groups.ts';
+import { wordsOfDeletions } from '../groups/groups.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { describeQueue, listQueues, pageOfJobs } from '../shared/queueCalls.ts';
-import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { StreamCalls } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
 import { noteOnRights } from '../shared/target.ts';
 import { filterIn } from './jobInput.ts';
@@ -22,11 +22,10 @@ const maxCellLength = 60;
 export async function showCounts(name: string | undefined, context: CommandContext): Promise<void> {
   const { signal, out, isJson, warn } = context;
   const calls = new StreamCalls(context);
-  const reading = name === undefined ? listQueues(calls, signal) : Promise.all([describeQueue(calls, name)]);
-  const queues = await withUpgradeHint(reading, 'counting jobs');
+  const queues = name === undefined ? await listQueues(calls, signal) : [await describeQueue(calls, name)];
   if (queues.length === 0) return warn(`There are no queues.\n${noteOnRights(context.target)}`);
   if (queues.some(({ ready }) => !ready))
-    for (const words of wordsOfSuspensions(await calls.listGroups())) warn(`${words}\n`);
+    for (const words of wordsOfDeletions(await calls.listGroups())) warn(`${words}\n`);
   if (isJson) return out.say(queues.map((queue) => `${JSON.stringify(queue)}\n`).join(''));
   await out.say(aligned([['queue', ...jobStates], ...queues.map(rowOfQueue)]));
 }
@@ -47,7 +46,7 @@ export function planList(name: string, given: Arguments): Work {
     for (let cursor: string | null = ''; cursor !== null && count < limit;) {
       const query: Record<string, string> = { ...filter, limit: `${Math.min(jobsInPage, limit - count)}` };
       if (cursor) query.cursor = cursor;
-      const page = await withUpgradeHint(pageOfJobs(calls, name, query), 'listing jobs');
+      const page = await pageOfJobs(calls, name, query);
       for (const line of page.lines) await out.say(`${visible(isJson ? jsonOfJob(line) : wordsOfJob(line), true)}\n`);
       count += page.lines.length;
       cursor = page.cursor;

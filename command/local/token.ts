@@ -62,8 +62,6 @@ Prints a new token, which is shown only once. For nodes to accept it, add its li
     }
     io.stderr.write(`This token will not be shown again. ${where}\n`);
     for (const warning of may.map(prefixWarning)) if (warning) io.stderr.write(`Warning: ${warning}.\n`);
-    if (may.some((grant) => /^(?:\w+=|key:|no-fork)/.test(grant)))
-      io.stderr.write('Nodes of release 0.8.0 or older refuse a file with these rights, so update all nodes first.\n');
     return exitCodes.done;
   },
 };

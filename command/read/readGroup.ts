@@ -18,7 +18,7 @@ import { type CommandContext, wordsOf } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { type Stored, storedLine } from '../shared/storedLines.ts';
-import { hasCode, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { hasCode, StreamCalls } from '../shared/streamCalls.ts';
 
 const leaseMessages = 100;
 
@@ -27,7 +27,7 @@ export function planGroupRead(name: string, given: Arguments): (context: Command
   for (const option of ['stream', 'after', 'last']) given.exclude('group', option);
   const limit = given.integer('limit') ?? Number.POSITIVE_INFINITY;
   return (context) =>
-    withUpgradeHint(read(name, limit, given.has('follow'), context)).catch((error: unknown) => {
+    read(name, limit, given.has('follow'), context).catch((error: unknown) => {
       if (!hasCode(error, 'GROUP_NOT_FOUND')) throw error;
       throw new ExitError(
         'failed',

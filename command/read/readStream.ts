@@ -7,7 +7,7 @@ import type { Arguments } from '../../server/program/arguments.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { type Stored, type StoredMessage, storedLine } from '../shared/storedLines.ts';
-import { hasCode, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { hasCode, StreamCalls } from '../shared/streamCalls.ts';
 
 interface Range {
   readonly after: string | undefined;
@@ -30,8 +30,7 @@ export function planStreamRead(name: string, given: Arguments): (context: Comman
   for (const option of ['after', 'last']) given.exclude('since', option);
   for (const option of ['follow', 'last']) given.exclude('until', option);
   const range = { after, last, since, until, follows: given.has('follow') };
-  const feature = (since ?? until) ? 'reads by time' : undefined;
-  return (context) => withUpgradeHint(print(name, range, limit, context), feature);
+  return (context) => print(name, range, limit, context);
 }
 
 async function print(name: string, wanted: Range, limit: number, context: CommandContext): Promise<void> {

@@ -12,11 +12,12 @@ import { writeVisibly } from '../../server/program/visible.ts';
 import { textIn } from '../../server/textFile.ts';
 import { called } from './called.ts';
 import { clientFor } from './clientFor.ts';
+import { clusterSeenBy } from './clusterCalls.ts';
 import type { Command, Io } from './command.ts';
 import { keepingDigits, withDigits } from './digits.ts';
 import { ExitError, exitCodes } from './exitError.ts';
 import { InputFault } from './lines.ts';
-import { askNodes, hasLeader, withoutLeader } from './nodes.ts';
+import { askNodes, hasLeader, upgradeHints, withoutLeader } from './nodes.ts';
 import { Output } from './output.ts';
 import { Progress } from './progress.ts';
 import { folderOf, type Target, targetOf, targetWords } from './target.ts';
@@ -130,7 +131,15 @@ async function toExitError(error: unknown, signal: AbortSignal, target: Target):
   if (error instanceof InputFault) return new ExitError('failed', error.message);
   if (!(error instanceof LogError)) throw error;
   const nodes = await askNodes(target);
-  return hasLeader(nodes) ? new ExitError('failed', wordsOf(error)) : withoutLeader(nodes);
+  try {
+    await clusterSeenBy(nodes, target);
+  } catch (refusal) {
+    // Nodes that are too old fail calls in many ways, and none of their errors names the way forward.
+    if (refusal instanceof ExitError) return refusal;
+    throw refusal;
+  }
+  if (!hasLeader(nodes)) return withoutLeader(nodes);
+  return new ExitError('failed', [wordsOf(error), ...upgradeHints(nodes)].join('\n'));
 }
 
 /** Formats an error with its hint. */

@@ -1,14 +1,15 @@
 /** `GET /cluster` and `PATCH /cluster`, for commands that show or change the cluster. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { floorFormat, floorRelease } from '../../actors/protocol/formats/logFormats.ts';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { WireMessage } from '../../client/wire.ts';
-import { leaderTooOld, named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import type { AnswerOf } from '../../http/api/call.ts';
 import type { patchCluster } from '../../http/api/cluster.ts';
+import { called } from './called.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
-import { callNode, type Failure, lacksRoute } from './nodeCall.ts';
+import { callNode, type Failure, type Reply } from './nodeCall.ts';
 import { askNodes, hasLeader, knowsLeader, mixedLogs, type NodeAnswer, withoutLeader } from './nodes.ts';
 import type { Target } from './target.ts';
 
@@ -25,15 +26,14 @@ export interface Seen {
   readonly isLeader: boolean;
   readonly view: ClusterView;
 }
-/** Why no node returned a view. `isTooOld` means that nothing is wrong, but no node has the route. */
+/** Why no node returned a view. */
 export interface Unseen {
-  readonly isTooOld: boolean;
   readonly words: string;
 }
 
 /**
  * Takes the view of the leader, else the newest among its followers. A node without a leader counts only while no node has one,
- * because it may have been cut off long ago. Undefined if no node answers.
+ * because it may have been cut off long ago. Undefined if no node answers. Throws if it meets a release that is too old.
  */
 export async function clusterSeenBy(nodes: readonly NodeAnswer[], target: Target): Promise<Seen | Unseen | undefined> {
   const { auth, timeoutMs, fetch } = target;
@@ -42,6 +42,7 @@ export async function clusterSeenBy(nodes: readonly NodeAnswer[], target: Target
   const ask = async ({ url, health }: NodeAnswer): Promise<void> => {
     if (health === undefined) return;
     const reply = await callNode<ClusterView>(url, { path: '/cluster', auth, fetch, timeoutMs, isResult: isView });
+    if (showsOldRelease(reply)) throw oldRelease(url);
     if (reply.kind === 'result')
       seen.push({ url, nodeId: health.node_id, isLeader: health.is_leader, view: reply.body });
     else failures.push({ ...reply, url });
@@ -51,11 +52,36 @@ export async function clusterSeenBy(nodes: readonly NodeAnswer[], target: Target
   const [best] = seen.sort(
     (a, b) => +b.isLeader - +a.isLeader || b.view.revision - a.view.revision || up(b) - up(a) || a.nodeId - b.nodeId,
   );
-  if (best !== undefined || failures.length === 0) return best;
-  const failure = failures.find((one) => !lacksRoute(one));
-  if (failure) return { isTooOld: false, words: `Cannot read the cluster from ${failure.url}: ${failure.words}` };
-  const words = 'These nodes run release 0.1.0, which can neither show nor change the cluster.';
-  return { isTooOld: true, words: `${words} Restart them with the new release first.` };
+  const [failure] = failures;
+  return best ?? (failure && { words: `Cannot read the cluster from ${failure.url}: ${failure.words}` });
+}
+
+/** Whether the answering node, or a voter that is connected to it, has a release that does not know the floor format. */
+function showsOldRelease(reply: Reply<ClusterView>): boolean {
+  if (reply.kind !== 'result') return reply.code === 'NOT_FOUND';
+  const { format, nodes } = reply.body;
+  const ofVoters = nodes.flatMap((node) => (node.is_up && node.role !== 'copies' ? (node.format ?? []) : []));
+  return Math.min(format.known, ...ofVoters) < floorFormat;
+}
+
+const oldRelease = (url: string): ExitError =>
+  new ExitError(
+    'failed',
+    `The cluster at ${url} has nodes that are older than release ${floorRelease}, and this command does not work with those.\n` +
+      'To update them, first make a backup with the command of the release that they run. Then do one of these:\n' +
+      `  - Restart the nodes one by one with ${floorRelease}, and run: ${called} upgrade\n` +
+      '  - Stop all nodes, and start them with this release.',
+  );
+
+/** Asks the nodes once, and does not wait for a leader. Undefined if none returns a view. Throws if they are too old. */
+export async function currentView(target: Target): Promise<ClusterView | undefined> {
+  const seen = await clusterSeenBy(await askNodes(target), target);
+  return seen && 'view' in seen ? seen.view : undefined;
+}
+
+/** For a command that needs no view of the cluster, but must not begin its work on nodes that are too old. */
+export async function refuseOldNodes(target: Target): Promise<void> {
+  await currentView(target);
 }
 
 const isView = ({ revision, format, nodes }: Partial<ClusterView>, status: number): boolean =>
@@ -70,8 +96,8 @@ export async function oldestAt({ url, view }: Seen, { auth, timeoutMs, fetch }: 
 
 /** The first id that can be read without the archive, whose requests are slow and cost money. Without an archive, this is 1. */
 export async function firstLocalId(target: Target): Promise<number> {
-  const seen = await clusterSeenBy(await askNodes(target), target);
-  return seen && 'view' in seen && seen.view.archive ? seen.view.first_id : 1;
+  const view = await currentView(target);
+  return view?.archive ? view.first_id : 1;
 }
 
 /** For commands that change the cluster. They need a leader, so this waits for an election, up to `--timeout`. */
@@ -93,18 +119,6 @@ export async function clusterNow({ target, signal }: Caller): Promise<Seen> {
 }
 
 export const unchanged = (why: string): ExitError => new ExitError('failed', `Nothing was changed: ${why}`);
-
-/** Ends the command before it prompts if a node's release is too old for a change that needs this log format. */
-export function checkReleases(view: ClusterView, needed: number): void {
-  const tooOld = leaderTooOld(view);
-  if (tooOld !== null) throw unchanged(tooOld);
-  const old = view.nodes.filter(({ role, is_up, format }) => role !== 'copies' && is_up && (format ?? needed) < needed);
-  if (old.length === 0) return;
-  const who = named(old.map(({ id }) => id));
-  throw unchanged(
-    `this needs log format ${needed}, which the release on ${who} does not support. Restart ${who} with the new release first`,
-  );
-}
 
 export type ChangeResult =
   | { readonly kind: 'done'; readonly revision: number }
@@ -149,8 +163,7 @@ export async function changeCluster(
  */
 export async function confirmState({ url, isLeader, view }: Seen, change: Change, caller: Caller): Promise<number> {
   const { revision, is_changing } = view;
-  // While an old release leads, nothing can have changed.
-  if ((isLeader && !is_changing) || leaderTooOld(view) !== null) return revision;
+  if (isLeader && !is_changing) return revision;
   const result = await changeCluster({ url, revision, change }, caller);
   if (result.kind === 'done') return result.revision;
   throw new ExitError(

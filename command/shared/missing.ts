@@ -47,15 +47,7 @@ export async function firstIn(log: Reader, options: ReadOptions): Promise<Messag
 
 /** Returns the id of the newest message, or 0 if there is none. */
 export async function lastIdIn(log: Reader, options: ReadOptions): Promise<number> {
-  try {
-    return (await firstIn(log, { ...options, last: 1 }))?.id ?? 0;
-  } catch (error) {
-    if (!(error instanceof LogError) || error.code !== 'UNKNOWN_PARAMETER') throw error;
-    // Nodes of release 0.1.0 cannot list from the end.
-    let lastId = 0;
-    for await (const { id } of log.read(options)) lastId = id;
-    return lastId;
-  }
+  return (await firstIn(log, { ...options, last: 1 }))?.id ?? 0;
 }
 
 /** Returns the id that follows `id` in the log, whether or not a message has it yet. */

@@ -95,9 +95,6 @@ export function tokenAdvice({ auth }: Pick<NodeCall<unknown>, 'auth'>, movedTo?:
   return `the call was redirected to ${movedTo}, and a token does not follow a redirect. Give that address in --urls.`;
 }
 
-/** Whether the node's release is too old to have the route. */
-export const lacksRoute = ({ kind, status }: Failure): boolean => kind === 'refused' && status === 404;
-
 const unknownAuthority = 'its certificate is signed by an unknown authority; set NODE_EXTRA_CA_CERTS to trust it';
 const reasons: Readonly<Record<string, string>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority,

@@ -1,16 +1,10 @@
 /** Asks each node for its `/health`, and turns the responses into advice for the operator. */
 
-import {
-  absentVoters,
-  adviceForAbsent,
-  isLearnerCode,
-  learnerCauses,
-  learnerWithoutLeader,
-  named,
-} from '../../diagnosis/cluster/clusterAdvice.ts';
+import { absentVoters, adviceForAbsent, named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { fitnessCodes } from '../../diagnosis/cluster/fitnessProblems.ts';
+import { problemCodes } from '../../diagnosis/cluster/healthProblem.ts';
 import type { AnswerOf } from '../../http/api/call.ts';
 import type { getHealth } from '../../http/api/health.ts';
 import { Loopback } from '../../server/embedded/loopback.ts';
@@ -63,6 +57,9 @@ export const reports = ({ health }: NodeAnswer, code: string): boolean =>
 
 const isLeftBehind = (node: NodeAnswer): boolean => reports(node, 'LEFT_BEHIND');
 
+/** Such a node takes no writes and no linearizable reads, although it knows a leader. */
+export const awaitsUpgrade = (node: NodeAnswer): boolean => reports(node, 'OLD_LOG_FORMAT');
+
 const isStarting = (health: Health): boolean => health.status === 'unhealthy' && health.role === 'starting';
 
 /** Describes a node's state in a few words. */
@@ -104,13 +101,13 @@ export function adviceFor(
   const lead = hasLeader(nodes) ? [] : ['There is no leader: a majority of the voters must be running and connected.'];
   if (view === undefined) return [...lead, ...adviceForDown(nodes, true), ...hintsOf(nodes, [])];
   const mayBeVoters = absentVoters(view).some((id) => !answers(nodes, id));
-  // The /health hints already cover disks that are too small.
-  const steps = stepsFor(view).filter(({ kind }) => kind !== 'keepLess');
+  // The /health hints already cover disks that are too small, and an upgrade that a node is waiting for.
+  const hinted = nodes.some(awaitsUpgrade) ? ['keepLess', 'upgrade'] : ['keepLess'];
+  const steps = stepsFor(view).filter(({ kind }) => !hinted.includes(kind));
   return [
     ...lead,
     ...adviceForDown(nodes, mayBeVoters),
     ...adviceForVoters(nodes, view),
-    ...adviceAfterRescue(nodes, view),
     // One node cannot tell a dead peer from a cut link. The advice above can, so it replaces theirs.
     ...hintsOf(nodes, ['NO_MAJORITY', 'VOTER_DOWN', 'NOT_CALLED', ...explained]),
     ...steps.map((step) => `${reasonFor(step)}: ${called} ${step.command}`),
@@ -153,24 +150,17 @@ function adviceForVoters(nodes: readonly NodeAnswer[], view: ClusterView): reado
   return [...(cutOff.length > 0 ? [network] : []), ...(isSound ? [adviceForAbsent(rest, called)] : [])];
 }
 
-/** Releases up to 0.7.1 do not report that they were left behind by a rescue. */
-function adviceAfterRescue(nodes: readonly NodeAnswer[], view: ClusterView): readonly string[] {
-  const outside = nodes
-    .filter((node) => !knowsLeader(node) && !isLeftBehind(node))
-    .flatMap(({ health }) => health?.node_id ?? [])
-    .filter((id) => !view.nodes.some((member) => member.id === id));
-  if (!view.rescue || outside.length === 0) return [];
-  return [
-    `The rescued cluster has no connection to ${named(outside)}. It refuses every data folder from before the rescue: move such a folder aside, and start its node with an empty one.`,
-  ];
+/** What the nodes that wait for `upgrade` say about it. */
+export function upgradeHints(nodes: readonly NodeAnswer[]): readonly string[] {
+  const others = problemCodes.filter((code) => code !== 'OLD_LOG_FORMAT');
+  return hintsOf(nodes, others);
 }
 
 /** Hints speak of "this node", so each names the nodes that gave it. */
 function hintsOf(nodes: readonly NodeAnswer[], replaced: readonly string[]): readonly string[] {
   const sources = new Map<string, Set<number>>();
   const firstHints = new Map<string, string>();
-  for (const node of nodes) {
-    const { health } = node;
+  for (const { health } of nodes) {
     if (health === undefined) continue;
     for (const problem of health.troubles ?? []) {
       const { code } = problem;
@@ -179,9 +169,7 @@ function hintsOf(nodes: readonly NodeAnswer[], replaced: readonly string[]): rea
       const subject = fitnessCodes.includes(code) ? `${code} ${problem.nodes}` : problem.hint;
       const hint = firstHints.get(subject) ?? problem.hint;
       firstHints.set(subject, hint);
-      // Releases up to 0.7.1 advise `voters` even without a leader, where it cannot work.
-      const isStranded = isLearnerCode(code) && !knowsLeader(node);
-      const line = `${code}: ${isStranded ? `${learnerCauses[code]} ${learnerWithoutLeader}` : hint}`;
+      const line = `${code}: ${hint}`;
       sources.set(line, (sources.get(line) ?? new Set()).add(health.node_id));
     }
   }

@@ -1,4 +1,4 @@
-/** The routes below `/v1/queues`, with the fields that a node sends. Before log format 8, all of them reject with FORMAT_TOO_OLD. */
+/** The routes below `/v1/queues`, with the fields that a node sends. */
 
 import { elementsOf, membersOf, oneLine } from '../../actors/protocol/formats/json.ts';
 import { askLines, objectIn } from '../../client/raw.ts';

@@ -4,8 +4,6 @@ import { routingOf } from '../../http/streams/routing.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 
 export const routingOptions = ['tenant', 'priority'] as const;
-/** What the upgrade hint calls them. */
-export const routingFeature = 'tenants and priorities';
 
 export function routingIn(given: Arguments): Routing {
   const isTenant = { test: (text: string): boolean => typeof routingOf(text, undefined) !== 'string' };

@@ -37,7 +37,6 @@ import type { LineOf, SentBodyOf } from '../../http/api/call.ts';
 import type { restoreGroups } from '../../http/api/restore.ts';
 import type { listTimers, newTimer } from '../../http/api/timers.ts';
 import type { TypeOf } from '../../http/schema/shapes.ts';
-import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
 import { tokenAdvice } from './nodeCall.ts';
@@ -74,13 +73,6 @@ export interface Page {
 
 export type Restoration = SentBodyOf<typeof restoreGroups>;
 
-export interface ListingOptions {
-  /** Runs as soon as the node has chosen the listing's commit. */
-  readonly onBegun?: () => Promise<void>;
-  /** Makes the listing end with the messages after this offset. Nodes before 0.11.0 cannot do that. */
-  readonly messagesAfter?: string;
-}
-
 type PageChoice = { readonly prefix?: string; readonly after?: string | undefined; readonly limit?: number };
 type Caller = Pick<CommandContext, 'target' | 'signal' | 'progress'>;
 
@@ -89,12 +81,7 @@ export const parallelStreams = 32;
 /** Scanning this many offsets of the log is still cheaper than one request for a stream. */
 export const offsetsPerRequest = 30;
 export const listedAtOnce = 5_000;
-/** Each release refuses what it does not know. Nodes of 0.9.0 cannot list groups. Those of 0.8.0 have no timers, and at most 100,000 streams. */
-const wholeListings = [
-  'limit=1000000000&timers=true&groups=true',
-  'limit=1000000000&timers=true',
-  'limit=100000',
-] as const;
+const wholeListing = 'limit=1000000000&timers=true&groups=true';
 
 export const hasCode = (error: unknown, ...codes: readonly string[]): error is LogError =>
   error instanceof LogError && codes.includes(error.code);
@@ -147,31 +134,27 @@ export class StreamCalls {
   listPage({ prefix = '', after = '', limit = listedAtOnce }: PageChoice): Promise<ListedStream[]> {
     return this.#lines(`/v1/streams?${new URLSearchParams({ prefix, after, limit: `${limit}` })}`);
   }
-  /** Passes on one listing of all streams, timers and groups as it arrives. Resolves with its commit, or with undefined if it breaks off. */
-  async downloadAll(
-    take: (bytes: Uint8Array) => void,
-    { onBegun, messagesAfter }: ListingOptions,
-  ): Promise<string | undefined> {
-    const [{ nodes, memory, timeoutMs }, { signal }] = [this.source, this.#caller];
-    const open = (query: string) =>
-      nodes.ask({
-        ...{ memory, signal, deadline: new Deadline(this.source), tries: new Attempts('read') },
-        call: (tryMs) => ({ path: `/v1/streams?${query}&timeout=${tryMs}` }),
-        read: async (answer) => answer,
-      });
-    const [newest, ...older] = wholeListings;
-    let opening = open(messagesAfter ? `${newest}&messages_after=${messagesAfter}` : newest);
-    for (const query of older)
-      opening = opening.catch((error) =>
-        hasCode(error, 'PARAMETER_INVALID', 'UNKNOWN_PARAMETER') ? open(query) : Promise.reject(error),
-      );
+  /**
+   * Passes on one listing of all streams, timers and groups as it arrives. Resolves with its commit, or with undefined if it breaks off.
+   * With `messagesAfter`, the listing ends with the messages after that offset.
+   */
+  async downloadAll(take: (bytes: Uint8Array) => void, messagesAfter?: string): Promise<string | undefined> {
+    const { nodes, memory, timeoutMs } = this.source;
+    const { signal } = this.#caller;
+    const query = messagesAfter ? `${wholeListing}&messages_after=${messagesAfter}` : wholeListing;
+    const opening = nodes.ask({
+      memory,
+      signal,
+      deadline: new Deadline(this.source),
+      tries: new Attempts('read'),
+      call: (tryMs) => ({ path: `/v1/streams?${query}&timeout=${tryMs}` }),
+      read: async (answer) => answer,
+    });
     const { response, stop } = await this.#explained(opening);
     const offset = offsetText(memory.lamport); // The response has advanced the session to its commit.
     const unsubscribe = onAbort(signal, () => stop.abort());
-    let stalled: NodeJS.Timeout | undefined;
+    const stalled = setTimeout(() => stop.abort(), timeoutMs);
     try {
-      await onBegun?.(); // On a busy log this takes long, which does not mean that the listing has stalled.
-      stalled = setTimeout(() => stop.abort(), timeoutMs);
       for (const body = response.body?.getReader(); ; stalled.refresh()) {
         const piece = await body?.read().catch(() => signal.throwIfAborted());
         if (!piece?.value) return piece ? offset : undefined;
@@ -316,11 +299,6 @@ export class StreamCalls {
     return this.send('POST', '/v1/restore', body);
   }
 
-  /** Rejects with FORMAT_TOO_OLD before log format 7, which this call needs. With an empty body, it changes nothing. */
-  requireFormat7(): Promise<void> {
-    return this.restore({});
-  }
-
   /** Makes a read. `resultOf` returns undefined for a response that does not have the expected shape. */
   get<T>(path: string, query: Readonly<Record<string, string>>, resultOf: (text: string) => T | undefined): Promise<T> {
     return this.#explained(
@@ -372,22 +350,10 @@ export class StreamCalls {
   }
 }
 
-/** Whether the error means that the release or the log format is from before named streams. */
-export const lacksStreams = (error: unknown): boolean => hasCode(error, 'NOT_FOUND', 'FORMAT_TOO_OLD');
-
-export const withUpgradeHint = <T>(work: Promise<T>, what = 'named streams'): Promise<T> =>
-  work.catch((error: unknown) => {
-    if (!lacksStreams(error)) throw error;
-    throw new ExitError(
-      'failed',
-      `This cluster does not support ${what} yet. Restart all nodes with the new release, then run: ${called} upgrade`,
-    );
-  });
-
 /** Tells the user how to find out what became of a change that was interrupted, or got no response. */
-export async function orUnsure<T>(change: Promise<T>, check: string, { signal }: Caller, what?: string): Promise<T> {
+export async function orUnsure<T>(change: Promise<T>, check: string, { signal }: Caller): Promise<T> {
   try {
-    return await withUpgradeHint(change, what);
+    return await change;
   } catch (error) {
     const unsure = `The change may or may not have been made. To check: ${check}`;
     if (signal.aborted) throw new ExitError('interrupted', unsure);

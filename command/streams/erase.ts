@@ -18,8 +18,7 @@
 
 import { placeOf, siblingOf } from '../../actors/database/schema/jobNames.ts';
 import { nameError } from '../../actors/database/schema/limits.ts';
-import { formatOfTimers } from '../../actors/protocol/formats/logFormats.ts';
-import { readStream, tooOld } from '../../client/raw.ts';
+import { readStream } from '../../client/raw.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { called } from '../shared/called.ts';
@@ -28,14 +27,13 @@ import { clusterNow } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { ageIn, secondsInDay } from '../shared/limits.ts';
-import { hasCode, isMissing, orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { hasCode, isMissing, orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { eraseCopies } from './eraseCopies.ts';
 import { LetterEraser } from './eraseLetters.ts';
 import { holdsSteps, obstaclesInParent, parentOf } from './eraseSteps.ts';
 
 export async function erase(stream: string, context: CommandContext): Promise<void> {
   const { view } = await clusterNow(context);
-  if (view.format.agreed < formatOfTimers) return withUpgradeHint(Promise.reject(tooOld()), 'erasure');
   const again = `${called} streams --erase ${quoted(stream)}`;
   // A stream with a very long name cannot have a snapshot.
   const own = [stream, `snapshots/${stream}`].filter((name) => nameError(name) === null);

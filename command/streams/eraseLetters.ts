@@ -118,12 +118,7 @@ export class LetterEraser {
   async #remove(group: string, offsets: readonly string[]): Promise<boolean> {
     const { log, signal } = this.#context;
     const dead = deadLettersOf(group);
-    const unfinished = await this.#unfinished(group, offsets);
-    if (!unfinished) {
-      this.#report(dead, 'because a node is too old to remove them. Restart all nodes with the new release.');
-      return false;
-    }
-    const { erased, needed } = unfinished;
+    const { erased, needed } = await this.#unfinished(group, offsets);
     const isRemovable = (offset: string): boolean => !needed || isBefore(offset, needed.letter);
     const last = offsets.findLast(isRemovable);
     try {
@@ -159,21 +154,15 @@ export class LetterEraser {
     await this.#calls.truncate(deadLettersOf(group), offsetText((parseOffset(letter) ?? 0) + 1));
   }
 
-  /** Resolves with undefined at a node of 0.9.0 or earlier, which does not list the letters that wait for their replay. */
-  async #unfinished(group: string, offsets: readonly string[]): Promise<Unfinished | undefined> {
+  async #unfinished(group: string, offsets: readonly string[]): Promise<Unfinished> {
     const wanted = new Set(offsets);
     const newest = offsets.at(-1) ?? '';
     const erased: string[] = [];
     let needed: Unfinished['needed'];
-    try {
-      for await (const { letter, stream } of this.#calls.deadLetters(group, { replaying: true })) {
-        if (isBefore(newest, letter)) break;
-        if (wanted.has(letter)) erased.push(letter);
-        else needed ??= { letter, stream };
-      }
-    } catch (error) {
-      if (hasCode(error, 'UNKNOWN_PARAMETER')) return undefined;
-      throw error;
+    for await (const { letter, stream } of this.#calls.deadLetters(group, { replaying: true })) {
+      if (isBefore(newest, letter)) break;
+      if (wanted.has(letter)) erased.push(letter);
+      else needed ??= { letter, stream };
     }
     return { erased, needed };
   }

@@ -2,7 +2,6 @@
 
 import { parseOffset } from '../../actors/database/schema/envelopes.ts';
 import { nameError } from '../../actors/database/schema/limits.ts';
-import { hasRouting } from '../../actors/database/schema/rows.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';
@@ -10,8 +9,8 @@ import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { secondsInDay } from '../shared/limits.ts';
 import { confirm } from '../shared/question.ts';
-import { routingFeature, routingIn, routingOptions } from '../shared/routing.ts';
-import { orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { routingIn, routingOptions } from '../shared/routing.ts';
+import { orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { erase } from './erase.ts';
 
 export const actions = ['change', 'truncate', 'delete', 'erase', 'delete-prefix'] as const;
@@ -52,7 +51,7 @@ export function planAction(given: Arguments): Work | undefined {
   const before = given.matching('before', 'now, or an offset as read --stream NAME --json prints it', isOffset) ?? '';
   if (!given.has('before')) given.faults.push('--truncate: needs --before');
   return async (context) => {
-    await orUnsure(new StreamCalls(context).truncate(stream, before), check, context, 'truncation');
+    await orUnsure(new StreamCalls(context).truncate(stream, before), check, context);
     await context.report({ stream, before }, `The messages of ${stream} before ${before} are deleted.`);
   };
 }
@@ -64,7 +63,6 @@ function planChange(stream: string, check: string, given: Arguments): Work {
   const routing = routingIn(given);
   if (!['keep', 'ttl', ...routingOptions].some((option) => given.has(option)))
     given.faults.push('--change: needs --keep, --ttl, --tenant or --priority');
-  const feature = hasRouting(routing) ? routingFeature : 'changes of settings';
   const facts = [
     keep !== undefined && (keep ? 'is kept' : 'is not kept'),
     ttl && (ttl === 'none' ? 'does not expire' : `expires after ${ttlSeconds} s without use`),
@@ -73,7 +71,7 @@ function planChange(stream: string, check: string, given: Arguments): Work {
   ];
   return async (context) => {
     const { log, signal } = context;
-    await orUnsure(log.stream(stream).configure({ keep, ttlSeconds, ...routing, signal }), check, context, feature);
+    await orUnsure(log.stream(stream).configure({ keep, ttlSeconds, ...routing, signal }), check, context);
     const words = `The stream ${stream} ${facts.filter(Boolean).join(', and ')}.`;
     await context.report({ stream, keep, ttl_seconds: ttlSeconds, ...routing }, words);
   };
@@ -87,15 +85,14 @@ function planDeletePrefix(prefix: string, given: Arguments): Work {
     const { log, signal, progress, warn } = context;
     const choice = { prefix, signal, ...(days && { idleMs: days * secondsInDay * 1000 }) };
     const counting = (count: number): void => progress.tell(() => `counting: ${count} streams`);
-    const feature = 'deleting by prefix';
-    const total = await withUpgradeHint(log.deleteStreams({ ...choice, dryRun: true, progress: counting }), feature);
+    const total = await log.deleteStreams({ ...choice, dryRun: true, progress: counting });
     let deleted = 0;
     if (total > 0) {
       warn(`${counted(total, 'stream')} with the prefix ${prefix}${idle} will be permanently deleted.\n`);
       await confirm(given.has('yes'), context);
       const deleting = (count: number): void => progress.tell(() => `${count} of ${total} streams`);
       const check = `${called} streams ${quoted(prefix)}`;
-      deleted = await orUnsure(log.deleteStreams({ ...choice, progress: deleting }), check, context, feature);
+      deleted = await orUnsure(log.deleteStreams({ ...choice, progress: deleting }), check, context);
       progress.clear();
     }
     await context.report({ prefix, deleted }, `Deleted ${counted(deleted, 'stream')}.`);

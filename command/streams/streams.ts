@@ -3,14 +3,13 @@
 import { covers } from '../../actors/database/schema/groupRows.ts';
 import { queueNameOf } from '../../actors/database/schema/jobNames.ts';
 import { defaultPriority, worstPriority } from '../../actors/database/schema/rows.ts';
-import { formatOfStreams } from '../../actors/protocol/formats/logFormats.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import type { Seen } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';
 import type { NodeAnswer } from '../shared/nodes.ts';
 import { routingOptions } from '../shared/routing.ts';
-import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { StreamCalls } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
 import { noteOnRights } from '../shared/target.ts';
 import { actions, planAction } from './streamActions.ts';
@@ -43,7 +42,7 @@ not those that were truncated or that a fork inherits. Only --delete-prefix asks
     const action = planAction(given);
     for (const word of action ? given.files : more) given.faults.push(`${word}: unexpected argument`);
     // No name contains a star, so `chat/*` can only mean what it means to `read`.
-    return action ?? ((context) => withUpgradeHint(list(prefix.replace(/\*$/, ''), context)));
+    return action ?? ((context) => list(prefix.replace(/\*$/, ''), context));
   },
 });
 
@@ -91,9 +90,8 @@ export const staleCallsTo = (url: string, context: CommandContext): StreamCalls 
   new StreamCalls({ ...context, target: { ...context.target, urls: [url] } }, { isStale: true });
 
 /** Tells the user of `retention` or `trim` what happens to streams and groups. It needs no quorum and never stops them: they free a full disk. */
-export async function warnOfUnkeptStreams({ url, view }: Seen, context: CommandContext): Promise<void> {
+export async function warnOfUnkeptStreams({ url }: Seen, context: CommandContext): Promise<void> {
   const { warn } = context;
-  if (view.format.agreed < formatOfStreams) return;
   try {
     const calls = staleCallsTo(url, context);
     const groups = await calls.listGroups();

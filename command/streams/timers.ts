@@ -10,14 +10,7 @@ import { visible } from '../../server/program/visible.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { exactSpanOf } from '../shared/span.ts';
-import {
-  isSchedule,
-  jsonWithValue,
-  orUnsure,
-  type SavedTimer,
-  StreamCalls,
-  withUpgradeHint,
-} from '../shared/streamCalls.ts';
+import { isSchedule, jsonWithValue, orUnsure, type SavedTimer, StreamCalls } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
 
 const timingOptions = ['at', 'after-ms', 'cron', 'every-ms'];
@@ -51,7 +44,7 @@ timer that does so again and again, until it is cancelled. Setting the same sche
     if (given.has('set')) return planSet(stream, given);
     for (const option of optionsOfSet) if (given.has(option)) given.faults.push(`--${option}: needs --set`);
     if (given.has('cancel')) return planCancel(stream, given);
-    return (context) => withUpgradeHint(list(stream, context), 'timers');
+    return (context) => list(stream, context);
   },
 });
 
@@ -76,7 +69,7 @@ function planSet(stream: string, given: Arguments): Work {
   const change = checkedChange(name, jsonWithValue(timing, value), given);
   const kind = isSchedule(timing) ? 'schedule' : 'timer';
   return async (context) => {
-    await orUnsure(new StreamCalls(context).changeTimers(stream, change), checkOf(stream), context, `${kind}s`);
+    await orUnsure(new StreamCalls(context).changeTimers(stream, change), checkOf(stream), context);
     await context.report({ stream, timer: name, set: true }, `The ${kind} ${name} is set.`);
   };
 }
@@ -86,10 +79,8 @@ function planCancel(stream: string, given: Arguments): Work {
   checkedChange(name, 'null', given);
   return async (context) => {
     const cancelling = context.log.stream(stream).cancel(name, { signal: context.signal });
-    const wasPending = await orUnsure(cancelling, checkOf(stream), context, 'timers');
-    // Before log format 7, the nodes do not say whether it was pending.
-    const words =
-      wasPending === undefined ? 'is not pending any more' : wasPending ? 'is cancelled' : 'was not pending';
+    const wasPending = await orUnsure(cancelling, checkOf(stream), context);
+    const words = wasPending ? 'is cancelled' : 'was not pending';
     await context.report(
       { stream, timer: name, cancelled: true, was_pending: wasPending },
       `The timer ${name} ${words}.`,

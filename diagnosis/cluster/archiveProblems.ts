@@ -2,7 +2,7 @@
 import type { ClusterStatus, NodeStatus } from '../../actors/status.ts';
 
 export interface ArchiveProblem {
-  readonly code: 'ARCHIVE_CONFLICT' | 'ARCHIVE_BEHIND' | 'ARCHIVE_NEEDS_UPGRADE' | 'ARCHIVE_URL_MISSING';
+  readonly code: 'ARCHIVE_CONFLICT' | 'ARCHIVE_BEHIND' | 'ARCHIVE_URL_MISSING';
   readonly hint: string;
 }
 
@@ -23,10 +23,6 @@ export function archiveProblem(
     return archive && { code: 'ARCHIVE_URL_MISSING', hint };
   }
   const { lagSeconds, error } = progress;
-  if (error?.kind === 'format') {
-    const hint = `ARCHIVE_URL is set, but nothing is archived: ${error.message}. Update all nodes, and then run distributed-log upgrade.`;
-    return { code: 'ARCHIVE_NEEDS_UPGRADE', hint };
-  }
   const cause = showsErrors ? `The last error was: ${error?.message}.` : "The leader's log output has the error.";
   if (error?.kind === 'conflict') {
     const hint = `The bucket does not match this log. ${cause} ${consequence} Check that ARCHIVE_URL is the same on all nodes, that no copy of this cluster is running, and that nothing deletes objects. To inspect the bucket: distributed-log archive verify URL.`;

@@ -36,14 +36,6 @@ export function adviceForAbsent(view: ClusterView, called = 'distributed-log'): 
   return `No majority of the voters is connected. ${advice} If those folders are gone for good, stop ${survivor} and run on its machine: ${called} rescue FOLDER`;
 }
 
-/** Release 0.1.0 knows only log format 1, and a leader that runs it never receives admin requests. */
-export function leaderTooOld({ nodes }: ClusterView): string | null {
-  const leader = nodes.find(({ is_leader }) => is_leader);
-  if (leader?.format !== 1) return null;
-  const old = nodes.filter(({ format, is_up, is_leader }) => (is_up || is_leader) && format === 1).map(({ id }) => id);
-  return `the leader, node ${leader.id}, runs release 0.1.0, which cannot change the cluster. Restart ${named(old)} with the new release first`;
-}
-
 /** Why a node does not vote, by the code of its problem. */
 export const learnerCauses = {
   IDENTITY_LOST:

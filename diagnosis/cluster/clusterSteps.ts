@@ -6,12 +6,11 @@
  */
 
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { formatOfChanges, formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import type { ClusterView, MemberView } from './clusterView.ts';
 import { advisedLimitOf, advisedShare, retentionCommand, voterDisksOf } from './space/sizeLimit.ts';
 
 export type Step = { /** The arguments to `distributed-log`. */ readonly command: string } & (
-  | { readonly kind: 'upgrade' | 'upgradeFirst'; readonly format: number }
+  | { readonly kind: 'upgrade'; readonly format: number }
   /** Learners are available to replace the `lost` voters. */
   | { readonly kind: 'replace'; readonly lost: readonly NodeId[] }
   /** The disks of `nodes` would fill up before retention removes anything. */
@@ -36,21 +35,15 @@ export function stepsFor(view: ClusterView, shrinksToFit = false): readonly Step
   const down = voters.filter(({ is_up }) => !is_up);
   if (is_changing || !hasMajority(view)) return [];
   const replacement = replacementIn(voters, nodes);
-  const upgrade = { command: 'upgrade', format: format.known } as const;
   const needsNoLimit = shrinksToFit && view.keep.bytes === 0;
-  const less = format.agreed < formatOfTrims || needsNoLimit ? null : keepLess(view, view.keep);
+  const less = needsNoLimit ? null : keepLess(view, view.keep);
   const limits = less === null ? [] : [less];
-  if (replacement !== null)
-    return [
-      ...(format.agreed < formatOfChanges ? [{ kind: 'upgradeFirst', ...upgrade } as const] : []),
-      replacement,
-      ...limits,
-    ];
+  if (replacement !== null) return [replacement, ...limits];
   const knows = (node: MemberView): boolean => (node.format ?? 1) >= format.known;
   // A new cluster gets its format from its first leader.
   const isLed = nodes.some(({ is_leader }) => is_leader);
   const canUpgrade = isLed && format.agreed < format.known && down.length === 0 && voters.every(knows);
-  return [...(canUpgrade ? [{ kind: 'upgrade', ...upgrade } as const] : []), ...limits];
+  return [...(canUpgrade ? [{ kind: 'upgrade', command: 'upgrade', format: format.known } as const] : []), ...limits];
 }
 
 const bytesInGb = 1e9;
@@ -96,14 +89,12 @@ function replacementIn(voters: readonly MemberView[], nodes: readonly MemberView
 /** The reason for each step. It is followed by a colon and the command. */
 export interface Reasons {
   readonly upgrade: (format: number) => string;
-  readonly upgradeFirst: () => string;
   readonly replace: (lost: string) => string;
   /** `days` is 0 where there is no age limit. */
   readonly keepLess: (nodes: string, days: number, gb: number) => string;
 }
 export const english: Reasons = {
   upgrade: (format) => `All voters support log format ${format}. If you won't need to downgrade`,
-  upgradeFirst: () => 'To change the voters, upgrade the log format first',
   replace: (lost) => `If the data folder of ${lost} is gone for good`,
   keepLess: (nodes, days, gb) =>
     `The log will fill the disk of ${nodes} before old messages are removed. To keep at most ${gb} GB, ${days > 0 ? `for up to ${days} days` : 'with no age limit'}`,
@@ -112,8 +103,6 @@ export function reasonFor(step: Step, reasons: Reasons = english): string {
   switch (step.kind) {
     case 'upgrade':
       return reasons.upgrade(step.format);
-    case 'upgradeFirst':
-      return reasons.upgradeFirst();
     case 'replace':
       return reasons.replace(step.lost.join(', '));
     case 'keepLess':

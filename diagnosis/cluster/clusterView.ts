@@ -8,7 +8,7 @@ export interface MemberView
   /** The size of the node's log, and the free space on its disk. Null if unknown. */
   readonly log_bytes?: number | null;
   readonly free_bytes?: number | null;
-  /** How much the log can grow, and the free space below which the node refuses new data. Nodes before 0.11.0 do not report it. */
+  /** How much the log can grow, and the free space below which the node refuses new data. Absent if unknown. */
   readonly room?: { readonly bytes: number; readonly reserve_bytes: number; readonly segment_bytes: number };
 }
 export interface RescueView {

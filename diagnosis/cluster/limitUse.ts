@@ -7,7 +7,6 @@ import { roomIn } from '../../actors/database/decide/groups/room.ts';
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import { storedStates } from '../../actors/database/schema/jobMetadata.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
-import { formatOfThreeGroupsPerQueue, formatOfTimers } from '../../actors/protocol/formats/logFormats.ts';
 
 type Table = StreamsView['table'];
 
@@ -19,13 +18,9 @@ export interface LimitUse {
   warning(): string;
 }
 
-const fewerQueues =
-  'Instead of a queue for each customer, use one queue and give each job a `tenant`. To delete a queue that is no longer needed: distributed-log jobs QUEUE --delete.';
-
-const upgradeHint = (format: number): string =>
-  format < formatOfThreeGroupsPerQueue ? ' For more room, run distributed-log upgrade.' : '';
 /** What to do when the cluster has no capacity for more queues. */
-export const remedyForQueues = (format: number): string => fewerQueues + upgradeHint(format);
+export const remedyForQueues =
+  'Instead of a queue for each customer, use one queue and give each job a `tenant`. To delete a queue that is no longer needed: distributed-log jobs QUEUE --delete.';
 
 /** Queues count as the cause if their jobs, or they themselves, are at least this share. One job can take three streams. */
 const shareOfCause = 1 / 4;
@@ -42,10 +37,9 @@ function jobCountOf(table: Table, states: readonly (typeof storedStates)[number]
 const usualWarning = (used: number, unit: string, limit: number, remedy: string): string =>
   `The cluster has ${used} ${unit}, and refuses new ones at its limit of ${limit}. ${remedy}`;
 
-function useOfStreams({ table, limits: { streams: limit }, format }: StreamsView): LimitUse {
+function useOfStreams({ table, limits: { streams: limit } }: StreamsView): LimitUse {
   const used = table.size;
-  const raise =
-    format < formatOfTimers ? 'run distributed-log upgrade and check MAX_STREAMS' : 'raise MAX_STREAMS on every node';
+  const raise = 'raise MAX_STREAMS on every node';
   const warning = (): string => {
     const jobs = jobCountOf(table, storedStates);
     if (jobs < shareOfCause * used)
@@ -75,12 +69,12 @@ function usesOfGroups({ table, format }: StreamsView): LimitUse[] {
   const ofAll = (): string => {
     const queues = queueCountOf(table);
     if (queues < shareOfCause * used)
-      return usualWarning(used, 'groups', limit, `Delete the groups that are no longer needed.${upgradeHint(format)}`);
+      return usualWarning(used, 'groups', limit, 'Delete the groups that are no longer needed.');
     const left = Math.max(0, Math.floor((limit - used) / groupsPerQueue));
-    return `The cluster has ${queues} queues, and room for ${left} more with workers. ${remedyForQueues(format)}`;
+    return `The cluster has ${queues} queues, and room for ${left} more with workers. ${remedyForQueues}`;
   };
   const ofProducers = (): string =>
-    `The cluster has ${queueCountOf(table)} queues, and producers can create ${Math.max(0, forProducers - used)} more. After that, a new queue's worker must start first. ${fewerQueues}`;
+    `The cluster has ${queueCountOf(table)} queues, and producers can create ${Math.max(0, forProducers - used)} more. After that, a new queue's worker must start first. ${remedyForQueues}`;
   const hasOwnLimit = forProducers < limit && queueCountOf(table) > 0;
   return [
     { name: 'groups', used, limit, warning: ofAll },

@@ -6,6 +6,7 @@
  */
 
 import type { NodeFacade } from '../../actors/facade.ts';
+import { floorRelease } from '../../actors/protocol/formats/logFormats.ts';
 import type { NodeStatus, RefusedPeer } from '../../actors/status.ts';
 import { archiveProblem } from './archiveProblems.ts';
 import {
@@ -21,6 +22,7 @@ import { type ClusterView, viewOf } from './clusterView.ts';
 import { disagreeingClocks, sickNodes, slowMajority } from './fitnessProblems.ts';
 import type { HealthProblem } from './healthProblem.ts';
 import { limitUses } from './limitUse.ts';
+import { awaitsUpgrade } from './oldFormat.ts';
 import { spaceAdviceOf } from './space/advice.ts';
 import { spaceFactsOf } from './space/facts.ts';
 import type { MayRead } from './space/keptPrefixes.ts';
@@ -185,8 +187,15 @@ const wrongSecret: Kind = (status, needs) => {
 
 const oldRelease: Kind = (status) => {
   const nodes = refusedFor(status, 'release');
-  const hint = `This node refuses ${named(nodes)}, whose release is too old for this cluster. Upgrade ${named(nodes)} to the release that this node runs.`;
+  const hint = `This node refuses ${named(nodes)}, whose release is too old for this cluster. A rolling restart must go through release ${floorRelease} and distributed-log upgrade. From an older release, you can also stop all nodes, and start them with the release that this node runs.`;
   return nodes.length === 0 ? null : { code: 'OLD_RELEASE', nodes, hint };
+};
+
+const oldLogFormat: Kind = ({ nodeId, leaderId, lastId }, { node }) => {
+  const cluster = node.cluster();
+  if (leaderId === null || !awaitsUpgrade(cluster, nodeId, lastId)) return null;
+  const hint = `The log has format ${cluster.format.agreed}, in which this node takes no writes and is not ready. The leader, node ${leaderId}, runs an earlier release, and will not raise the format by itself. Run: distributed-log upgrade`;
+  return { code: 'OLD_LOG_FORMAT', hint };
 };
 
 /** Forming a cluster takes all of its voters. After that, a majority is enough. */
@@ -256,6 +265,7 @@ const kinds = (space: Situation): readonly Kind[] => [
   damaged,
   wrongSecret,
   oldRelease,
+  oldLogFormat,
   notFormed,
   notCalled,
   certificate,

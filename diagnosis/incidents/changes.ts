@@ -40,7 +40,7 @@ function committedIn(all: readonly Sighting[]): readonly Change[] {
     const details = detailsOf(one);
     if (!details) continue;
     const { at, revision } = one;
-    // Automatic changes have no revision, and neither have the records of older releases. They are recognized by their value.
+    // Automatic changes have no revision, and some stored records lack it too. They are recognized by their value.
     const last = changes.findLast(
       ({ first }) => settingOf(first) === settingOf(one) && (first.revision ?? 0) <= (revision ?? Infinity),
     );

@@ -28,7 +28,7 @@ export interface Corrections {
   readonly stepped: (ms: number) => void;
 }
 
-/** Peers of an older release never tell their time, so the wait for them must end. */
+/** The peers may never connect, so the wait for their time must end. */
 const maxProvisionalMs = 3_600_000;
 
 export class HistoryClock {

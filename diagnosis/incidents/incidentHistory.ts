@@ -295,7 +295,7 @@ export class IncidentHistory {
     this.#absences = [];
     this.#delays = [];
     for (const entry of entries) this.#take(entry);
-    // The files of older releases have no delays.
+    // A file without delays still shows them in its slices.
     if (this.#delays.length === 0) this.#findDelays(this.#slices);
     this.#since = entries.reduce((earliest, { from }) => Math.min(earliest, from), now);
   }

@@ -59,9 +59,7 @@ export async function investigate(
   const first = await collect(asked);
   let [period, histories] = [asked, first];
   for (let round = 1; ; round++) {
-    // Older releases, which record no delays, report nothing beyond the period.
-    const hasContext = histories.every((one) => !isHeard(one) || one.delays);
-    const until = Math.min(known, period.to + (hasContext ? contextMs : 0));
+    const until = Math.min(known, period.to + contextMs);
     const nodes = histories.map((one) =>
       isHeard(one) ? { ...one, slices: pastOf(first, one.id)?.slices ?? [], until } : one,
     );

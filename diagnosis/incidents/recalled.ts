@@ -53,9 +53,9 @@ function pack(past: KeptPast, done: (bytes: Buffer) => void): void {
 }
 const newerHalf = <T>(list: readonly T[]): readonly T[] => list.slice(Math.ceil(list.length / 2));
 
-const unheard = (id: NodeId, heard: 'unreachable' | 'too_old'): NodePast => ({
+const unheard = (id: NodeId): NodePast => ({
   id,
-  heard,
+  heard: 'unreachable',
   clock: null,
   since: null,
   events: [],
@@ -66,11 +66,11 @@ const unheard = (id: NodeId, heard: 'unreachable' | 'too_old'): NodePast => ({
 /** Decodes a peer's response and converts its times to this node's clock. */
 export async function pastIn(reply: PastOfPeer): Promise<NodePast> {
   const { peer, kind } = reply;
-  if (kind !== 'answered') return unheard(peer, kind);
+  if (kind !== 'answered') return unheard(peer);
   const past = await new Promise<KeptPast | null>((resolve) =>
     inflateRaw(reply.bytes, { maxOutputLength: maxBytes }, (error, text) => resolve(error ? null : keptIn(`${text}`))),
   );
-  if (!past) return unheard(peer, 'too_old');
+  if (!past) return unheard(peer);
   const { aheadMs, withinMs } = reply;
   // An offset within the margin of error is noise. Applying it would give the same event a different time in every response.
   const offsetMs = Math.abs(aheadMs) > withinMs + 1 ? aheadMs : 0;

@@ -22,8 +22,8 @@ export interface IncidentsView extends Judgement {
 
 export interface NodePast {
   readonly id: NodeId;
-  /** `itself`: the responding node. `unreachable`: it did not answer in time. `too_old`: its release keeps no history. */
-  readonly heard: 'itself' | 'answered' | 'unreachable' | 'too_old';
+  /** `itself`: the responding node. `unreachable`: it gave no readable answer in time. */
+  readonly heard: 'itself' | 'answered' | 'unreachable';
   /** How far its history's clock is ahead of the responding node's, and the margin of error. Null unless it answered. */
   readonly clock: { readonly ahead_ms: number; readonly within_ms: number } | null;
   /** The start of its history, at most 7 days ago. Null unless it answered. */
@@ -37,7 +37,7 @@ export interface NodePast {
   readonly slices: readonly Slice[];
   /** Sorted by time. The node records these itself, so an absence appears only after it has returned. */
   readonly absences: readonly Absence[];
-  /** Absent if its release does not record them; the slices are then used instead. */
+  /** A saved file may lack them. The slices are then used instead. */
   readonly delays?: readonly Delay[];
   /** Events, absences and delays reach beyond the requested period, so that outages are judged whole. This is where they end. */
   readonly until?: number;
@@ -205,7 +205,7 @@ export interface Harm {
   readonly leaderless_ms: number;
   /** 0 if no call waited longer than usual. */
   readonly longest_wait_ms: number;
-  /** The number of calls that took more than 100 ms. Null if a node's release does not count them. */
+  /** The number of calls that took more than 100 ms. Null if a node's history has no `delays`. */
   readonly waited: number | null;
   readonly failed: number;
   /** Only if no wait is attributed to this outage: the longest wait of the outages that overlap it, if they have any. */
@@ -250,7 +250,7 @@ export type IncidentDetails =
       readonly node: NodeId;
       readonly max_ms: number;
       readonly failed: number;
-      /** The number of calls that took more than 100 ms. Absent if the node's release does not count them. */
+      /** The number of calls that took more than 100 ms. Absent if the node's history has no `delays`. */
       readonly waited?: number;
     }
   /** `node_away`: it did not run, or no peer heard from it. */

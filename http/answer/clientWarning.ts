@@ -30,7 +30,7 @@ export class ClientWarning {
     if (this.#text === undefined) return undefined;
     // A worker that starts right after the advice was followed must not get it again.
     const cluster = this.#node.cluster();
-    const hold = compactionViewOf(this.#node.status(), cluster)?.held_back;
+    const hold = compactionViewOf(this.#node.status())?.held_back;
     if (cluster.keep.bytes + cluster.keep.seconds > 0 || !isTurnedOff(hold)) this.#text = undefined;
     return this.#text;
   }

@@ -153,7 +153,7 @@ const ready = shape.object('This node votes and has caught up.', {
 });
 const notReady = shape.object('This node cannot stand in for another one.', {
   status: shape.constant('', 'not_ready'),
-  reason: shape.oneOf('', ['starting', 'no_leader', 'catching_up', 'no_vote', 'hung_disk']),
+  reason: shape.oneOf('', ['starting', 'no_leader', 'catching_up', 'no_vote', 'hung_disk', 'old_format']),
   node_id: nodeId(),
 });
 export type NotReadyReason = shape.TypeOf<typeof notReady>['reason'];

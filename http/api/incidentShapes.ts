@@ -106,7 +106,7 @@ const nodePast = named(
   'NodePast',
   view<past.NodePast>()('The history that one node recorded.', {
     id,
-    heard: oneOf('', ['itself', 'answered', 'unreachable', 'too_old']),
+    heard: oneOf('', ['itself', 'answered', 'unreachable']),
     clock: nullable(clock),
     since: nullable(number('When its history starts.')),
     events: list('', event),

@@ -43,7 +43,7 @@ const prefix = view<space.KeptPrefix>()('One of the largest parts of the kept da
 });
 
 const room = view<space.RoomAdvice>()('How to make room on disks that are full or nearly full.', {
-  needs_upgrade: flag('Whether the log format is too old to remove anything.'),
+  needs_upgrade: flag('Always false.'),
   limit: nullable(limit),
   limit_fits: flag('Whether retention makes room by itself.'),
   trim: nullable(text('The command that removes the older half of a log of plain messages.')),

@@ -6,7 +6,6 @@
  */
 import { isError, type OrderOutcome, type RequestError } from '../../actors/facade.ts';
 import { archiveProgressOf } from '../../diagnosis/cluster/archiveProgress.ts';
-import { leaderTooOld } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { viewOf } from '../../diagnosis/cluster/clusterView.ts';
 import { spaceViewOf } from '../../diagnosis/cluster/space/facts.ts';
 import type { MayRead } from '../../diagnosis/cluster/space/keptPrefixes.ts';
@@ -43,8 +42,6 @@ export const patchCluster = route(api.patchCluster, async ({ edge: { node, log }
   const revision = revisionIn(ctx.req.headers['if-match']);
   ctx.state.asked = JSON.stringify(change);
   log.write('info', 'cluster_change_asked', 'received a request to change the cluster', { change: ctx.state.asked });
-  const tooOld = leaderTooOld(viewOf(node.cluster()));
-  if (tooOld !== null) throw new HttpError('CLUSTER_REFUSED', tooOld);
   const before = node.cluster().revision;
   const outcome = await node.order({ revision, change });
   if (outcome.kind !== 'done') throw refusalIn(outcome);

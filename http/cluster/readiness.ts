@@ -1,6 +1,6 @@
 /**
  * `/health/ready`, the readiness probe. A node becomes ready once it votes and has completed a linearizable read, so a rolling
- * update never stops the next node while this one is still catching up.
+ * update never stops the next node while this one is still catching up. It also stops at a node whose log is below the floor format.
  *
  * It then stays ready, even without a majority: it can still serve reads, and its errors say more than a refused connection.
  * Only a disk that hangs makes it unready again, because every write at this node then hangs too.
@@ -10,6 +10,7 @@
  */
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { NodeStatus } from '../../actors/status.ts';
+import { awaitsUpgrade, isBelowFloor } from '../../diagnosis/cluster/oldFormat.ts';
 import type { NotReadyReason } from '../api/health.ts';
 
 /** Shorter than a second, which is the default timeout of a Kubernetes probe. */
@@ -17,13 +18,15 @@ const readTimeoutMs = 800;
 
 async function whyNotReady(node: NodeFacade): Promise<NotReadyReason | null> {
   const read = await node.readPoint({ linearizable: true, timeoutMs: readTimeoutMs });
-  const { role, leaderId, identityTrouble } = node.status();
+  const { nodeId, role, leaderId, lastId, identityTrouble } = node.status();
+  const cluster = node.cluster();
   if (role === 'starting') return 'starting';
-  if (read.kind !== 'ready') return leaderId === null ? 'no_leader' : 'catching_up';
+  if (leaderId !== null && awaitsUpgrade(cluster, nodeId, lastId)) return 'old_format';
+  if (read.kind !== 'ready' || isBelowFloor(cluster)) return leaderId === null ? 'no_leader' : 'catching_up';
   // A mismatch is another node's problem.
   if (identityTrouble !== null && identityTrouble !== 'CONFIG_MISMATCH') return 'no_vote';
   // While the voters change, this node's vote may not be committed yet.
-  return node.cluster().nodes.some(({ role }) => role === 'joins') ? 'no_vote' : null;
+  return cluster.nodes.some(({ role }) => role === 'joins') ? 'no_vote' : null;
 }
 
 const reachesLeader = ({ leaderId, peers }: NodeStatus): boolean =>

@@ -21,7 +21,7 @@ export const getHealth = route(api.getHealth, ({ edge, ctx }) => {
   const lag = roundedLag(status.archive);
   const cluster = edge.node.cluster();
   const rescue = rescueView(cluster.rescue);
-  const compaction = compactionViewOf(status, cluster);
+  const compaction = compactionViewOf(status);
   const strangers = problems.find(({ code }) => code === 'WRONG_SECRET')?.nodes;
   const recovering = recoveriesIn(status);
   const common = {

@@ -30,5 +30,5 @@ export function noRoomForQueue({ node }: Pick<Edge, 'node'>, name: string): Http
     table.groups.size < room.groups && room.forProducers < room.groups
       ? `the cluster has ${queueCountOf(table)} queues, and keeps the rest of its room for queues whose worker starts first`
       : `the cluster is full. It is made for ${room.groups / room.groupsPerQueue} queues with workers, or fewer beside workflows and consumer groups${room.groupsPerQueue < 3 ? ', or with onDead' : ''}`;
-  return refusal(reason, remedyForQueues(format));
+  return refusal(reason, remedyForQueues);
 }

@@ -85,7 +85,7 @@ export interface Tick {
   /** The event histories, for a client that may have missed some events. */
   readonly stories?: EventsByNode;
   readonly chaos?: readonly ActiveFault[];
-  /** The cluster as the serving node sees it, sent once a second. Older releases omit it. */
+  /** The cluster as the serving node sees it, sent once a second. */
   readonly cluster?: ClusterStatus;
   /** The newest chart points, sent together with `cluster`. */
   readonly points?: readonly PackedPoint[];
@@ -97,10 +97,10 @@ export interface Tick {
 export interface Application {
   readonly streams: number;
   readonly groups: number;
-  /** The open dead letters of all groups. Older releases omit it. */
-  readonly dead?: number;
-  /** The groups with streams that have failed twice or more, and are still being retried. Older releases omit it. */
-  readonly failing?: readonly { readonly group: string; readonly streams: number }[];
+  /** The open dead letters of all groups. */
+  readonly dead: number;
+  /** The groups with streams that have failed twice or more, and are still being retried. */
+  readonly failing: readonly { readonly group: string; readonly streams: number }[];
   readonly stalls: readonly (GroupStall & { readonly group: string })[];
 }
 /** These two are also fields of `GET /v1/groups`, which /docs describes. */

@@ -1,11 +1,11 @@
 /** The metrics about compaction. They are absent until the node has read its log. */
-import type { ClusterStatus, NodeStatus } from '../../actors/status.ts';
+import type { NodeStatus } from '../../actors/status.ts';
 import { compactionViewOf } from '../../diagnosis/cluster/space/compaction.ts';
 import { holdCauses } from '../../diagnosis/cluster/space/spaceView.ts';
 import { counter, type Family, gauge } from './prometheus.ts';
 
-export function compactionFamilies(cluster: ClusterStatus, status: NodeStatus): Family[] {
-  const view = compactionViewOf(status, cluster);
+export function compactionFamilies(status: NodeStatus): Family[] {
+  const view = compactionViewOf(status);
   if (!view || !status.compaction) return [];
   const { freedBytes, writtenBytes } = status.compaction;
   return [

@@ -54,7 +54,7 @@ function sendText(edge: Needs, ctx: Exchange, type: (typeof types)[number]): voi
     ...fitnessFamilies(status),
     ...voterFamilies(node.cluster(), status),
     ...archiveFamilies(node.cluster(), status),
-    ...compactionFamilies(node.cluster(), status),
+    ...compactionFamilies(status),
     ...readingFamilies(reading),
     ...streamFamilies(node.streams, edge.groupMonitor, reading),
     ...queueFamilies(node.streams),

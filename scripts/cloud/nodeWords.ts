@@ -28,7 +28,7 @@ export interface ReportedStatus {
   readonly lastMessageId: number | null;
   /** The round trip time to each connected peer, in ms. */
   readonly rtts: ReadonlyMap<number, number>;
-  /** Null if the node's release does not report it. */
+  /** Null if the node did not report it. */
   readonly cluster: ClusterView | null;
   readonly compaction?: CompactionView;
 }

@@ -1,14 +1,9 @@
-/** Commands against real nodes: a leader that is killed, and nodes of earlier releases. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** Commands against real nodes, whose leader is killed. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { messagesIn } from '../history/messages.ts';
 import { urlsOf } from '../support/operator.ts';
-import { pause, type RealNode, withCluster, withRunningCluster } from '../support/realCluster.ts';
+import { pause, withRunningCluster } from '../support/realCluster.ts';
 import { Call, run } from './running.ts';
-
-const textsOf = async (node: RealNode): Promise<string[]> => messagesIn(await node.messages()).map(({ text }) => text);
 
 /** Feeds the input slowly, so that it is still arriving when a node is killed. */
 async function feed(call: Call, lines: readonly string[]): Promise<void> {
@@ -50,57 +45,5 @@ Real('append writes each line once and in order, although the leader is killed',
     );
   });
 });
-
-for (const release of ['0.1.0', '0.7.1']) {
-  Real(`extend and restore a file that was saved from release ${release}, with its nodes and with ours`, async () => {
-    const withNode = (ofRelease: string | undefined, use: (node: RealNode) => Promise<void>): Promise<void> =>
-      withCluster({ nodes: 1 }, async (cluster) => {
-        cluster.node(1).release = ofRelease;
-        cluster.start();
-        await cluster.ready();
-        await use(cluster.node(1));
-      });
-    await withNode(release, async (old) => {
-      const file = join(old.dataDir, '..', 'backup.ndjson');
-      for (const text of ['café €5', 'a\r\nb\u2028']) await old.post(text);
-      writeFileSync(file, await old.messages()); // Both curl and the command of 0.7.1 saved exactly this list.
-      assert.is((await run(urlsOf([old]), ['append'], { input: 'later\n' })).code, 0);
-      for (const more of [['--stale'], []]) assert.is((await run(urlsOf([old]), ['backup', file, ...more])).code, 0);
-      assert.ok(readFileSync(file).equals(await old.messages()));
-      for (const target of [release, undefined])
-        await withNode(target, async (node) => {
-          assert.equal(await run(urlsOf([node]), ['restore', file]), {
-            code: 0,
-            out: '3 messages restored\n',
-            err: '',
-          });
-          assert.equal(await textsOf(node), await textsOf(old));
-        });
-    });
-  });
-}
-
-Real('a cluster from before streams is backed up and trimmed as before, and says how to get streams', () =>
-  withCluster({ nodes: 1 }, async (cluster) => {
-    const exits = async (code: number, words: readonly string[], input = '') => {
-      const ran = await run(urlsOf(cluster.nodes), words, { input });
-      assert.is(ran.code, code, ran.err);
-      return ran;
-    };
-    const file = join(cluster.folder, 'backup');
-    for (const [i, release] of ['0.7.1', undefined].entries()) {
-      cluster.node(1).release = release;
-      cluster.start();
-      await cluster.ready();
-      await exits(0, ['append'], 'a\nb\n');
-      assert.match((await exits(0, ['backup', file])).out, /^\d messages, \d+ bytes: 2 new\n$/);
-      assert.not.match((await exits(0, ['trim', `${2 + i}`, '--yes'])).err, /stream/);
-      for (const words of [['streams'], ['append', '--stream', 's']])
-        assert.match((await exits(1, words, 'a\n')).err, /then run: .* upgrade/);
-      await cluster.kill(1);
-    }
-    assert.not(existsSync(`${file}.streams`));
-  }),
-);
 
 Real.run();

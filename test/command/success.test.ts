@@ -11,7 +11,7 @@ import { type Ran, run } from './running.ts';
 
 const Success = httpSuite('exit codes of the commands for operators');
 
-const keepWeek = ['keep', '--days', '7', '--yes'];
+const keepWeek = ['retention', '--days', '7', '--yes'];
 const week = { bytes: 0, seconds: 7 * 86_400 };
 
 function assertExit({ code, out, err }: Ran, expected: number, words: RegExp | string): void {
@@ -122,16 +122,16 @@ Success('keep says which limit it removes, and status shows the limits and the f
   assertExit(byAge, 0, /The size limit of 1 GB will be removed\. To keep it: .* retention --days 7 --gb 1\n/);
   assert.is(byAge.out, 'Retention is set: age limit 7 days, no size limit.\n');
   assertExit(
-    await run([url], ['keep', '--gb', '2', '--yes']),
+    await run([url], ['retention', '--gb', '2', '--yes']),
     0,
     /age limit of 30 days will be removed.* --days 30 --gb 2\n/,
   );
   assertExit(
-    await run([url], ['keep', '--all', '--yes']),
+    await run([url], ['retention', '--all', '--yes']),
     0,
     /30 days will be removed\.\nThe size limit of 1 GB will be removed\.\n/,
   );
-  assert.not.match((await run([url], ['keep', '--days', '7', '--gb', '1', '--yes'])).err, 'will be removed');
+  assert.not.match((await run([url], ['retention', '--days', '7', '--gb', '1', '--yes'])).err, 'will be removed');
 });
 
 Success('bench does not count failed round trips', async (world) => {
@@ -141,23 +141,12 @@ Success('bench does not count failed round trips', async (world) => {
   await behindProxy(world.url, failLater, async (url) => assertExit(await run([url], ['bench']), 1, 'answers 502'));
 });
 
-Success(
-  'status does not call a cluster complete that has not been formed, and explains old nodes that a rescue left behind',
-  async ({ url, node }) => {
-    const gone = `http://127.0.0.1:${await freePort()}`;
-    const [one] = node.cluster().nodes as [ClusterNode];
-    node.statusPatch = { leaderId: null, clusterId: null };
-    node.clusterPatch = { nodes: [{ ...one, role: 'copies' }] };
-    assertExit(await run([url, gone], ['status']), 3, /Restart the nodes that are down.*\nNOT_FORMED/);
-
-    node.statusPatch = {};
-    node.clusterPatch = { nodes: [one], rescue: { firstId: 5, nextId: 1e9, physicalSeconds: 1 } };
-    await inWorld(async (old) => {
-      old.node.logId = node.logId;
-      old.node.statusPatch = { nodeId: 8002, leaderId: null };
-      assertExit(await run([url, old.url], ['status']), 0, /no connection to node 8002\. .*before the rescue/);
-    })();
-  },
-);
+Success('status does not call a cluster complete that has not been formed', async ({ url, node }) => {
+  const gone = `http://127.0.0.1:${await freePort()}`;
+  const [one] = node.cluster().nodes as [ClusterNode];
+  node.statusPatch = { leaderId: null, clusterId: null };
+  node.clusterPatch = { nodes: [{ ...one, role: 'copies' }] };
+  assertExit(await run([url, gone], ['status']), 3, /Restart the nodes that are down.*\nNOT_FORMED/);
+});
 
 Success.run();

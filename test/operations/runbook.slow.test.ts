@@ -132,7 +132,7 @@ heavy(Runbook)('goes on working with the old addresses after a move to new machi
     await hearsAll(old, 2);
     for (const _ of ['changes it', 'finds it done']) await succeeds([old], ['voters', '2', '--yes']);
     await cluster.leads(2);
-    for (const words of [['keep', '--days', '7', '--yes'], ['trim', '2', '--yes'], ['upgrade'], ['incidents']])
+    for (const words of [['retention', '--days', '7', '--yes'], ['trim', '2', '--yes'], ['upgrade'], ['incidents']])
       await succeeds([old], words);
     const { first_id, keep } = (await next.call('/cluster')).json;
     assert.equal([first_id, keep], [2, { bytes: 0, seconds: 7 * 86_400 }]);

@@ -164,7 +164,10 @@ Drawn('names a state by its innermost active parts', () => {
 });
 Drawn('finds the transition that was taken, including raised events and eventless transitions', () => {
   const taken = (from: string, event: string, to: string) => {
-    const [edge] = takenBy({ from: `election.${from}`, event, to: `election.${to}` }, chartNamed('election'));
+    const [edge] = takenBy(
+      { from: `election.${from}`, event, to: `election.${to}`, times: 1, number: 1 },
+      chartNamed('election'),
+    );
     return edge && [edge.from, edge.event, edge.guard, edge.to];
   };
   assert.equal(taken('follower', 'heartbeat.due', 'probing'), [
@@ -187,7 +190,7 @@ Drawn('finds the transition that was taken, including raised events and eventles
   );
   assert.is(taken('follower', 'heartbeat.due', 'inOffice.leading'), undefined, 'no such way');
   const opened = takenBy(
-    { from: 'gateway.diskFull', event: 'disk.freed', to: 'gateway.flowing.open' },
+    { from: 'gateway.diskFull', event: 'disk.freed', to: 'gateway.flowing.open', times: 1, number: 1 },
     chartNamed('gateway'),
   );
   assert.equal(
@@ -202,6 +205,8 @@ Drawn('shows the whole path of an election, but not much older transitions', () 
     to: `election.${to}`,
     event: 'any',
     wallMs: at === 0 ? 0 : 60_000 + at * 20,
+    times: 1,
+    number: at + 1,
   }));
   const way = wayOf(changes, chartNamed('election'));
   assert.equal(

@@ -51,7 +51,7 @@ test('show each machine on every node, with active states highlighted and no tex
       assert.is(await leader.locator('.drawing .arrow.taken').count(), 4, 'the way of the election is lit');
 
       await page.getByRole('button', { name: 'Pause' }).click();
-      const last = [{ event: 'later.event', from: null, wallMs: Date.now(), number: 1201 }];
+      const last = [{ event: 'later.event', from: null, wallMs: Date.now(), times: 1, number: 1201 }];
       const later = anActor('election', { states: ['election', 'election.follower'], events: 1201, last });
       feed.tick({ views: [...anActorsHello().views.slice(0, 2), seen(aView(8003, { rest: { actors: [later] } }))] });
       await page.getByRole('button', { name: 'node 8003 follower' }).waitFor();

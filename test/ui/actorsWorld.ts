@@ -17,24 +17,25 @@ export const anActor = (id: string, parts: Partial<ActorView> = {}): ActorView =
   events: 1200,
   perSecond: 12.5,
   last: [
-    { event: 'ping.received', from: 'replicator', wallMs },
-    { event: 'wake.due', from: null, wallMs: wallMs + 40 },
+    { event: 'ping.received', from: 'replicator', wallMs, times: 1, number: 1195 },
+    { event: 'wake.due', from: null, wallMs: wallMs + 40, times: 1, number: 1199 },
   ],
   ...parts,
 });
 
-const change = (from: string, to: string, event: string, at: number) => ({
+const change = (from: string, to: string, event: string, at: number, number: number) => ({
   from: `election.${from}`,
   to: `election.${to}`,
   event,
   wallMs: wallMs + at,
   times: 1,
+  number,
 });
 const elected = [
-  change('follower', 'probing', 'peer.disconnected', 0),
-  change('probing', 'candidate', 'probeOk.received', 9),
-  change('candidate', 'inOffice.establishing', 'promise.received', 30),
-  change('inOffice.establishing', 'inOffice.leading', 'barrier.committed', 45),
+  change('follower', 'probing', 'peer.disconnected', 0, 1196),
+  change('probing', 'candidate', 'probeOk.received', 9, 1197),
+  change('candidate', 'inOffice.establishing', 'promise.received', 30, 1198),
+  change('inOffice.establishing', 'inOffice.leading', 'barrier.committed', 45, 1200),
 ];
 
 function actorsOf(node: NodeId): readonly ActorView[] {

@@ -330,7 +330,7 @@ heavy(test)('shows voters, learners and their progress, and the command that an 
     await page.getByText(/cannot reach a majority of the voters.*distributed-log rescue FOLDER/).waitFor();
     assert.equal(faults, []);
   };
-  const limit = { command: 'keep --gb 0.5', bytes: 5e8, plain_messages: 0, has_unkept_streams: false };
+  const limit = { command: 'retention --gb 0.5', bytes: 5e8, plain_messages: 0, has_unkept_streams: false };
   const compaction = {
     live_bytes: 1e8,
     reclaimable_bytes: 1.9e9,

@@ -83,15 +83,31 @@ Health('is healthy only with a leader and no problem at any node', () => {
   assert.match(after({ 8003: { status: { archive } } }), /^degraded: Uploads to the archive are failing/);
 });
 
+Health('says to run upgrade while a leader of an earlier release leaves the log below the floor', () => {
+  const ledBy = (release: string): ClusterStatus => ({
+    ...aCluster,
+    format: { agreed: 9, known: 10 },
+    nodes: aCluster.nodes.map((node) => ({ ...node, release: node.isLeader ? release : '0.14.0' })),
+  });
+  assert.match(new Page().health({ cluster: ledBy('0.13.0') }), /^degraded: .*format 9\. Run: distributed-log upgrade/);
+  assert.match(new Page().health({ cluster: ledBy('0.14.0') }), /^healthy: /);
+});
+
 Health('is not healthy with open dead letters or a stalled group', () => {
   const stall = { group: 'billing', seconds: 30, oldest_seconds: 30, cause: 'unclaimed' } as const;
-  assert.match(new Page().health({ application: { stalls: [], dead: 0 } }), /^healthy: /);
-  assert.match(new Page().health({ application: { stalls: [], dead: 1 } }), /^attention: The cluster has a leader/);
-  assert.match(new Page().health({ application: { stalls: [stall], dead: 1 } }), /^degraded: /);
-  for (const cause of ['paused', 'backing_off', 'leased'] as const)
-    assert.match(new Page().health({ application: { stalls: [{ ...stall, cause }] } }), /^attention: /);
+  assert.match(new Page().health({ application: { stalls: [], dead: 0, failing: [] } }), /^healthy: /);
   assert.match(
-    new Page().health({ application: { stalls: [], failing: [{ group: 'mail', streams: 46 }] } }),
+    new Page().health({ application: { stalls: [], dead: 1, failing: [] } }),
+    /^attention: The cluster has a leader/,
+  );
+  assert.match(new Page().health({ application: { stalls: [stall], dead: 1, failing: [] } }), /^degraded: /);
+  for (const cause of ['paused', 'backing_off', 'leased'] as const)
+    assert.match(
+      new Page().health({ application: { stalls: [{ ...stall, cause }], dead: 0, failing: [] } }),
+      /^attention: /,
+    );
+  assert.match(
+    new Page().health({ application: { stalls: [], dead: 0, failing: [{ group: 'mail', streams: 46 }] } }),
     /^attention: /,
   );
 });

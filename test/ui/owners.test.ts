@@ -9,7 +9,7 @@ const aGroup = (group: string, streams: string, parts: Partial<WatchedGroup> = {
   history: { per_second: 0, step_ms: 2000, lags: [0] },
   ...parts,
 });
-const ofLibrary = { tries: 0, max_backoff_ms: 5_000 };
+const declared = { queue: { ready: true, keep_finished: { seconds: 1, count: 1 } } };
 const aShop = (parts: Readonly<Record<string, Partial<WatchedGroup>>> = {}) =>
   workersOf(
     Object.entries({
@@ -17,8 +17,7 @@ const aShop = (parts: Readonly<Record<string, Partial<WatchedGroup>>> = {}) =>
       carts: 'carts/*',
       'carts.tasks': 'tasks/carts/*',
       mail: 'jobs/mail/*',
-      'mail.dead': 'dead/mail',
-    }).map(([name, streams]) => aGroup(name, streams, { ...(name === 'mail.dead' && ofLibrary), ...parts[name] })),
+    }).map(([name, streams]) => aGroup(name, streams, { ...(name === 'mail' && declared), ...parts[name] })),
   );
 const stalled = { seconds: 30, oldest_seconds: 40, cause: 'unclaimed' } as const;
 
@@ -45,9 +44,9 @@ Owners('own their streams, of which only records and events are not helpers', ()
   assert.equal(streamsFor(aShop(), 'a/b'), ['carts/a/b', 'jobs/mail/a%2Fb']);
 });
 
-Owners('include a declared queue that has one group, but not plain groups with such names and streams', () => {
+Owners('include a declared queue, but not plain groups with such names and streams', () => {
   const groups = [
-    { ...aGroup('pdf', 'jobs/pdf/*'), queue: { ready: true, keep_finished: { seconds: 1, count: 1 } } },
+    { ...aGroup('pdf', 'jobs/pdf/*'), ...declared },
     aGroup('raw', 'jobs/raw/*'),
     aGroup('raw.dead', 'dead/raw'),
   ];
@@ -78,17 +77,17 @@ Owners('have one row each, problems first, and never hide a dead letter', () => 
       .map(({ name }) => name)
       .join(' ');
   assert.is(names({}), 'audit carts mail');
-  assert.is(names({}, true), 'audit carts carts.tasks mail mail.dead');
-  assert.is(names({ carts: { dead: 1 }, 'mail.dead': { stalled } }), 'mail carts audit');
+  assert.is(names({}, true), 'audit carts carts.tasks mail');
+  assert.is(names({ carts: { dead: 1 }, mail: { stalled } }), 'mail carts audit');
   assert.is(names({ 'carts.tasks': { backing_off: 1 }, mail: { dead: 1 } }), 'mail carts audit');
   assert.is(names({ 'carts.tasks': { dead: 1 } }), 'carts.tasks audit carts mail');
 });
 
-Owners("count a workflow's tasks in its lag, but not a queue's dead letters", () => {
+Owners("count a workflow's tasks in its lag", () => {
   const lagging = (...lags: number[]) => ({ lag: lags.at(-1) ?? 0, history: { per_second: 1, step_ms: 2000, lags } });
-  const shop = aShop({ carts: lagging(1, 2, 3), 'carts.tasks': lagging(10, 20), 'mail.dead': lagging(5) });
-  const [, carts, mail] = rowsOf(shop, false).map(({ total }) => total);
-  assert.equal([carts?.lag, carts?.history.lags, mail?.lag], [23, [1, 12, 23], 0]);
+  const shop = aShop({ carts: lagging(1, 2, 3), 'carts.tasks': lagging(10, 20) });
+  const [, carts] = rowsOf(shop, false).map(({ total }) => total);
+  assert.equal([carts?.lag, carts?.history.lags], [23, [1, 12, 23]]);
 });
 
 Owners.run();

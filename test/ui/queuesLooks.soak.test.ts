@@ -56,7 +56,7 @@ test('show a limited token only what it may read, and offer it no button', () =>
     assert.is((await rowsIn(page, 'Schedules')).length, 1);
   }));
 
-test('notice a worker that has left, a replay that waits, and an older node', () =>
+test('notice a worker that has left, and a replay that waits', () =>
   withQueues(async ({ log, cluster, open }) => {
     const pdf = log.queue<string>('pdf');
     const worker = pdf.work(() => Promise.reject(new Error('no paper')), { tries: 1 });
@@ -75,10 +75,6 @@ test('notice a worker that has left, a replay that waits, and an older node', ()
     await see(page, 'There is no job with this id.');
     await goTo(page, '#queues/none');
     await see(page, 'There is no queue with this name.');
-
-    await page.route('**/v1/schedules?*', (route) => route.fulfill({ status: 404, json: { code: 'NOT_FOUND' } }));
-    await goTo(page, '#schedules');
-    await see(page, 'too old to list schedules');
   }));
 
 Looks.run();

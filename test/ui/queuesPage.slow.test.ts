@@ -4,28 +4,25 @@ import * as assert from 'uvu/assert';
 import { hasBrowser } from '../support/browser.ts';
 import { rowsIn, see } from '../support/dashboardPage.ts';
 import { heavy } from '../support/seeds.ts';
+import { untilTrue } from '../support/waiting.ts';
 import { goTo, markup, owner, type QueuesWorld, withQueues } from './queuesWorld.ts';
 
 const Queues = suite('the Queues and Schedules pages');
 const test = hasBrowser() ? Queues : Queues.skip;
 
-async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promise<void> {
-  // From log format 8, the first job creates the queue's group. Only after 30 seconds does the page know that no worker is there.
-  const unclaimed = isFormat7
-    ? 'No worker has started on this queue'
-    : '(It is ready, and waits for a worker|No worker is taking jobs)';
+async function checkPages({ log, open }: QueuesWorld): Promise<void> {
+  // The first job creates the queue's group. Only after 30 seconds does the page know that no worker is there.
+  const unclaimed = '(It is ready, and waits for a worker|No worker is taking jobs)';
   const page = await open(owner, '?lang=en#queues');
   const confirm = () => page.getByRole('button', { name: 'Confirm' }).click();
-  await see(page, isFormat7 ? unclaimed : 'reports');
+  await see(page, 'reports');
   await page.getByRole('link', { name: 'mail', exact: true }).click();
   await see(page, 'On hold by a handler');
   assert.is(
     (await rowsIn(page, 'Tenants with the most unfinished work'))[0],
     'acme Waits for its concurrency limit 4 1 of 1 1 of 50',
   );
-  const deadRow = isFormat7
-    ? `${markup} Failed once Replay`
-    : `Failed once: ${markup} "die" Its last try took .* Retry`;
+  const deadRow = `Failed once: ${markup} "die" Its last try took .* Retry`;
   assert.match((await rowsIn(page, 'Dead')).join('\n'), new RegExp(`^dead/1 ${deadRow} Discard$`));
   await page.getByLabel('Job id').fill('17');
   await page.keyboard.press('Enter');
@@ -42,7 +39,7 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
     ['mail/later', 'It is delayed until'],
     ['mail/running', /It is with the worker worker-7.*"sent": 3/s],
     ['mail/done', /Done.*Result.*<img src=x/s],
-    ['mail/dead%2F1', isFormat7 ? /Dead.*Replay.*<img src=x/s : /Dead.*Retry.*<img src=x/s],
+    ['mail/dead%2F1', /Dead.*Retry.*<img src=x/s],
     ['reports/q3', new RegExp(unclaimed)],
   ] as const) {
     await goTo(page, `#queues/${place}`);
@@ -67,8 +64,7 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
   await rowOf('poll').getByText('Appended at').waitFor();
   assert.is(await page.locator('main img').count(), 0);
   await goTo(page, '#overview');
-  await page.locator(`${isFormat7 ? '.banner' : '.queue-list'} a[href="#queues/reports"]`).waitFor();
-  if (isFormat7) return;
+  await page.locator('.queue-list a[href="#queues/reports"]').waitFor();
   await page.locator('.queue-list a[href="#queues/mail?state=delayed"]', { hasText: /^1$/ }).waitFor();
   assert.is(await page.locator('.groups').count(), 0, 'no queue is shown as a group');
 
@@ -81,9 +77,42 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
   await page.locator('.job-state', { hasText: new RegExp(unclaimed) }).waitFor();
 }
 
-test('say why each job has not run, who uses up the queue, and how a schedule has run', () =>
-  withQueues((world) => checkPages(world, false)));
-heavy(test)('say the same in log format 7', () => withQueues((world) => checkPages(world, true), 7));
+test('say why each job has not run, who uses up the queue, and how a schedule has run', () => withQueues(checkPages));
+heavy(test)('read the state of a job from its streams while the nodes do not know it', () =>
+  withQueues(async ({ log, cluster, open }) => {
+    const post = async (path: string, body: object): Promise<void> => {
+      const headers = { Authorization: `Bearer ${owner}`, 'Content-Type': 'application/json' };
+      const answer = await fetch(cluster.node(1).url + path, { method: 'POST', headers, body: JSON.stringify(body) });
+      assert.ok(answer.ok, await answer.text());
+    };
+    await post('/v1/append', { appends: [{ stream: 'jobs/undeclared/1', keep: true, values: [{ value: 1 }] }] });
+    await untilTrue(
+      'the job first to fail',
+      async () => (await log.queue('mail').job('first').status()).state === 'retrying',
+    );
+    await log.group('mail').pause();
+    await post('/v1/restore', { queues: [{ queue: 'mail', restoring: true }] });
+
+    const page = await open(owner, '?lang=en#queues');
+    await see(page, 'No worker has started on this queue');
+    await page.getByRole('link', { name: 'mail', exact: true }).click();
+    await see(page, 'Replay');
+    assert.equal(await rowsIn(page, 'Dead'), [`dead/1 ${markup} Failed once Replay Discard`]);
+    for (const [place, text] of [
+      ['mail/second', 'The queue is paused.'],
+      ['mail/first', /Failed once.*the server is busy/],
+      ['mail/later', 'It is delayed until'],
+      ['mail/done', /Done.*Result.*<img src=x/s],
+      ['mail/dead%2F1', /Dead.*Replay.*<img src=x/s],
+      ['undeclared/1', 'No worker has started on this queue'],
+    ] as const) {
+      await goTo(page, `#queues/${place}`);
+      await page.locator('.job-state', { hasText: text }).waitFor();
+    }
+    await goTo(page, '#overview');
+    await page.locator('.banner a[href="#queues/undeclared"]').waitFor();
+  }),
+);
 test('delete a queue after a question that says how much will go', () =>
   withQueues(async ({ log, open }) => {
     const page = await open(owner, '?lang=en#queues/mail');

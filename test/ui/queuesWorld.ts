@@ -3,7 +3,6 @@ import type { Page } from 'playwright-core';
 import { connect, type Log, PermanentFailure, RetryLater } from '../../client/node.ts';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import type { TestCluster } from '../../testing/cluster.ts';
-import { useFormat } from '../formats/format5.ts';
 import { inBrowser, visitOf } from '../support/browser.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 
@@ -52,11 +51,10 @@ async function addQueues(log: Log<string>, ended: Promise<void>): Promise<void> 
   await log.stream('polls').schedule('prices', { name: 'poll', everyMs: hourMs });
 }
 
-export const withQueues = (use: (world: QueuesWorld) => Promise<void>, format?: number): Promise<void> =>
+export const withQueues = (use: (world: QueuesWorld) => Promise<void>): Promise<void> =>
   withTestCluster(
     { nodes: 1, http: { apiToken: owner, tokenFor: 'all', tokens: tokensIn(limited.line) } },
     async (cluster) => {
-      if (format) await useFormat(cluster, format, { Authorization: `Bearer ${owner}` });
       const log = connect(cluster.urls, { auth: owner });
       let end = (): void => {};
       try {

@@ -10,7 +10,7 @@ import type { Change } from './drawing.ts';
 
 export interface Step {
   readonly key: string;
-  readonly number: number | undefined;
+  readonly number: number;
   readonly wallMs: number;
   readonly event: string;
   readonly sender?: string | null;
@@ -32,14 +32,12 @@ export function withSnapshot({ handled, steps }: Sequence, { events, last, chang
   const seen = events < handled ? 0 : handled;
   const added = new Map<string, Step>();
   const add = ({ number, wallMs, event }: Change | ActorView['last'][number], details: Partial<Step>): void => {
-    // Older releases do not number their events.
-    const isNew = number === undefined ? wallMs > (steps.at(-1)?.wallMs ?? 0) : number > seen;
     const key = `${number} ${wallMs} ${event}`;
-    if (isNew) added.set(key, { key, number, wallMs, event, ...details });
+    if (number > seen) added.set(key, { key, number, wallMs, event, ...details });
   };
   for (const one of last) add(one, { sender: one.from });
   for (const change of changes) add(change, { change });
-  const ordered = [...added.values()].sort((a, b) => (a.number ?? a.wallMs) - (b.number ?? b.wallMs));
+  const ordered = [...added.values()].sort((a, b) => a.number - b.number);
   const kept = rareFirst(maxSteps, maxSteps / 2, [...steps, ...ordered], ({ change }) => change !== undefined);
   return { handled: events, steps: kept };
 }

@@ -1,10 +1,9 @@
 /** Tells queues and workflows from plain consumer groups, and links to their pages. Pure. */
-import { hasCompanionSettings, legacyDeadGroupName, streamsOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
 
-type Named = Pick<GroupSummary, 'group' | 'streams' | 'tries' | 'max_backoff_ms'>;
+type Named = Pick<GroupSummary, 'group' | 'streams'>;
 
-/** A queue, a workflow or a plain group. `helper` is a workflow's NAME.tasks, or a queue's NAME.dead. */
+/** A queue, a workflow or a plain group. `helper` is a workflow's NAME.tasks. */
 export interface Worker<G extends Named = GroupSummary> {
   readonly kind: 'queue' | 'workflow' | 'group';
   readonly name: string;
@@ -19,12 +18,6 @@ export function workersOf<G extends Named>(groups: readonly G[]): Worker<G>[] {
     byName.get(name)?.streams === streams ? byName.get(name) : undefined;
   const all = groups.map((main): Worker<G> => {
     const { group: name, streams } = main;
-    const deaths = streams === streamsOf(name) && find(legacyDeadGroupName(name), `dead/${name}`);
-    if (
-      deaths &&
-      ('queue' in main || hasCompanionSettings({ tries: deaths.tries, maxBackoffMs: deaths.max_backoff_ms }))
-    )
-      return { kind: 'queue', name, main, helper: deaths };
     if ('queue' in main) return { kind: 'queue', name, main };
     // Until its first worker starts, a workflow has only the group of its tasks.
     const owner = /^(.+)\.tasks$/.exec(name)?.[1];

@@ -73,16 +73,16 @@ export const withFailedHelpers = <G extends GroupSummary>(workers: readonly Work
 
 export type WatchedGroup = GroupJson & Required<Pick<GroupJson, 'history'>>;
 
-/** The figures of one row. A workflow's include its tasks. A queue's count only its jobs, but either group can stall it. */
-export function totalOf({ kind, main, helper }: Worker<WatchedGroup>): WatchedGroup {
+/** The figures of one row. A workflow's include its tasks. */
+export function totalOf({ main, helper }: Worker<WatchedGroup>): WatchedGroup {
   if (!helper) return main;
   const troubled = [main, helper].find(({ stalled }) => stalled) ?? (helper.paused ? helper : main);
   const { stalled, paused = false } = troubled;
-  const own = { ...main, paused, ...(stalled && { stalled }) };
-  if (kind === 'queue') return own;
   const { lags, per_second, step_ms } = main.history;
   return {
-    ...own,
+    ...main,
+    paused,
+    ...(stalled && { stalled }),
     lag: main.lag + helper.lag,
     leased: main.leased + helper.leased,
     backing_off: main.backing_off + helper.backing_off,

@@ -16,7 +16,6 @@ export const StreamLink = ({ name, id }: { readonly name: string; readonly id?: 
 export function Progress({ atMs, error }: Polled<unknown>) {
   const w = words.value;
   if (!error) return atMs ? null : <p class="loading">{w.loading}</p>;
-  if (error.code === 'FORMAT_TOO_OLD') return <p class="banner warn">{w.tooOld}</p>;
   return (
     <p class="banner warn">
       ◌ {w.cannotRead} {atMs && w.oldSince(format.value.clock(atMs))} <small lang="en">{error.message}</small>

@@ -15,7 +15,7 @@ export function Troubles() {
   const w = words.value;
   const workers = useWorkers();
   if (!workers) return null;
-  const { stalls, failing = [] } = state.application.value;
+  const { stalls, failing } = state.application.value;
   const dead = withFailedHelpers(workers).map((each) => ({
     ...each,
     link: failuresPageOf(each),

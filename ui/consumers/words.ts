@@ -99,7 +99,6 @@ export const consumerWords = dictionary(
     noGroups: (seesAll: boolean) =>
       `There are no groups${seesAll ? ' yet' : ' that your token may read'}. A group shares the messages of streams among workers. To start one:`,
     fromCode: 'Or, with the client library:',
-    tooOld: 'Consumer groups need a newer log format. Update all nodes, then run: distributed-log upgrade',
     cannotRead: 'The data cannot be read right now; retrying.',
     oldSince: (time: string) => `What you see is from ${time}.`,
   },
@@ -197,8 +196,6 @@ export const consumerWords = dictionary(
     noGroups: (seesAll: boolean) =>
       `${seesAll ? 'Aún no hay grupos' : 'No hay grupos que tu token pueda leer'}. Un grupo reparte los mensajes de los flujos entre varios trabajadores. Para crear uno:`,
     fromCode: 'O con la biblioteca cliente:',
-    tooOld:
-      'Los grupos necesitan un formato de registro más reciente. Actualiza los nodos y ejecuta: distributed-log upgrade',
     cannotRead: 'Ahora no se pueden leer los datos; reintentando.',
     oldSince: (time: string) => `Lo que ves es de las ${time}.`,
   },

@@ -130,17 +130,14 @@ function Why() {
 /** Lists where the data comes from, and which nodes' data is missing. */
 function Told({ view: { node, nodes, from, to } }: { readonly view: IncidentsView }) {
   const w = words.value;
-  const those = (heard: string): string =>
-    nodes
-      .filter((one) => one.heard === heard)
-      .map(({ id }) => id)
-      .join(', ');
-  const [silent, old] = [those('unreachable'), those('too_old')];
+  const silent = nodes
+    .filter(({ heard }) => heard === 'unreachable')
+    .map(({ id }) => id)
+    .join(', ');
   return (
     <ul class="told faint">
       <li>{w.asked(node, timeOf(to))}</li>
       {silent !== '' && <li class="warn">⚠ {w.unreachable(silent)}</li>}
-      {old !== '' && <li class="warn">⚠ {w.tooOld(old)}</li>}
       {nodes.map(
         ({ id, since }) => since !== null && since > from && <li key={id}>{w.sinceOnly(id, timeOf(since))}</li>,
       )}

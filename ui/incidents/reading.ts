@@ -91,7 +91,7 @@ const waits = record({
 const slice = record({ from: number, ms: number, writes: waits, reads: waits } satisfies Record<keyof Slice, Shape>);
 const past = {
   id: number,
-  heard: (value) => ['itself', 'answered', 'unreachable', 'too_old'].includes(value as string),
+  heard: (value) => ['itself', 'answered', 'unreachable'].includes(value as string),
   clock: orNull(record({ ahead_ms: number, within_ms: number })),
   since: orNull(number),
   events: list(event),
@@ -114,13 +114,18 @@ const past = {
 } satisfies Record<keyof NodePast, Shape>;
 const head = { node: number, from: number, to: number, known_until: number } as const;
 
+/** An old file may say that a node was `too_old` to keep a history. Like an unreachable node, it has added nothing. */
+const migrateHistory = (one: NodePast): NodePast =>
+  isObject(one) && `${one.heard}` === 'too_old' ? { ...one, heard: 'unreachable' } : one;
+
 export function viewIn(said: unknown): IncidentsView | Unreadable {
   const wrong = (detail: string): Unreadable => ({ why: 'foreign', detail });
   if (!isObject(said)) return wrong('{');
   const missing = Object.entries(head).find(([name, shape]) => !shape(said[name]))?.[0];
   if (missing !== undefined) return wrong(missing);
-  const { node, from, to, known_until, nodes } = said as unknown as IncidentsView;
-  if (!Array.isArray(nodes) || nodes.length === 0) return wrong('nodes');
+  const { node, from, to, known_until, nodes: saved } = said as unknown as IncidentsView;
+  if (!Array.isArray(saved) || saved.length === 0) return wrong('nodes');
+  const nodes = saved.map(migrateHistory);
   for (const [i, one] of (nodes as readonly unknown[]).entries()) {
     const bad = isObject(one) ? Object.entries(past).find(([name, shape]) => !shape(one[name]))?.[0] : '';
     if (bad !== undefined) return wrong(`nodes[${i}]${bad && `.${bad}`}`);

@@ -168,7 +168,6 @@ export const incidentWords = dictionary(
     andMore: (shown: string, all: string) => `Show more (${shown} of ${all} shown)`,
     asked: (node: number, at: string) => `Data from node ${node} and the nodes it could reach, up to ${at}.`,
     unreachable: (nodes: string) => `No answer from ${nodes}: events recorded only there are missing for now.`,
-    tooOld: (nodes: string) => `The release running on ${nodes} keeps no incident history.`,
     sinceOnly: (node: number, when: string) => `The history of ${node} only goes back to ${when}.`,
     failure: 'Could not load incidents',
     outdated: (at: string) => `This is old data, up to ${at}. It could not be refreshed`,
@@ -239,7 +238,6 @@ export const incidentWords = dictionary(
     asked: (node: number, at: string) => `Datos del nodo ${node} y de los nodos que pudo consultar, hasta las ${at}.`,
     unreachable: (nodes: string) =>
       `Sin respuesta de ${nodes}: por ahora faltan los eventos que solo se registraron allí.`,
-    tooOld: (nodes: string) => `La versión instalada en ${nodes} no guarda historial de incidentes.`,
     sinceOnly: (node: number, when: string) => `El historial de ${node} solo llega hasta ${when}.`,
     failure: 'No se pudieron cargar los incidentes',
     outdated: (at: string) => `Estos datos son antiguos y llegan hasta las ${at}. No se pudieron actualizar`,

@@ -2,7 +2,7 @@
 import type { SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
 import {
   deletedLines,
-  holdLine,
+  holdText,
   keptLines,
   type Line,
   letterLines,
@@ -55,7 +55,7 @@ export function SpaceAdvice({ value: space, error }: Polled<SpaceView>) {
             <p>{w.holding(w.sizes(compaction.live_bytes, compaction.reclaimable_bytes ?? 0))}</p>
           )}
           {compaction.held_back ? (
-            <Sentence {...holdLine(compaction.held_back, w)} />
+            <Sentence text={holdText(compaction.held_back, w)} />
           ) : (
             <p class="faint">{w.compacts}</p>
           )}

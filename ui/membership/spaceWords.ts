@@ -20,7 +20,6 @@ export const spaceWords = dictionary(
     nearlyFull: 'El disco de este nodo está casi lleno.',
     holding: (sizes) => `El registro de este nodo: ${sizes}.`,
     compacts: 'La compactación libera por sí sola el espacio de los datos borrados.',
-    upgrade: 'Este formato de registro no permite eliminar nada, así que ejecuta primero',
     limit: (bytes) => `Para limitar el registro a ${size(bytes)}`,
     alsoRemoves: (plainMessages, hasUnkept) => {
       const others = [
@@ -34,7 +33,6 @@ export const spaceWords = dictionary(
     sizes: (live, reclaimable) => `unos ${size(live)} en uso, ${size(reclaimable)} recuperables`,
     heldBack: 'La compactación está detenida',
     holds: {
-      format: () => 'La compactación libera el espacio de los datos borrados a partir del formato 10. Para iniciarla',
       setting: (node) =>
         `La compactación está desactivada en el nodo ${node}, así que los datos borrados siguen en el disco. Para liberarlos, reinicia ese nodo sin COMPACTION=0, --no-compaction ni compaction: false.`,
       failure: () =>

@@ -102,7 +102,6 @@ export const clusterWords = dictionary(
     steps: {
       upgrade: (format: number) =>
         `Todos los votantes admiten el formato de registro ${format}. Si no vas a volver a una versión anterior`,
-      upgradeFirst: () => 'Para cambiar los votantes, actualiza primero el formato del registro',
       replace: (lost: string) => `Si la carpeta de datos de ${lost} se ha perdido definitivamente`,
       keepLess: (nodes: string, days: number, gb: number) =>
         `El registro llenará el disco de ${nodes} antes de que se eliminen mensajes antiguos. Para conservar como máximo ${gb} GB, ${days > 0 ? `durante un máximo de ${days} días` : 'sin límite de antigüedad'}`,

@@ -24,7 +24,7 @@ async function streamsNamed(text: string, prefixes: readonly string[], signal: A
   const list = (query: Readonly<Record<string, string | number>>) =>
     listAt<ListedStream>('/v1/streams', query, signal, 120_000);
   const [workers, lists] = await Promise.all([
-    listWorkers(signal).catch(() => []), // An older log format has no groups.
+    listWorkers(signal),
     Promise.all(prefixes.map((prefix) => list({ prefix, contains: text, limit }))),
   ]);
   const streams = lists.flat();

@@ -51,7 +51,6 @@ function Rows({ prefix, depth, selected }: Place & { readonly prefix: string }) 
   const w = wordsOf(treeWords);
   const [limit, setLimit] = useState(pageRows);
   const { rows, isListed, moreAt, error } = useLevel(prefix, limit, stepTowards(selected, prefix));
-  if (error?.code === 'FORMAT_TOO_OLD') return <Note depth={depth} text={w.tooOld} command="distributed-log upgrade" />;
   if (rows.length === 0) {
     if (error) return <Note depth={depth} text={w.failed(error.message)} isWarning />;
     if (!isListed) return <Note depth={depth} text={words.value.loading} />;

@@ -15,7 +15,6 @@ export const treeWords = dictionary(
     none: 'There are no streams yet. To create one, run:',
     noMatch: (prefix: string) => `No stream begins with “${prefix}”.`,
     notReadable: 'Your token may not read streams with this prefix.',
-    tooOld: 'The log format of this cluster has no streams. Once all nodes run this release, run:',
     failed: (why: string) => `Cannot list the streams (${why}). Retrying…`,
     old: 'The node cannot list the streams, so these figures are out of date. Retrying…',
   },
@@ -32,8 +31,6 @@ export const treeWords = dictionary(
     none: 'Aún no hay flujos. Para crear uno, ejecuta:',
     noMatch: (prefix: string) => `Ningún flujo empieza por «${prefix}».`,
     notReadable: 'Tu token no permite leer flujos con este prefijo.',
-    tooOld:
-      'El formato de registro de este clúster no admite flujos. Cuando todos los nodos usen esta versión, ejecuta:',
     failed: (why: string) => `No se pueden listar los flujos (${why}). Reintentando…`,
     old: 'El nodo no puede listar los flujos, así que estas cifras están desactualizadas. Reintentando…',
   },

@@ -12,7 +12,7 @@ import { otherQueues, timeoutMs } from '../queues/streams.ts';
 import { usePaced } from '../usePaced.ts';
 import { retriedTasksOf } from '../workflows/retriedTasks.ts';
 
-/** The nodes do not know of a queue that has only prepared jobs, or of any before log format 8, until a worker starts. */
+/** The nodes do not know of a queue that has only prepared jobs, until a worker starts. */
 async function queuesWithoutGroup(groups: readonly GroupSummary[], signal: AbortSignal): Promise<string[]> {
   const known = groups.flatMap(({ streams }) => queueIn(streams) ?? []);
   // A plain group may read all streams below `jobs/`.

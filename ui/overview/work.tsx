@@ -3,7 +3,6 @@ import { listAt } from '../api.ts';
 import { GroupsPanel, type WatchedGroup } from '../consumers/groups.tsx';
 import { showsHelpers } from '../consumers/helpers.tsx';
 import { workersOf } from '../consumers/kinds.ts';
-import { totalOf } from '../consumers/owners.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { listQueues } from '../queues/calls.ts';
 import { words } from '../queues/parts.tsx';
@@ -34,14 +33,12 @@ function urgencyOf({ group, counts: { dead, retrying, waiting, running, delayed 
 
 async function readWork(signal: AbortSignal): Promise<Work> {
   const groups = await listAt<WatchedGroup>('/v1/groups', { history: true }, signal, timeoutMs);
-  const queues = workersOf(groups).filter(({ kind }) => kind === 'queue');
-  const counted = withCounts(queues.map(totalOf), queues.length > 0 ? await listQueues(signal) : []);
-  // A queue's row does not count the dead letters of its helper group, so such a group keeps a row of its own.
-  const shown = new Set(queues.flatMap(({ main, helper }) => (helper?.dead === 0 ? [main, helper] : [main])));
+  const queues = workersOf(groups).flatMap(({ kind, main }) => (kind === 'queue' ? main : []));
+  const counted = withCounts(queues, queues.length > 0 ? await listQueues(signal) : []);
   return {
     queues: counted.sort((a, b) => urgencyOf(b) - urgencyOf(a)),
     groups,
-    otherGroups: groups.filter((group) => !shown.has(group)),
+    otherGroups: groups.filter((group) => !queues.includes(group)),
   };
 }
 

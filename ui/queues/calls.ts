@@ -1,4 +1,4 @@
-/** The calls below `/v1/queues`. They need log format 8. */
+/** The calls below `/v1/queues`. */
 import type { JobCounts, JobState } from '../../client/index.ts';
 import type {
   CountedQueue,
@@ -14,8 +14,8 @@ import type { getQueueActivity } from '../../http/api/queues.ts';
 import { listAt, post } from '../api.ts';
 import { timeoutMs } from './streams.ts';
 
-/** With these, the nodes do not know the states of a queue's jobs, and the pages fall back on its group (format7/). */
-const codesWithoutStates = ['FORMAT_TOO_OLD', 'NOT_FOUND', 'QUEUE_NOT_FOUND', 'QUEUE_NOT_READY'];
+/** With these, the nodes do not know the states of a queue's jobs, and the pages fall back on its group (fromStreams/). */
+const codesWithoutStates = ['QUEUE_NOT_FOUND', 'QUEUE_NOT_READY'];
 export const lacksStates = (error: { readonly code?: string }): boolean => codesWithoutStates.includes(`${error.code}`);
 
 export type ListedJob = AnswerOf<typeof getJob>;

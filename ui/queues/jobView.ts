@@ -4,7 +4,7 @@ import { streamOf } from '../../actors/database/schema/jobNames.ts';
 import { may } from '../access.ts';
 import { listAt } from '../api.ts';
 import { lacksStates, pageOf } from './calls.ts';
-import { joinedViewOf } from './format7/joinedView.ts';
+import { joinedViewOf } from './fromStreams/joinedView.ts';
 import { reasonOfJob, type ShownJob } from './jobs.ts';
 import { type JobView, nextJobIn, standingIn } from './reads.ts';
 import { seesGroupOf, timeoutMs } from './streams.ts';

@@ -17,7 +17,7 @@ export type Standing = GroupJson;
 
 type Job = AnswerOf<typeof getJob>;
 
-/** A job as a node describes it, or as the dashboard puts it together from its streams (format7/). Then its record may hold anything. */
+/** A job as a node describes it, or as the dashboard puts it together from its streams (fromStreams/). Then its record may hold anything. */
 export interface ShownJob extends Partial<Omit<Job, 'state' | 'attempts' | 'headers'>> {
   readonly state: JobStatus['state'];
   readonly attempts?: readonly unknown[];

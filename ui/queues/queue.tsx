@@ -1,6 +1,6 @@
 /** One queue: its jobs by state, its activity, its limits and tenants, and its schedules. */
 
-import { legacyDeadGroupName, prefixOf } from '../../actors/database/schema/jobNames.ts';
+import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
 import { place } from '../address.ts';
 import { useList } from '../api.ts';
@@ -15,7 +15,7 @@ import { Activity } from './activity.tsx';
 import { filterIn } from './address.ts';
 import { countsOf, lacksStates } from './calls.ts';
 import { DeleteButton, QueueDeletion } from './deletion.tsx';
-import { GroupJobs } from './format7/groupJobs.tsx';
+import { GroupJobs } from './fromStreams/groupJobs.tsx';
 import { Jobs } from './jobList.tsx';
 import { runsQueue } from './jobs.ts';
 import { QueueState, words } from './parts.tsx';
@@ -35,7 +35,6 @@ export function Queue({ name }: { readonly name: string }) {
     pauseMs: () => 3_000,
     inputs: [hasNoGroup],
   }).value;
-  const helpers = listed.value?.filter((each) => each === group || each.group === legacyDeadGroupName(name)) ?? [];
   return (
     <>
       <div>
@@ -63,11 +62,11 @@ export function Queue({ name }: { readonly name: string }) {
           <li>
             {w.streams}: <a href={linkTo(`${prefix}*`)}>{prefix}*</a>
           </li>
-          {helpers.map((each) => (
-            <li key={each.group}>
-              {w.group}: <a href={`#consumers/${each.group}`}>{each.group}</a> <code class="faint">{each.streams}</code>
+          {group && (
+            <li>
+              {w.group}: <a href={`#consumers/${name}`}>{name}</a> <code class="faint">{group.streams}</code>
             </li>
-          ))}
+          )}
         </ul>
       </details>
     </>

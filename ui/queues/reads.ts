@@ -13,11 +13,7 @@ const lettersTimeoutMs = 60_000;
 export type QueueStatus = GroupDetailsJson;
 
 export async function statusOf(queue: string, signal: AbortSignal): Promise<QueueStatus | undefined> {
-  const ask = (query = {}) => listAt<QueueStatus>(`/v1/groups/${queue}`, query, signal, timeoutMs);
-  // An older node cannot list the waiting streams.
-  const [status] = await ask({ waiting: true }).catch((error) =>
-    error.code === 'UNKNOWN_PARAMETER' ? ask() : Promise.reject(error),
-  );
+  const [status] = await listAt<QueueStatus>(`/v1/groups/${queue}`, { waiting: true }, signal, timeoutMs);
   return status;
 }
 
@@ -94,7 +90,7 @@ export interface JobView {
   readonly reason?: Reason;
   /** Whether this is a dead job whose record has been cleaned up. */
   readonly hasOnlyLetter?: boolean;
-  /** Whether the nodes could not give the job's state (format7/). */
+  /** Whether the nodes could not give the job's state (fromStreams/). */
   readonly isJoined?: boolean;
   /** What `joinedViewOf` keeps from one call to the next. */
   readonly letters?: Letters | undefined;

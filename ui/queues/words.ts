@@ -124,7 +124,6 @@ export const queueWords = dictionary(
     next: 'Next',
     noSchedules: (seesAll: boolean) =>
       `There are no schedules${seesAll ? ' yet' : ' that your token may read'}. A schedule adds a job or a message again and again. To set one:`,
-    nodeTooOld: 'The node that answered is too old to list schedules. Update all nodes.',
     fired: (time: string) => `Appended its message for ${time}`,
     notFiredYet: 'It has not fired yet.',
     cannotReadRuns: 'Its runs cannot be read right now; retrying.',
@@ -258,7 +257,6 @@ export const queueWords = dictionary(
     next: 'Siguientes',
     noSchedules: (seesAll: boolean) =>
       `${seesAll ? 'Aún no hay horarios' : 'No hay horarios que tu token pueda leer'}. Un horario añade un trabajo o un mensaje una y otra vez. Para crear uno:`,
-    nodeTooOld: 'El nodo que ha respondido es demasiado antiguo para listar los horarios. Actualiza todos los nodos.',
     fired: (time: string) => `Añadió su mensaje previsto para: ${time}`,
     notFiredYet: 'Aún no se ha disparado.',
     cannotReadRuns: 'Ahora no se pueden leer sus ejecuciones; reintentando.',

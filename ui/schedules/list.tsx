@@ -28,17 +28,12 @@ const listTimeoutMs = 30_000;
 /** How many of a schedule's newest messages are read to find its last run. */
 const readMessages = 10;
 
-/** Resolves with null if the node is too old to list schedules. It asks for one more than a page, to know whether more follow. */
-async function pageOf(prefix: string, last: Schedule | undefined, signal: AbortSignal): Promise<Schedule[] | null> {
+/** Asks for one more than a page, to know whether more follow. */
+async function pageOf(prefix: string, last: Schedule | undefined, signal: AbortSignal): Promise<Schedule[]> {
   const after = last && { after: last.stream, after_timer: last.timer };
   const query = new URLSearchParams({ timeout: '4000', prefix, limit: `${pageRows + 1}`, ...after });
-  try {
-    const bounded = AbortSignal.any([signal, AbortSignal.timeout(listTimeoutMs)]);
-    return schedulesIn(await (await call(`/v1/schedules?${query}`, { signal: bounded })).text());
-  } catch (error) {
-    if (Object(error).code === 'NOT_FOUND') return null;
-    throw error;
-  }
+  const bounded = AbortSignal.any([signal, AbortSignal.timeout(listTimeoutMs)]);
+  return schedulesIn(await (await call(`/v1/schedules?${query}`, { signal: bounded })).text());
 }
 
 /** With a `prefix`, this is a part of another page, and shows nothing if there is no schedule. */
@@ -47,7 +42,6 @@ export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
   /** The last schedule of each earlier page. */
   const [ends, setEnds] = useState<readonly Schedule[]>([]);
   const read = usePolled((signal) => pageOf(prefix, ends.at(-1), signal), { pauseMs: () => pollMs, inputs: [ends] });
-  if (read.value === null) return <p class="banner warn">{w.nodeTooOld}</p>;
   if (!read.value) return prefix && !read.error ? null : <Progress {...read} />;
   const schedules = read.value.slice(0, pageRows);
   if (schedules.length === 0 && ends.length === 0 && !read.error) return prefix ? null : <HowToStart />;

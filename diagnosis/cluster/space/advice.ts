@@ -6,13 +6,20 @@
 
 import { liveBytesOf, roomToResumeOf, steadyLogBytesOf } from '../../../actors/database/table/space.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
-import { formatOfTrims } from '../../../actors/protocol/formats/logFormats.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
 import type { ClusterView, MemberView } from '../clusterView.ts';
 import { compactionViewOf, goesOnByItself, isTurnedOff, settledBytesOf } from './compaction.ts';
 import { largestFinishedLetters } from './finishedLetters.ts';
 import { largestPrefixes, type MayRead } from './keptPrefixes.ts';
-import { advisedLimitOf, isVoter, keepCommand, maxLimitOf, minLimitOf, rounded, voterDisksOf } from './sizeLimit.ts';
+import {
+  advisedLimitOf,
+  isVoter,
+  maxLimitOf,
+  minLimitOf,
+  retentionCommand,
+  rounded,
+  voterDisksOf,
+} from './sizeLimit.ts';
 import type {
   CompactionView,
   DeletedAdvice,
@@ -54,7 +61,7 @@ export function spaceAdviceOf(facts: SpaceFacts): SpaceAdvice {
   const nodes = [{ id: nodeId, diskFull }, ...peers];
   const full = nodes.flatMap((node) => (node.diskFull ? node.id : [])).sort((a, b) => a - b);
   const isShort = full.length > 0 || (diskUsed ?? 0) >= nearlyFullShare;
-  const compaction = compactionViewOf(facts.status, facts.cluster);
+  const compaction = compactionViewOf(facts.status);
   const stalled = compaction && !isTurnedOff(compaction.held_back) ? stalledNodesOf(facts.cluster, full) : [];
   // The table of a stalled node may have streams that were deleted long ago.
   const kept = stalled.includes(nodeId) ? null : keptAdviceOf(facts, isShort);
@@ -89,7 +96,7 @@ function roomAdviceOf(
   compaction: CompactionView | null,
 ): RoomAdvice {
   const { cluster } = facts;
-  const { keep, nodes, format } = cluster;
+  const { keep, nodes } = cluster;
   const limit = fittingLimitOf(facts);
   // Retention measures the leader's log, which may have shrunk since a follower stalled.
   const measured = nodes.filter((node) => (stalled.length > 0 ? node.is_leader : isVoter(node)));
@@ -101,7 +108,7 @@ function roomAdviceOf(
   const isUseless = step && keep.bytes === 0 && stalled.length === 0 && freesNothing(step, facts, compaction);
   const waitingHelps = compaction && stalled.length === 0 && gainOfWaiting(facts, full, compaction);
   return {
-    needs_upgrade: format.agreed < formatOfTrims,
+    needs_upgrade: false,
     limit: isUseless ? null : step,
     limit_fits: fits && helps(keep.bytes) && !kept?.fills_disks && !facts.status.blockedTrim?.neededBytes,
     trim: trimCommandOf(facts),
@@ -160,7 +167,7 @@ function fittingLimitOf({ cluster, streams }: SpaceFacts): number | null {
 
 function limitStepOf(facts: SpaceFacts, bytes: number): LimitStep {
   return {
-    command: keepCommand({ ...facts.cluster.keep, bytes }),
+    command: retentionCommand({ ...facts.cluster.keep, bytes }),
     bytes,
     plain_messages: plainMessagesOf(facts),
     has_unkept_streams: facts.streams?.survey().hasUnkeptStreams ?? true,
@@ -198,7 +205,7 @@ function keptAdviceOf({ cluster, streams, mayRead }: SpaceFacts, isShort: boolea
     // Retention stops waiting before the disks are full.
     log_bytes: Math.ceil(Math.min(steadyBytes, Math.max(bytes, maxLimit))),
     fills_disks: fillsDisks,
-    raise: higher ? keepCommand({ ...keep, bytes: higher }) : null,
+    raise: higher ? retentionCommand({ ...keep, bytes: higher }) : null,
     largest: largestPrefixes(table, streams.survey().prefixes, mayRead),
   };
 }
@@ -208,7 +215,7 @@ function keptAdviceOf({ cluster, streams, mayRead }: SpaceFacts, isShort: boolea
  * takes half of the space that it can have, provided that a limit would shrink it.
  */
 export function isLargeAndUnlimited({ status, cluster }: SpaceFacts): boolean {
-  if (!isTurnedOff(compactionViewOf(status, cluster)?.held_back)) return false;
+  if (!isTurnedOff(compactionViewOf(status)?.held_back)) return false;
   if (cluster.keep.bytes + cluster.keep.seconds > 0) return false;
   const halfDisk = Math.min(...voterDisksOf(cluster).map(({ bytes }) => bytes / 2));
   return (status.logBytes ?? 0) > Math.min(largeLogBytes, Math.max(halfDisk, minLimitOf(cluster)));

@@ -1,6 +1,5 @@
 /** What a node says about compaction: how much of its log is live, and what keeps it from freeing the rest. Pure. */
-import { formatOfCompaction } from '../../../actors/protocol/formats/logFormats.ts';
-import type { ClusterStatus, NodeStatus } from '../../../actors/status.ts';
+import type { NodeStatus } from '../../../actors/status.ts';
 import type { ClusterView } from '../clusterView.ts';
 import { advisedShare, voterDisksOf } from './sizeLimit.ts';
 import type { CompactionHold, CompactionView } from './spaceView.ts';
@@ -8,12 +7,9 @@ import type { CompactionHold, CompactionView } from './spaceView.ts';
 type Status = Pick<NodeStatus, 'nodeId' | 'compaction'>;
 
 /** Null until the node has read its log. */
-export function compactionViewOf(
-  { nodeId, compaction }: Status,
-  { format }: Pick<ClusterStatus, 'format'>,
-): CompactionView | null {
+export function compactionViewOf({ nodeId, compaction }: Status): CompactionView | null {
   if (!compaction) return null;
-  const hold = format.agreed < formatOfCompaction ? ({ cause: 'format' } as const) : holdOf(compaction, nodeId);
+  const hold = holdOf(compaction, nodeId);
   const sizes = {
     live_bytes: Math.round(compaction.liveBytes),
     reclaimable_bytes: Math.round(compaction.reclaimableBytes),
@@ -33,9 +29,8 @@ function holdOf(compaction: NonNullable<Status['compaction']>, self: number): Co
   return horizonHold.cause === 'follower' ? horizonHold : { cause: horizonHold.cause };
 }
 
-/** Whether deleted data stays on the disks until an operator changes the log format or the setting. */
-export const isTurnedOff = (hold: CompactionHold | undefined): hold is CompactionHold =>
-  hold?.cause === 'format' || hold?.cause === 'setting';
+/** Whether deleted data stays on the disks until an operator changes the setting. */
+export const isTurnedOff = (hold: CompactionHold | undefined): hold is CompactionHold => hold?.cause === 'setting';
 
 /** Whether compaction goes on without an operator. An archive that fails is reported as a problem of its own. */
 export const goesOnByItself = ({ held_back: hold }: CompactionView): boolean =>

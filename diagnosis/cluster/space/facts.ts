@@ -35,7 +35,7 @@ async function withDeletedBytes(facts: SpaceFacts, node: NodeFacade): Promise<Sp
 /** The warning about deleted data, which names no stream. Unlike the full advice, it is also given while the disk is nearly full. */
 export async function deletedWarningAt(node: NodeFacade, isEmbedded: boolean): Promise<string | undefined> {
   const facts = spaceFactsOf(node.status(), node, () => false);
-  const hold = compactionViewOf(facts.status, facts.cluster)?.held_back;
+  const hold = compactionViewOf(facts.status)?.held_back;
   const deleted = deletedAdviceOf(await withDeletedBytes(facts, node));
   return deleted && hold ? warningOfDeleted(deleted, hold, isEmbedded) : undefined;
 }

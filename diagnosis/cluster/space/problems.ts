@@ -7,7 +7,7 @@ import { viewOf } from '../clusterView.ts';
 import { nearlyFullShare } from './advice.ts';
 import { shrinksToFit } from './compaction.ts';
 import type { SpaceAdvice } from './spaceView.ts';
-import { english, forPeople, holdLine, keptLines, type Line, letterLines, roomLines } from './words.ts';
+import { english, holdText, keptLines, type Line, letterLines, roomLines } from './words.ts';
 
 export interface SpaceProblem {
   readonly code: 'DISK_FULL' | 'DISK_NEARLY_FULL' | 'DISK_TOO_SMALL' | 'TRIM_BLOCKED' | 'KEPT_DATA_TOO_LARGE';
@@ -28,7 +28,7 @@ const hintOf = (lines: readonly Line[]): string =>
 function wayOut({ status, cluster, advice }: Situation): string {
   const { room, kept, compaction } = advice;
   const letters = advice.finished_letters ? letterLines(advice.finished_letters) : [];
-  const hold = compaction?.held_back ? [holdLine(compaction.held_back)] : [];
+  const hold = compaction?.held_back ? [{ text: holdText(compaction.held_back) }] : [];
   const cause = kept?.fills_disks ? 'Some kept data must go too: see KEPT_DATA_TOO_LARGE. ' : '';
   return heldBackByArchive(status, cluster) + cause + hintOf([...hold, ...letters, ...(room ? roomLines(room) : [])]);
 }
@@ -56,7 +56,7 @@ function smallDisks({ status, cluster, advice: { room, compaction } }: Situation
   return stepsFor(view, shrinksToFit(view, status.nodeId, compaction)).flatMap((usual) => {
     if (usual.kind !== 'keepLess') return [];
     // Two hints must not name different limits.
-    const step = room?.limit ? { ...usual, command: forPeople(room.limit.command), gb: room.limit.bytes / 1e9 } : usual;
+    const step = room?.limit ? { ...usual, command: room.limit.command, gb: room.limit.bytes / 1e9 } : usual;
     const hint = `${reasonFor(step)}: distributed-log ${step.command}. Or move the data folder to a larger disk.`;
     return [{ code: 'DISK_TOO_SMALL', nodes: step.nodes, hint }];
   });

@@ -68,5 +68,3 @@ function optionsFor({ bytes, seconds }: ClusterView['keep']): string {
 }
 
 export const retentionCommand = (limits: ClusterView['keep']): string => `retention${optionsFor(limits)}`;
-/** The same command for the fields of `GET /cluster/space`. Programs may run those with any release, and all know the name `keep`. */
-export const keepCommand = (limits: ClusterView['keep']): string => `keep${optionsFor(limits)}`;

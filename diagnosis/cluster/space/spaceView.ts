@@ -1,7 +1,6 @@
 /** The advice about disk space, as `GET /cluster/space` shows it. Each `command` holds the arguments to `distributed-log`. */
 
 export const holdCauses = [
-  'format',
   'setting',
   'failure',
   'damage',
@@ -50,6 +49,7 @@ export interface LimitStep {
 
 /** How to free up space on disks that are full or nearly full. */
 export interface RoomAdvice {
+  /** Always false, because every running log format can remove messages. */
   readonly needs_upgrade: boolean;
   /** Null if no lower limit would help. */
   readonly limit: LimitStep | null;
@@ -59,7 +59,7 @@ export interface RoomAdvice {
   readonly trim: string | null;
   /** With this much more free space, each full disk accepts writes even if nothing is removed. 0 if that is unknown. */
   readonly missing_bytes: number;
-  /** Whether compaction frees enough without an operator. Absent if it has nothing to free, and before 0.13.0. */
+  /** Whether compaction frees enough without an operator. Absent if it has nothing to free. */
   readonly waiting_helps?: 'enough' | 'partly';
   /** The followers that can store no further entry, so that compaction cannot free their disks. Absent if there is none. */
   readonly stalled_nodes?: readonly number[];
@@ -99,9 +99,9 @@ export interface SpaceAdvice {
   readonly needed_bytes: number;
   readonly kept: KeptAdvice | null;
   readonly deleted: DeletedAdvice | null;
-  /** Absent if it does not apply, and before 0.13.0. */
+  /** Absent if it does not apply. */
   readonly finished_letters?: FinishedLetters;
-  /** Absent while the node starts, and before 0.13.0. */
+  /** Absent while the node starts. */
   readonly compaction?: CompactionView;
 }
 

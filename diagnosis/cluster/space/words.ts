@@ -11,11 +11,10 @@ export interface Line {
 /** Rounds up, because less space than this would not be enough. */
 export const megabytesOf = (bytes: number): string => `${Math.ceil(bytes / 1e6)} MB`;
 
-/** The advice calls the command `keep`, which the manual calls `retention`. */
-export const forPeople = (command: string): string => command.replace(/^keep /, 'retention ');
+/** The advice of a node of 0.13.0 calls the command `retention` by the name `keep`. */
+const withCurrentName = (command: string): string => command.replace(/^keep /, 'retention ');
 
 export const english = {
-  upgrade: 'Nothing can be removed in this log format, so first run',
   limit: (bytes: number) => `To limit the log to ${sizeOf(bytes)}`,
   alsoRemoves: (plainMessages: number, hasUnkept: boolean): string => {
     const others = [
@@ -29,7 +28,6 @@ export const english = {
   sizes: (live: number, reclaimable: number) => `about ${sizeOf(live)} live, ${sizeOf(reclaimable)} reclaimable`,
   heldBack: 'Compaction is held back',
   holds: {
-    format: () => 'Compaction frees the space of deleted data from log format 10 on. To begin it',
     setting: (node: number) =>
       `Compaction is turned off at node ${node}, so deleted data stays on the disk. To free it, restart that node without COMPACTION=0, --no-compaction or compaction: false.`,
     failure: () => 'Compaction could not rewrite a file, and will try again. Nothing is lost, and /health says why.',
@@ -77,15 +75,13 @@ export const english = {
 };
 
 export const limitLines = (limit: LimitStep, words = english): Line[] => [
-  { text: words.limit(limit.bytes), command: forPeople(limit.command) },
+  { text: words.limit(limit.bytes), command: withCurrentName(limit.command) },
   { text: words.alsoRemoves(limit.plain_messages, limit.has_unkept_streams) },
 ];
 
-export function holdLine({ cause, node = 0 }: CompactionHold, words = english): Line {
-  // A newer node may name a cause that this release does not know.
-  const text = words.holds[cause]?.(node) ?? `${words.heldBack} (${cause}).`;
-  return cause === 'format' ? { text, command: 'upgrade' } : { text };
-}
+/** A node of another release may name a cause that this one does not know. */
+export const holdText = ({ cause, node = 0 }: CompactionHold, words = english): string =>
+  words.holds[cause]?.(node) ?? `${words.heldBack} (${cause}).`;
 
 /** The steps that remove live data are left out where waiting is enough. */
 export const roomLines = (room: RoomAdvice, words = english): Line[] => [
@@ -95,7 +91,6 @@ export const roomLines = (room: RoomAdvice, words = english): Line[] => [
 ];
 
 const stepsToMakeRoom = (room: RoomAdvice, words: typeof english): Line[] => [
-  ...(room.needs_upgrade ? [{ text: words.upgrade, command: 'upgrade' }] : []),
   ...(room.limit ? limitLines(room.limit, words) : []),
   ...(room.limit_fits ? [{ text: words.limitFits }] : []),
   ...(room.trim ? [{ text: words.trim, command: room.trim }] : []),
@@ -104,7 +99,7 @@ const stepsToMakeRoom = (room: RoomAdvice, words: typeof english): Line[] => [
 
 export const keptLines = (kept: KeptAdvice, words = english): Line[] => [
   { text: kept.fills_disks ? words.keptFillsDisks(kept.bytes) : words.keptOverLimit(kept.bytes, kept.log_bytes) },
-  ...(kept.raise ? [{ text: words.raise, command: forPeople(kept.raise) }] : []),
+  ...(kept.raise ? [{ text: words.raise, command: withCurrentName(kept.raise) }] : []),
   ...(kept.largest.length === 0 ? [{ text: words.hidden, command: 'status' }] : []),
   ...kept.largest.flatMap(({ prefix, bytes, queue, steps }) => [
     { text: words.prefix(prefix, bytes, queue) },
@@ -130,12 +125,10 @@ export function warningOfDeleted(
   hold: CompactionHold,
   isEmbedded: boolean,
 ): string {
-  const { text, command } = holdLine(hold);
-  const compaction = command ? `${text}, run: distributed-log ${command}${isEmbedded ? ' --dir FOLDER' : ''}.` : text;
   const gb = limit.bytes / 1e9;
   const largerDisk = gb < minOptionGb ? 'move the folder to a larger disk, and ' : '';
   const step = isEmbedded
     ? `To limit the log, ${largerDisk}add this option to openLog(): retention: { gb: ${Math.max(gb, minOptionGb)} }`
-    : `${english.limit(limit.bytes)}, run: distributed-log ${forPeople(limit.command)}`;
-  return `${english.deleted(bytes, log_bytes)} ${compaction} ${step}. ${english.alsoRemoves(limit.plain_messages, limit.has_unkept_streams)}`;
+    : `${english.limit(limit.bytes)}, run: distributed-log ${limit.command}`;
+  return `${english.deleted(bytes, log_bytes)} ${holdText(hold)} ${step}. ${english.alsoRemoves(limit.plain_messages, limit.has_unkept_streams)}`;
 }

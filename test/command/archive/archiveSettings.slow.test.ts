@@ -31,7 +31,7 @@ Commands('trim and keep say that the data stays in the bucket, and status shows 
     /1 to 6 will be removed from the disks.*stays in the archive's bucket.*\n.*from message 7, and the archive from message 1\./,
   );
   await says(
-    'keep --days 7 --yes',
+    'retention --days 7 --yes',
     0,
     /removed from the disks.*older than 7 days\. The data stays in the archive's bucket/,
   );
@@ -45,7 +45,7 @@ Commands('archive keep asks first, and sets or lifts the limit', async () => {
   await says('archive retention --days 30 --yes', 0, /age limit 30 days/);
   assert.is((await world.cluster()).archive?.seconds, 30 * 86_400);
   await says('archive retention --days 30 --json', 0, /^\{"archive":\{"seconds":2592000\}\}\n$/);
-  await says('archive keep --all --yes', 0, /no longer be deleted.*\n.*no age limit/);
+  await says('archive retention --all --yes', 0, /no longer be deleted.*\n.*no age limit/);
   assert.is((await world.cluster()).archive?.seconds, 0);
 });
 
@@ -78,7 +78,7 @@ Commands('archive off needs nodes without ARCHIVE_URL, and says which messages c
   assert.not((await world.cluster()).archive);
   assert.is((await fetch(`${world.url}/messages/6`)).status, 410);
   await says('archive off', 0, /^The archive is off/);
-  await says('archive keep --all --yes', 1, /has no archive/);
+  await says('archive retention --all --yes', 1, /has no archive/);
 });
 
 Commands.run();

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { offsetText } from '../../../actors/database/schema/envelopes.ts';
 import { connect, type ListedStream, PermanentFailure } from '../../../client/node.ts';
-import { useFormat5 } from '../../formats/format5.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';
@@ -212,12 +211,10 @@ Backup(
   },
 );
 
-Backup('restore refuses a damaged finish and an older log format, and writes nothing', async (user) => {
+Backup('restore refuses a damaged finish, and writes nothing', async (user) => {
   await append(user, { stream: 's', values: [1], finish: { keep_seconds: 600 } });
   const file = await backUp(user);
   await asUser(async (other) => {
-    await useFormat5(other.node.cluster);
-    await other.fails(['restore', file], /does not support finished streams yet/);
     writeFileSync(`${file}.streams`, readFileSync(`${file}.streams`, 'utf8').replace(':600', ':-1'));
     await other.fails(['restore', file], /"keep_seconds" must be/);
     assert.equal(await namesOf(other), []);

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { connect, type GroupStatus } from '../../../client/node.ts';
 import { pathOf } from '../../../client/streams/calls.ts';
-import { useFormat5 } from '../../formats/format5.ts';
 import { tokensFor } from '../../support/nodeCalls.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
@@ -279,7 +278,7 @@ Groups('restore pauses nothing in a cluster that is in use, and refuses groups t
   })();
 });
 
-Groups('restore names a missing right or an old log format, and writes no stream', async (user) => {
+Groups('restore names a missing right, and writes no stream', async (user) => {
   await create(user, 'g');
   await put(user, 'jobs/a', 'a1');
   const file = await backUp(user);
@@ -290,11 +289,6 @@ Groups('restore names a missing right or an old log format, and writes no stream
     assert.match(`${code} ${err}`, /^4 The group g cannot be restored: .*dead\/g/);
     assert.not.match((await run(other.urls, ['streams'], { env })).out, 'jobs/a');
   }, guarded)();
-  await asUser(async (other) => {
-    await useFormat5(other.node.cluster);
-    await other.fails(['restore', file], /does not support restoring consumer groups yet/);
-    assert.equal(await linesAt(other, '/v1/streams'), []);
-  })();
 });
 
 Groups.run();

@@ -1,28 +1,18 @@
-/** Job queues in a backup, also beside the library and the commands of 0.10.0. */
+/** Job queues in a backup, also beside the library of the last release. */
+import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { useFormat } from '../../formats/format5.ts';
 import { QueueCalls } from '../../http/queues/queueCalls.ts';
 import { addWaitingJobs, readyOrder, runAll } from '../../http/queues/waitingJobs.ts';
-import { libraryOf } from '../../support/releases.ts';
+import { lastRelease, libraryOf } from '../../support/releases.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';
 import { asUser, json, type User, userSuite } from '../user.ts';
-import {
-  addJobs,
-  finishes,
-  hasStates,
-  hourMs,
-  pictureOf,
-  runReleased,
-  unfinished,
-  withLog,
-  workUntil,
-} from './queuesWorld.ts';
+import { addJobs, finishes, hourMs, pictureOf, unfinished, withLog, workUntil } from './queuesWorld.ts';
 
 const Backup = userSuite('backup and restore of job queues');
-const released = await libraryOf('0.10.0');
+const released = await libraryOf(lastRelease);
 
 async function backUp(user: User): Promise<string> {
   const file = join(user.folder, 'backup');
@@ -31,7 +21,6 @@ async function backUp(user: User): Promise<string> {
 }
 
 const queueOf = ({ node }: User): QueueCalls => new QueueCalls(node.cluster.leader, 'q');
-const useFormat7 = ({ node }: User): Promise<void> => useFormat(node.cluster, 7);
 
 /** The end of a back-off is converted between two clocks, so it can move a little. */
 const withoutBackoffs = (picture: readonly object[]): object[] =>
@@ -114,32 +103,35 @@ Backup("a sequence's jobs that are due together keep their order", async (user) 
   })();
 });
 
-Backup('a restore continues after a failure at any step, and workers of 0.10.0 then run its jobs', async (user) => {
-  await withLog(user, addJobs);
-  const file = await backUp(user);
-  await asUser(async (other) => {
-    const tried = new Set<string>();
-    // Each run is refused at the first write that no earlier run has tried.
-    for (let code: number | null = 1; code !== 0;) {
-      const before = tried.size;
-      const ran = await behindProxy(
-        other.node.url,
-        ({ method, url = '', headers }, res) => {
-          const write = `${method} ${url.split('?')[0]} ${headers['content-length']}`;
-          if (method === 'GET' || tried.has(write)) return;
-          tried.add(write);
-          res.writeHead(403, json).end('{"code":"RIGHT_MISSING","error":"No"}');
-        },
-        (url) => run([url], ['restore', file]),
-      );
-      code = ran.code;
-      assert.is(code === 0, tried.size === before, ran.err);
-    }
-    assert.not.match((await other.succeeds('streams')).out, 'restore-');
-    assert.equal(withoutBackoffs(await pictureOf(other)), withoutBackoffs(await pictureOf(user)));
-    await finishes(other, unfinished, released);
-  })();
-});
+Backup(
+  'a restore continues after a failure at any step, and workers of the last release then run its jobs',
+  async (user) => {
+    await withLog(user, addJobs);
+    const file = await backUp(user);
+    await asUser(async (other) => {
+      const tried = new Set<string>();
+      // Each run is refused at the first write that no earlier run has tried.
+      for (let code: number | null = 1; code !== 0;) {
+        const before = tried.size;
+        const ran = await behindProxy(
+          other.node.url,
+          ({ method, url = '', headers }, res) => {
+            const write = `${method} ${url.split('?')[0]} ${headers['content-length']}`;
+            if (method === 'GET' || tried.has(write)) return;
+            tried.add(write);
+            res.writeHead(403, json).end('{"code":"RIGHT_MISSING","error":"No"}');
+          },
+          (url) => run([url], ['restore', file]),
+        );
+        code = ran.code;
+        assert.is(code === 0, tried.size === before, ran.err);
+      }
+      assert.not.match((await other.succeeds('streams')).out, 'restore-');
+      assert.equal(withoutBackoffs(await pictureOf(other)), withoutBackoffs(await pictureOf(user)));
+      await finishes(other, unfinished, released);
+    })();
+  },
+);
 
 Backup(
   'restored jobs stay as they are when the deletion of a sequence makes the leader sweep their queue',
@@ -169,20 +161,7 @@ Backup('a paused queue stays paused, and a second restore never takes it out of 
     await other.succeeds('jobs q 1 --cancel');
     await other.fails(['restore', file], /differs from the backup/);
     assert.match((await other.succeeds('jobs')).out, /^q \(paused\)( +0){6} +1$/m);
-    await useFormat7(other);
-    await other.fails(['restore', file], /does not support the queues of this backup yet/);
   })();
-});
-
-Backup('a queue whose second group is paused by hand, as by a restore, says how to end that', async (user) => {
-  for (const line of ['jobs q --add 1', 'group q.dead --streams dead/q', 'group q.dead --pause'])
-    await user.succeeds(line);
-  const remedy = /q\.dead is paused.*group q\.dead --resume/;
-  for (const line of ['status', 'jobs']) assert.match((await user.succeeds(line)).err, remedy);
-  const { detail, hint } = JSON.parse(await (await fetch(`${user.node.url}/v1/queues/q/jobs`)).text());
-  assert.match(`${detail} ${hint}`, remedy);
-  await user.succeeds('group q.dead --resume');
-  await user.succeeds('jobs q --list');
 });
 
 Backup('connected workers get each job once, even if the backup has no group for their queue', async (user) => {
@@ -206,84 +185,32 @@ Backup('connected workers get each job once, even if the backup has no group for
     )();
 });
 
-Backup('the restore of 0.10.0 loads a queue while a new worker is connected', async (user) => {
-  const values = ['a', 'b', 'c'];
-  for (const hasHadWorker of [false, true]) {
-    await withLog(user, async (log) => {
-      const queue = log.queue('q');
-      await queue.addAll(values, (id) => ({ id: `${id}`, sequence: 's' }));
-      await queue.add('later', { id: 'later', afterMs: hourMs });
-      await (await queue.add('cancelled', { id: 'cancelled', sequence: 't' })).cancel();
-    });
-    if (hasHadWorker) await user.succeeds('group q.dead --streams dead/q --tries 0 --max-backoff-ms 5000');
-    const file = await backUp(user);
-    await asUser((other) =>
-      withLog(other, async (log) => {
-        const runs: unknown[] = [];
-        const queue = log.queue('q');
-        queue.work(({ value }) => void runs.push(value));
-        await untilTrue('the group q.dead', async () => (await other.succeeds('groups')).out.includes('q.dead'));
-        await runReleased(other, 'restore', file);
-        await queue.job('c').result({ timeoutMs: 30_000 });
-        const { done, delayed, cancelled } = await queue.counts();
-        assert.equal([runs, done, delayed, cancelled], [values, 3, 1, 1]);
-      }),
-    )();
-  }
-});
+Backup(
+  'in a backup of log format 7, a job whose last failure has no letter yet is dead after the restore',
+  async (user) => {
+    const file = user.file('backup', '');
+    copyFileSync(new URL('../../../../test/command/backup/backup-format7.streams', import.meta.url), `${file}.streams`);
+    await asUser(async (other) => {
+      await other.succeeds(['restore', file]);
+      assert.match((await other.succeeds('jobs q --list --state dead')).out, /^dead +dying .*no way\n$/);
+      assert.not.match((await other.succeeds('groups')).out, 'q.dead');
+      await finishes(other, ['dying']);
+    })();
+  },
+);
 
-Backup('a job whose last failure has no letter yet is dead after the restore', async (user) => {
-  await useFormat7(user);
-  await user.succeeds('group q --streams jobs/q/*');
-  await user.succeeds('group q.dead --streams dead/q --tries 0 --max-backoff-ms 5000');
-  await user.succeeds('jobs q --id dying --add "dying"');
-  const { receipt } = await user.node.json<{ receipt: string }>('POST', '/v1/groups/q/claim', {});
-  await user.node.call('POST', '/v1/groups/q/fail', { receipt, error: 'no way', permanent: true });
-  assert.not.match((await user.succeeds('streams')).out, 'dead/q');
-  const file = await backUp(user);
-  await asUser(async (other) => {
-    await other.succeeds(['restore', file]);
-    assert.match((await other.succeeds('jobs q --list --state dead')).out, /^dead +dying .*no way\n$/);
-    await finishes(other, ['dying']);
-  })();
-});
-
-Backup('waiting jobs keep their order, and a restore says if the log format is too old for that', async (user) => {
-  await useFormat(user.node.cluster, 9);
+Backup('waiting jobs keep their order', async (user) => {
   await addWaitingJobs(user.node.cluster);
   const file = await backUp(user);
-  async function restoreTo(other: User): Promise<string> {
-    await other.node.cluster.advance(70_000); // The back-offs have ended by the first cluster's clock.
-    return (await other.succeeds(['restore', file])).err;
-  }
   await asUser(async (other) => {
-    assert.not.match(await restoreTo(other), 'lost their order');
+    await other.node.cluster.advance(70_000); // The back-offs have ended by the first cluster's clock.
+    await other.succeeds(['restore', file]);
     // A backup has no time for a replay, or for a sequence's next turn. They go by their oldest messages.
     const order = await runAll(queueOf(other));
     assert.equal(order.toSorted(), readyOrder.toSorted());
     const isListed = (id: unknown): boolean => id !== 'replayed' && id !== 'line-2';
     assert.equal(order.filter(isListed), readyOrder.filter(isListed));
   })();
-  await asUser(async (other) => {
-    await useFormat(other.node.cluster, 9);
-    assert.match(await restoreTo(other), 'lost their order');
-    assert.equal((await runAll(queueOf(other))).toSorted(), readyOrder.toSorted());
-  })();
 });
-
-for (const format of [7, 8])
-  Backup(`a backup that 0.10.0 makes of log format ${format} is restored by both releases`, async (user) => {
-    const library = format === 7 ? released : undefined;
-    if (format === 7) await useFormat7(user);
-    await withLog(user, (log) => addJobs(log, library), library);
-    const file = join(user.folder, 'backup');
-    await runReleased(user, 'backup', file);
-    for (const isReleased of [false, true])
-      await asUser(async (other) => {
-        await (isReleased ? runReleased(other, 'restore', file) : other.succeeds(['restore', file]));
-        await hasStates(other);
-        await finishes(other, unfinished);
-      })();
-  });
 
 Backup.run();

@@ -1,9 +1,7 @@
 /** A queue with jobs in every state, and the checks that a restored one must pass. */
 import * as assert from 'uvu/assert';
 import * as today from '../../../client/node.ts';
-import type { Command, Io } from '../../../command/shared/command.ts';
 import { untilTrue } from '../../support/waiting.ts';
-import { run } from '../running.ts';
 import type { User } from '../user.ts';
 
 type Library = typeof today;
@@ -15,16 +13,6 @@ export const keepFinished = { seconds: 7_777_777, count: 777 };
 export function withLog<T>(user: User, use: (log: Log) => Promise<T>, library: Library = today): Promise<T> {
   const log = library.connect(user.urls, { notice: () => {} });
   return use(log).finally(() => log.close({ timeoutMs: 0 }));
-}
-
-/** The bundle has the two commands from the release's sources, made with the same options of esbuild as its library. */
-export async function runReleased(user: User, word: 'backup' | 'restore', file: string): Promise<void> {
-  const bundle = new URL('../../../../test/releases/backup-0.10.0.mjs', import.meta.url);
-  const command: Command = (await import(bundle.href))[word];
-  const { code, err } = await run(user.urls, [file], {
-    main: (args: readonly string[], io: Io) => command.run(args, io),
-  });
-  assert.is(code, 0, err);
 }
 
 /** Each job's value is its id. `video` sorts after the folder `progress`, so it is restored after its progress. */
@@ -53,8 +41,8 @@ export async function workUntil(log: Log, dead: number, retrying: number, librar
     return 'sent';
   });
   await untilTrue('the jobs to settle', async () => {
-    const [group, helper] = await log.listGroups();
-    return group?.dead === dead && group.backing_off === retrying && group.leased === 0 && !helper?.lag;
+    const [group] = await log.listGroups();
+    return group?.dead === dead && group.backing_off === retrying && group.leased === 0;
   });
   await worker.stop();
 }

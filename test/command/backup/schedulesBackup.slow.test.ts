@@ -2,7 +2,6 @@
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { offsetText } from '../../../actors/database/schema/envelopes.ts';
-import { useFormat5 } from '../../formats/format5.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';
 import { asUser, json, type User, userSuite } from '../user.ts';
@@ -78,17 +77,13 @@ Backup('an overdue schedule fires once and goes on, and a second restore sets no
   await user.fails(['restore', file], /the cluster is not new/);
 });
 
-Backup('restore refuses damaged fields, an older log format and another tenant, and writes nothing', async (user) => {
+Backup('restore refuses damaged fields and another tenant, and writes nothing', async (user) => {
   const schedule = { schedule: 'poll', at, every_ms: 100, value: 1 };
   await user.fails(['restore', aBackup(user, { priority: 9 })], /"priority" must be/);
   await user.fails(['restore', aBackup(user, {}, [{ ...schedule, every_ms: 1 }])], /"every_ms"/);
+  assert.is(await outOf(user, 'streams'), '');
   await user.succeeds('append --stream s --tenant bolt', 'one\n');
   await user.fails(['restore', aBackup(user, { tenant: 'acme' })], /the cluster is not new/);
-  await useFormat5(user.node.cluster);
-  const hint = /does not support schedules, tenants and priorities yet/;
-  await user.fails(['restore', aBackup(user, { tenant: 'acme' })], hint);
-  await user.fails(['restore', aBackup(user, {}, [schedule])], hint);
-  assert.is(await outOf(user, 'streams'), '');
 });
 
 Backup.run();

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { deleteQueue, type Log, PermanentFailure } from '../../../client/node.ts';
 import { stepQueue } from '../../../client/steps/index.ts';
-import { useFormat } from '../../formats/format5.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { asUser, type User, userSuite } from '../user.ts';
 import { hourMs, withLog } from './queuesWorld.ts';
@@ -86,11 +85,6 @@ Steps('survives a restore: each parked job runs once, and children report to the
       );
       assert.equal(trace.keys, []);
     });
-  })();
-  await asUser(async (older) => {
-    await useFormat(older.node.cluster, 9);
-    await older.fails(['restore', file], /does not support the steps of jobs yet/);
-    assert.equal(await streamsOf(older), []);
   })();
 });
 

@@ -14,8 +14,8 @@ function clusterOf(words: string, more: Partial<ClusterView> = {}): ClusterView 
       id: Number(id),
       disk: `disk${i}`,
       role: role as MemberView['role'],
-      release: is_up ? '0.4.0' : null,
-      format: is_up ? 3 : null,
+      release: is_up ? '0.15.0' : null,
+      format: is_up ? 11 : null,
       address: null,
       missing: is_up ? 0 : null,
       is_leader: is_up && id === '8002',
@@ -26,7 +26,7 @@ function clusterOf(words: string, more: Partial<ClusterView> = {}): ClusterView 
   });
   return {
     revision: 5,
-    format: { agreed: 2, known: 2 },
+    format: { agreed: 11, known: 11 },
     first_id: 1,
     keep: { bytes: 0, seconds: 0 },
     is_changing: false,
@@ -35,7 +35,7 @@ function clusterOf(words: string, more: Partial<ClusterView> = {}): ClusterView 
   };
 }
 const three = '8001 votes, 8002 votes, 8003 votes';
-const format = { agreed: 1, known: 2 };
+const format = { agreed: 10, known: 11 };
 
 const List = suite('a list of voters');
 
@@ -77,8 +77,6 @@ List('says what to do first when it is refused', () => {
   assert.match(refusal([8001, 8002, 8003], [8003], down), 'is not running on a new disk');
   assert.is(refusal([8001, 8002, 8003], [8003], clusterOf(three)), 'done', 'a second run finds it done');
   assert.match(refusal([8001], [8003], clusterOf(three)), '--new-disk 8003 is not in the list');
-  const old = refusal([8001], [], clusterOf(three, { format }));
-  assert.match(old, /first: .*distributed-log upgrade\n.*older releases cannot join or rejoin/);
 });
 List.run();
 
@@ -99,19 +97,14 @@ Next('replaces a voter that is down with a learner', () => {
   ]);
   assert.equal(next('8001 votes, 8002 votes, 8003 votes down, 8004 copies down'), []);
 });
-Next('upgrades the log when all voters support it, or when a replacement needs it', () => {
+Next('upgrades the log when all voters support it', () => {
   assert.equal(next(three, { format }), ['upgrade']);
   assert.equal(next('8001 votes', { format }), [], 'a new cluster without a leader has yet to get its format');
   assert.equal(next('8001 votes, 8002 votes, 8003 votes down', { format }), []);
-  assert.equal(next('8001 votes down, 8002 votes, 8003 votes, 8004 copies', { format }), [
-    'upgrade',
-    'voters 8002,8003,8004',
-  ]);
+  assert.equal(next('8001 votes down, 8002 votes, 8003 votes, 8004 copies', { format }), ['voters 8002,8003,8004']);
 });
 Next('sets a size limit that fits the smallest disk of a voter, before it fills up', () => {
-  const agreed = { agreed: 3, known: 3 };
   const keep = (bytes: number, days = 0): Partial<ClusterView> => ({
-    format: agreed,
     keep: { bytes, seconds: days * 86_400 },
   });
   const cluster = clusterOf(three);
@@ -130,7 +123,6 @@ Next('sets a size limit that fits the smallest disk of a voter, before it fills 
   assert.equal(step(0.81, 50e9, keep(46e9, 7)), ['retention --days 7 --gb 40'], 'it did not');
   assert.equal(step(0.81, 50e9, keep(40e9, 7)), [], 'and now it is certain');
   assert.equal(step(0.81, 50e9, keep(0)), ['retention --gb 40'], 'there is no retention limit');
-  assert.equal(step(0.9, 1e9, { ...keep(0), format: { agreed: 2, known: 2 } }), [], 'this format has no retention');
   const week = { bytes: 0, seconds: 7 * 86_400 };
   assert.is(keepLess({ ...cluster, nodes: nodes(0.1) }, week, 30e9), null);
   assert.is(keepLess({ ...cluster, nodes: nodes(0.1) }, week, 60e9)?.command, 'retention --days 7 --gb 40');

@@ -56,18 +56,14 @@ Space('status reports deleted data in a large log without a limit, if compaction
   assert.is((await run([url], ['status'])).err, '');
 });
 
-Space(
-  'status says nothing about compaction if the nodes report nothing, as older releases do',
-  async ({ url, node }) => {
-    node.statusPatch = { compaction: null };
-    const { code, out } = await run([url], ['status']);
-    assert.equal([code, /compaction|reclaimable/i.test(out)], [0, false]);
-  },
-);
+Space('status says nothing about compaction while the node has not read its log', async ({ url, node }) => {
+  node.statusPatch = { compaction: null };
+  const { code, out } = await run([url], ['status']);
+  assert.equal([code, /compaction|reclaimable/i.test(out)], [0, false]);
+});
 
 Space('upgrade says that it begins compaction, before it changes anything', async ({ url, node }) => {
   node.clusterPatch = { format: { agreed: 9, known: 10 } };
-  assert.match((await run([url], ['status'])).out, /from log format 10 on.* upgrade$/m);
   assert.match((await run([url], ['upgrade'])).err, /Format 10 begins compaction.*COMPACTION=0/);
 });
 

@@ -11,8 +11,8 @@ const member = (id: number, more: Partial<ClusterNode> = {}): ClusterNode => ({
   disk: `disk${id}`,
   role: 'votes',
   isLeader: id === 8001,
-  release: '0.4.0',
-  format: 3,
+  release: '0.14.0',
+  format: 10,
   address: null,
   isUp: true,
   missing: 0,
@@ -21,8 +21,8 @@ const member = (id: number, more: Partial<ClusterNode> = {}): ClusterNode => ({
 });
 const copying = member(8004, { role: 'copies', missing: 50_000 });
 const lost = member(8003, { isUp: false, release: null, missing: null });
-function become(node: FaultyFacade, nodes: readonly ClusterNode[], agreed = 2): void {
-  node.clusterPatch = { revision: 5, format: { agreed, known: 2 }, nodes };
+function become(node: FaultyFacade, nodes: readonly ClusterNode[], format = { agreed: 10, known: 10 }): void {
+  node.clusterPatch = { revision: 5, format, nodes };
   node.statusPatch = { nodeId: 8001, leaderId: 8001, uptimeSeconds: 12.5 };
   node.orderOutcome ??= { kind: 'done', revision: 7 };
 }
@@ -36,7 +36,7 @@ Commands('status shows the members and suggests the next command', async ({ node
   assert.match(out, /^8001 +http:\S+ +12 s +leads$/m);
   assert.match(
     out,
-    /\n\n(node .*\n)8001 +leads +up +0\.4\.0 +0\n8002 .*\n8003 +votes +down\n8004 +copies +up +0\.4\.0 +50000\n/,
+    /\n\n(node .*\n)8001 +leads +up +0\.14\.0 +0\n8002 .*\n8003 +votes +down\n8004 +copies +up +0\.14\.0 +50000\n/,
   );
   assert.match(err, /If the data folder of 8003 is gone for good: .*distributed-log voters 8001,8002,8004\n/);
   const json = JSON.parse(inJson.out) as Record<string, unknown>;
@@ -113,43 +113,48 @@ Commands('voters looks again if a new node is silent for a moment', async ({ nod
 });
 
 Commands('upgrade explains the consequences, and upgrades only once', async ({ node, url }) => {
-  const nodes = [member(8001, { format: 2 }), member(8002, { format: 2 }), lost];
-  become(node, nodes, 1);
-  const first = await run([url], ['voters', '8001', '--yes']);
-  assert.equal([first.code, /first: .*distributed-log upgrade/.test(first.err)], [1, true]);
+  const format = { agreed: 10, known: 11 };
+  become(node, [member(8001, { format: 11 }), member(8002), lost], format);
+  const early = await run([url], ['upgrade', '--yes']);
+  assert.match(`${early.code} ${early.err}`, /^1 Nothing was changed: .*Restart node 8002 with the new release/);
   assert.equal(node.orders, []);
+  const nodes = [member(8001, { format: 11 }), member(8002, { format: 11 }), lost];
+  become(node, nodes, format);
   const { code, out, err } = await run([url], ['upgrade', '--yes']);
-  assert.equal([code, out], [0, 'The log has format 2 now.\n'], err);
+  assert.equal([code, out], [0, 'The log has format 11 now.\n'], err);
   assert.match(err, /older releases cannot join or rejoin.*\n8003 must come back with this release/);
-  assert.equal(node.orders, [{ revision: 5, change: { format: 2 } }]);
-  become(node, nodes);
-  assert.is((await run([url], ['upgrade', '--json'])).out, '{"format":2}\n');
+  assert.equal(node.orders, [{ revision: 5, change: { format: 11 } }]);
+  become(node, nodes, { agreed: 11, known: 11 });
+  assert.is((await run([url], ['upgrade', '--json'])).out, '{"format":11}\n');
   assert.is(node.orders.length, 1);
 });
 
-Commands('trim and keep say what will be deleted, ask for confirmation, and make the change', async ({ node, url }) => {
-  become(node, [member(8001), member(8002), member(8003)]);
-  const [unasked, wrong, none] = await Promise.all([
-    run([url], ['trim', '100']),
-    run([url], ['trim', 'all']),
-    run([url], ['retention']),
-  ]);
-  assert.equal([unasked.code, wrong.code, none.code], [2, 2, 2]);
-  assert.match(unasked.err, /^Messages 1 to 99 will be permanently deleted from all nodes\./);
-  assert.equal(node.orders, []);
-  assert.is((await run([url], ['trim', '100', '--yes'])).out, 'The log begins with message 100.\n');
-  assert.is((await run([url], ['trim', '1', '--json'])).out, '{"first_id":1}\n', 'there is nothing to trim');
-  const kept = await run([url], ['retention', '--days', '7', '--gb', '50', '--yes']);
-  assert.match(kept.err, 'are older than 7 days or fall outside the newest 50 GB of the log');
-  assert.not.match(kept.err, 'disk');
-  const tooMuch = await run([url], ['retention', '--gb', '50', '--yes']);
-  assert.match(
-    tooMuch.err,
-    /fill the disk of 8001, 8002, 8003 before old messages are removed.*distributed-log retention --gb 40\n/,
-  );
-  assert.equal(
-    node.orders.map(({ change }) => change),
-    [{ first_id: 100 }, { keep: { bytes: 50e9, seconds: 604_800 } }, { keep: { bytes: 50e9, seconds: 0 } }],
-  );
-});
+Commands(
+  'trim and retention say what will be deleted, ask for confirmation, and make the change',
+  async ({ node, url }) => {
+    become(node, [member(8001), member(8002), member(8003)]);
+    const [unasked, wrong, none] = await Promise.all([
+      run([url], ['trim', '100']),
+      run([url], ['trim', 'all']),
+      run([url], ['retention']),
+    ]);
+    assert.equal([unasked.code, wrong.code, none.code], [2, 2, 2]);
+    assert.match(unasked.err, /^Messages 1 to 99 will be permanently deleted from all nodes\./);
+    assert.equal(node.orders, []);
+    assert.is((await run([url], ['trim', '100', '--yes'])).out, 'The log begins with message 100.\n');
+    assert.is((await run([url], ['trim', '1', '--json'])).out, '{"first_id":1}\n', 'there is nothing to trim');
+    const kept = await run([url], ['retention', '--days', '7', '--gb', '50', '--yes']);
+    assert.match(kept.err, 'are older than 7 days or fall outside the newest 50 GB of the log');
+    assert.not.match(kept.err, 'disk');
+    const tooMuch = await run([url], ['retention', '--gb', '50', '--yes']);
+    assert.match(
+      tooMuch.err,
+      /fill the disk of 8001, 8002, 8003 before old messages are removed.*distributed-log retention --gb 40\n/,
+    );
+    assert.equal(
+      node.orders.map(({ change }) => change),
+      [{ first_id: 100 }, { keep: { bytes: 50e9, seconds: 604_800 } }, { keep: { bytes: 50e9, seconds: 0 } }],
+    );
+  },
+);
 Commands.run();

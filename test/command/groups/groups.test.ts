@@ -92,7 +92,7 @@ orders/1    2         1  w1      no\\x1bgood
   const idle = await user.exits(0, 'read --group billing');
   assert.is(idle.out, '');
   assert.match(idle.err, /More messages wait for a lease or a back-off to end/);
-  assert.match((await user.exits(2, 'keep --days 7')).err, /have not handled them: billing \(lag 2\)\n/);
+  assert.match((await user.exits(2, 'retention --days 7')).err, /have not handled them: billing \(lag 2\)\n/);
 
   assert.is((await user.exits(0, 'group billing --delete')).out, 'The group billing is deleted.\n');
   assert.is((await user.exits(0, 'group billing --delete')).out, 'There is no group billing.\n');

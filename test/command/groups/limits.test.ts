@@ -1,10 +1,7 @@
 /** The commands for tenants, priorities and limits. */
 import * as assert from 'uvu/assert';
 import type { GroupStatus } from '../../../client/node.ts';
-import { useFormat5 } from '../../formats/format5.ts';
-import { behindProxy } from '../proxy.ts';
-import { run } from '../running.ts';
-import { json, type User, userSuite } from '../user.ts';
+import { type User, userSuite } from '../user.ts';
 
 const Limits = userSuite('commands for tenants, priorities and limits');
 
@@ -69,35 +66,6 @@ Limits('invalid arguments are named, and change nothing', async (user) => {
   };
   for (const [line, fault] of Object.entries(faults)) assert.match((await user.exits(2, line, 'x\n')).err, fault);
   for (const path of ['/v1/streams', '/v1/groups']) assert.is(`${await user.call('GET', path)}`, '');
-});
-
-Limits('an older log format gets the upgrade hint', async (user) => {
-  await useFormat5(user.node.cluster);
-  await user.node.change({ format: 6 });
-  await user.succeeds('timers s --set t --value 1 --after-ms 60000');
-  const features = {
-    'append --stream s --tenant acme': 'tenants and priorities',
-    'streams --change s --priority 1': 'tenants and priorities',
-    'timers s --set t --value 1 --every-ms 100': 'schedules',
-    'group g --streams s --rate 1/s': 'limits',
-  };
-  for (const [line, feature] of Object.entries(features))
-    await user.fails(line, new RegExp(`does not support ${feature} yet.* upgrade`), 'x\n');
-  assert.is((await user.succeeds('timers s --cancel t')).out, 'The timer t is not pending any more.\n');
-});
-
-Limits('so does a node that does not know limits', async (user) => {
-  const refusal = {
-    code: 'PARAMETER_INVALID',
-    error: 'Invalid parameter',
-    detail: '"limit" is not a field of this call',
-  };
-  const { code, err } = await behindProxy(
-    user.node.url,
-    ({ method }, res) => method === 'PUT' && res.writeHead(400, json).end(JSON.stringify(refusal)),
-    (url) => run([url], ['group', 'g', '--streams', 's', '--rate', '1/s']),
-  );
-  assert.match(`${code} ${err}`, /^1 This cluster does not support limits yet/);
 });
 
 Limits.run();

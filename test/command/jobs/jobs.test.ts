@@ -1,7 +1,6 @@
 /** `distributed-log jobs`, with workers of the library. */
 import * as assert from 'uvu/assert';
 import { connect, type Log, PermanentFailure } from '../../../client/node.ts';
-import { useFormat } from '../../formats/format5.ts';
 import { QueueCalls } from '../../http/queues/queueCalls.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
@@ -288,15 +287,6 @@ test('an erased job leaves no attempts, no progress and no timer', async (user, 
     (await log.listStreams()).filter(({ messages, timers }) => messages > 0 || timers),
     [],
   );
-});
-
-test('handles single jobs in log format 7, and asks for an upgrade for the rest', async (user) => {
-  await useFormat(user.node.cluster, 7);
-  await user.succeeds('jobs q --id 1 --add 1');
-  await user.succeeds('group q --streams jobs/q/*');
-  for (const line of ['jobs', 'jobs q --list', 'jobs q 1 --retry', 'jobs q --pause', 'jobs q --add 1 --unique k'])
-    await user.fails(line, /does not support .* yet/);
-  assert.is(await printed(user, 'jobs q 1 --cancel'), 'The job 1 is cancelled.\n');
 });
 
 test('refuses bad arguments, and writes nothing', async (user, log) => {

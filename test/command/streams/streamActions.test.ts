@@ -63,7 +63,7 @@ Actions('--erase removes the snapshot and the dead letters, and says what is lef
     (await user.succeeds('streams --erase c/ann')).out,
     /^There is no stream.*\n.*\n.* never leave the disks/,
   );
-  await user.succeeds('keep --days 7 --yes');
+  await user.succeeds('retention --days 7 --yes');
   assert.match((await user.succeeds('streams --erase c/ann')).out, /within 8 days\.\n$/);
   assert.is(mentions(), before, 'a repeat has logged the name');
 });

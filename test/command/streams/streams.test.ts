@@ -4,7 +4,6 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { offsetText } from '../../../actors/database/schema/envelopes.ts';
-import { useFormat } from '../../formats/format5.ts';
 import { redirecting, withServer } from '../../support/loopbackServer.ts';
 import { slow } from '../../support/seeds.ts';
 import { Call, run } from '../running.ts';
@@ -67,7 +66,7 @@ Streams('keep and trim count the streams that are not kept, and backup saves wha
   const id = JSON.parse((await user.succeeds(['append', '--json'], 'b\n')).out).first_id;
   for (const name of ['trim/kept', 'trim/plain']) await user.call('POST', name, json, '"new"');
   const warning = '2 of 3 named streams are not kept';
-  assert.match((await user.run(['keep', '--days', '7'])).err, warning);
+  assert.match((await user.run(['retention', '--days', '7'])).err, warning);
   assert.match((await user.succeeds(['trim', `${id}`, '--yes'])).err, warning);
   const read = ['read', '--stream', 'trim/plain'];
   assert.equal(await user.run(read), { code: 0, out: 'new\n', err: 'Older messages have been trimmed.\n' });
@@ -103,9 +102,8 @@ Streams(
 );
 
 slow(Streams)(
-  'in log format 7, backup moves on to a later offset when a stream is deleted under it, and does not restart a time to live',
+  'backup moves on to a later offset when a stream is deleted under it, and does not restart a time to live',
   async (user) => {
-    await useFormat(user.node.cluster, 7);
     const file = join(user.folder, 'backup');
     const commit = async () => (await fetch(`${user.node.url}/v1/streams`)).headers.get('Lamport-Time');
     await user.call('PUT', 'quiet', { ...json, 'Stream-TTL': '3600' }, '"same"');

@@ -66,7 +66,6 @@ Archive(
       [{ lagSeconds: 60, error: denied }, 'ARCHIVE_BEHIND', /60 seconds behind.*payroll: access denied/],
       [{ lagSeconds: 60, error: null }, 'ARCHIVE_BEHIND', /No upload has failed/],
       [{ lagSeconds: 1, error: { kind: 'conflict', message: 'foreign chunk' } }, 'ARCHIVE_CONFLICT', /foreign chunk/],
-      [{ lagSeconds: 1, error: { kind: 'format', message: 'too old' } }, 'ARCHIVE_NEEDS_UPGRADE', /log upgrade/],
       [null, 'ARCHIVE_URL_MISSING', /archive off/],
     ];
     for (const [progress, code, hint = /^$/] of cases) {

@@ -103,8 +103,6 @@ Space('says what holds compaction back, and first what needs an operator', async
     'dlog_live_bytes 1000',
     'dlog_compaction_held_back{cause="setting"} 1',
   ]);
-  world.node.clusterPatch = { format: { agreed: 9, known: 10 } };
-  assert.equal(await holdFor({}), { cause: 'format' });
 });
 
 Space(
@@ -122,7 +120,7 @@ Space('a follower names a limit that fits, and a trim only for plain messages', 
   await write(world, ['a'], 1);
   fillDisks(world, 2e6, { bytes: 5e9, seconds: 7 * 86_400 });
   const { room } = await adviceAt(world);
-  assert.equal([room?.limit?.command, room?.trim], ['keep --days 7 --gb 0.0014', null]);
+  assert.equal([room?.limit?.command, room?.trim], ['retention --days 7 --gb 0.0014', null]);
   fillDisks(world, 2e6, { bytes: 1.4e6, seconds: 0 });
   await post(world, '/messages', Array(100).fill('plain'));
   const { room: later } = await adviceAt(world);
@@ -267,12 +265,6 @@ Space('a program with openLog is told its option, and sooner on a small disk', {
 Space('nobody is told of deleted data that compaction will free', async (world) => {
   await deleteMostOf(world, 2e9, 1e10, reportOf({ reclaimableBytes: 2e9 }));
   assert.equal([await noticesOfWorkers(world), (await adviceAt(world)).deleted], [[], null]);
-});
-
-Space('in an older log format, the warning names the upgrade before the limit', async (world) => {
-  await deleteMostOf(world, 2e9, 1e10, reportOf({}));
-  world.node.clusterPatch = { ...world.node.clusterPatch, format: { agreed: 9, known: 10 } };
-  assert.match((await noticesOfWorkers(world)).join(), /distributed-log upgrade\. .*distributed-log retention/);
 });
 
 Space('nobody is told of deleted data in a log that is small for its disk', async (world) => {

@@ -74,7 +74,7 @@ Route(
     assert.equal(second?.clock, { ahead_ms: 5000, within_ms: 2 });
     assert.equal(second?.events, [{ at: at - 10_000, kind: 'disk_full' }]);
     assert.is(third?.heard, 'unreachable');
-    assert.equal(new Set(others.map(({ heard }) => heard)), new Set(['too_old']));
+    assert.equal(new Set(others.map(({ heard }) => heard)), new Set(['unreachable']));
     const away = incidents.find((one) => one.kind === 'node_away');
     assert.equal([away?.from, away?.to, away?.cause], [at - 30_000, at - 20_000, { kind: 'died', node: 8002 }]);
   }),

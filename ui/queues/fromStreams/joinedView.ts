@@ -1,4 +1,4 @@
-/** Puts a job's view together where the nodes cannot: before log format 8, and in a queue that is not declared or not ready. */
+/** Puts a job's view together where the nodes cannot: in a queue that is not declared or not ready. */
 
 import { streamOf } from '../../../actors/database/schema/jobNames.ts';
 import type { JobStatus } from '../../../client/index.ts';

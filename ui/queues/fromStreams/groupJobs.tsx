@@ -1,4 +1,4 @@
-/** Shows a queue's jobs from its group where the nodes do not know their states: before log format 8, or while it is not ready. */
+/** Shows a queue's jobs from its group where the nodes do not know their states: while it is not declared or not ready. */
 
 import { folderOf, keyOf, streamOf } from '../../../actors/database/schema/jobNames.ts';
 import type { GroupPosition, GroupSummary } from '../../../client/index.ts';

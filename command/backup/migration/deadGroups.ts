@@ -1,0 +1,17 @@
+/**
+ * Up to release 0.13.0, the library gave each queue a second group, `QUEUE.dead`, so the backups of those releases hold it.
+ *
+ * A restore brings it back with its position, which tells the leader's sweep which deaths have been recorded. The leader deletes it once
+ * the queue is in service. So a repeated restore may find it missing.
+ */
+import { deadLettersOf } from '../../../actors/database/schema/groupRows.ts';
+import { hasCompanionSettings, legacyDeadGroupName } from '../../../actors/database/schema/jobNames.ts';
+import type { GroupSummary } from '../../../client/node.ts';
+
+export type GroupSettings = Pick<GroupSummary, 'group' | 'streams' | 'tries' | 'max_backoff_ms'>;
+
+/** With other settings than the library's, a group of that name is an ordinary one. */
+export const isDeadGroupOf = (queue: string, { group, streams, tries, max_backoff_ms }: GroupSettings): boolean =>
+  group === legacyDeadGroupName(queue) &&
+  streams === deadLettersOf(queue) &&
+  hasCompanionSettings({ tries, maxBackoffMs: max_backoff_ms });
