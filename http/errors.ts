@@ -55,7 +55,7 @@ export const errors = {
   FORMAT_TOO_OLD: {
     status: 409,
     error: 'Log format too old',
-    hint: 'Named streams need log format 5. Timers, job control, truncation and changes of settings need format 6, and shared leases and a single try format 7. The calls below /v1/queues need format 8, batches of jobs format 9, and steps format 10. Update all nodes, and then run "distributed-log upgrade".',
+    hint: 'This call needs a newer log format than the cluster uses. Update all nodes, and then run "distributed-log upgrade".',
   },
   ARCHIVE_UNAVAILABLE: {
     status: 503,
@@ -260,7 +260,7 @@ export const errors = {
   STREAM_LIMIT: {
     status: 403,
     error: 'Stream limit reached',
-    hint: 'Delete streams that are no longer needed, or raise MAX_STREAMS. Before log format 6, the limit is 100,000.',
+    hint: 'Delete streams that are no longer needed, or raise MAX_STREAMS.',
   },
   STREAM_FULL: { status: 403, error: 'Stream full', hint: 'Continue in a new stream.' },
   TIMER_NOT_PENDING: {

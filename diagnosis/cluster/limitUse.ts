@@ -3,7 +3,7 @@
  * warnings speak of jobs. /health needs no token, so they name no queue.
  */
 
-import { roomIn } from '../../actors/database/decide/groups/room.ts';
+import { room } from '../../actors/database/decide/groups/room.ts';
 import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import { storedStates } from '../../actors/database/schema/jobMetadata.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
@@ -63,9 +63,9 @@ function useOfTimers({ table, limits: { timers: limit } }: StreamsView): LimitUs
   return { name: 'timers', used, limit, warning };
 }
 
-function usesOfGroups({ table, format }: StreamsView): LimitUse[] {
+function usesOfGroups({ table }: StreamsView): LimitUse[] {
   const used = table.groups.size;
-  const { groups: limit, forProducers, groupsPerQueue } = roomIn(format);
+  const { groups: limit, forProducers, groupsPerQueue } = room;
   const ofAll = (): string => {
     const queues = queueCountOf(table);
     if (queues < shareOfCause * used)

@@ -5,8 +5,8 @@
  * The node goes on serving, since a client may know no other. It only says so:
  *
  * - Every response has the header `Node-Sick`, with the reason in words.
- * - Each socket refuses one call, and the calls that wait for a hanging disk (socket/callSocket.ts). Libraries up to 0.11.0 know no such
- *   header, but leave a node that has failed.
+ * - Each socket refuses one call, and the calls that wait for a hanging disk (socket/callSocket.ts). So a client that ignores the
+ *   header leaves too, as docs/socket.md promises.
  */
 import type { NodeFacade } from '../../actors/facade.ts';
 import { sayFitness } from '../../actors/protocol/election/fitnessWords.ts';

@@ -14,7 +14,7 @@ export const answerHeaders = {
     'The latest Lamport time that the client has read or written. Send it with the next request, to any node.',
   ),
   'Log-Id': text('Identifies the log, once it has an entry. Ids and Lamport times are only meaningful within one log.'),
-  'Log-Format': integerFrom(1, 'The log format that the cluster has agreed on. Nodes up to 0.9.0 do not send it.'),
+  'Log-Format': integerFrom(1, 'The log format that the cluster has agreed on.'),
   'Log-Warning': text('What the owner of the log must act on, in words. A worker should report it once.'),
   'Node-Sick': text(
     'Why other nodes would serve better: the disk of this one is slow or hangs, or it keeps failing. Any answer may have this header.',

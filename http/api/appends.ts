@@ -27,18 +27,16 @@ import { newTimer, timerText } from './timers.ts';
 export const newRouting = {
   tenant: field.optional(
     tenant(
-      `Whose stream this is, in up to ${maxTenantBytes} bytes. In each group, tenants take turns. Once a stream has a tenant, another one is refused with \`STREAM_CONFLICT\`. It needs log format 7.`,
+      `Whose stream this is, in up to ${maxTenantBytes} bytes. In each group, tenants take turns. Once a stream has a tenant, another one is refused with \`STREAM_CONFLICT\`.`,
     ),
   ),
   priority: field.optional(
-    priority(
-      `Groups serve the streams with priority 1 first. A new stream has ${defaultPriority}. It needs log format 7.`,
-    ),
+    priority(`Groups serve the streams with priority 1 first. A new stream has ${defaultPriority}.`),
   ),
 };
 
 const uniqueKey = field.object(
-  'For an append that adds a job: drops it while another job of its queue with this key has yet to start. The rest of the write goes ahead. It needs log format 8.',
+  'For an append that adds a job: drops it while another job of its queue with this key has yet to start. The rest of the write goes ahead.',
   {
     key: field.text("The key, which the job's message must also have as `unique`.", {
       maxBytes: maxTextBytes,
@@ -109,15 +107,14 @@ export const streamAppend = shape.named(
         ),
       ),
       expected_timers: field.optional(
-        field.list(
-          'The timers that must be pending. Otherwise the answer is `TIMER_NOT_PENDING`. It needs log format 7.',
-          timerText(''),
-          { minItems: 1, maxItems: timerLimits.inWrite },
-        ),
+        field.list('The timers that must be pending. Otherwise the answer is `TIMER_NOT_PENDING`.', timerText(''), {
+          minItems: 1,
+          maxItems: timerLimits.inWrite,
+        }),
       ),
       finish: field.optional(
         shape.about(
-          'Finishes the stream: every consumer group passes all its messages, including these, and its leases end. It needs log format 7.',
+          'Finishes the stream: every consumer group passes all its messages, including these, and its leases end.',
           finishLimits,
         ),
       ),
@@ -140,12 +137,6 @@ export const appendList = (description: string, minItems = 0) =>
 /** The members of the response to a write with appends. */
 export const appendOutcome = {
   offsets: shape.list('The new tail of each stream, in the order of the request.', shownOffset('')),
-  not_kept: shape.optional(
-    shape.list(
-      'The streams that already existed without the `keep` that was asked for. Retention can remove their messages.',
-      shape.text(''),
-    ),
-  ),
   duplicates: shape.optional(
     shape.record(
       'For each job that was dropped because of its `unique` key, its stream and that of the job which has the key.',

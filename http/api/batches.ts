@@ -38,7 +38,7 @@ export const addJobs = call({
   summary: { en: 'Add many jobs', es: 'Añadir muchos trabajos' },
   description:
     `Adds up to ${maxJobsInBatch} jobs in one write. Each is added or left out on its own, and needs the right to write its stream ` +
-    `\`${prefixOf('NAME')}ID\`. The call neither needs nor declares the queue. It needs log format 9.`,
+    `\`${prefixOf('NAME')}ID\`. The call neither needs nor declares the queue.`,
   body: jsonBody(
     shape.named(
       'NewJobs',
@@ -76,7 +76,7 @@ export const completeJobs = call({
   summary: { en: 'Complete many jobs', es: 'Completar muchos trabajos' },
   description:
     `Stores the results of up to ${maxJobsInBatch} jobs in one write, and ends their leases. It leaves out a job whose lease is lost, ` +
-    'one of a sequence or a schedule, a replayed dead letter, and all jobs of a queue with limits. It needs log format 9.',
+    'one of a sequence or a schedule, a replayed dead letter, and all jobs of a queue with limits.',
   body: jsonBody(shape.named('JobCompletions', batchOf('The jobs to complete.', completion))),
   needs: needsToWork,
   isRepeatable: true,

@@ -60,7 +60,7 @@ export const leaseMembers = {
   alone: mark(
     'Its message may have killed earlier workers. Handle it while you hold no other lease. If it is shared, first confirm that in `renew`.',
   ),
-  supervised: mark('The claim asked for this, and the cluster has log format 8.'),
+  supervised: mark('The claim asked for this.'),
   tries: shape.optional(shape.integer("The group's `tries`. Only a supervised lease has this.")),
   crashes: shape.optional(
     shape.integer(
@@ -90,7 +90,7 @@ const lease = shape.object('The exclusive right to handle the next messages of o
 
 export const knowsSteps = field.nullish(
   field.flag(
-    'Says that the worker knows steps. Other workers get no job while the queue has an unfinished job that has stored a step, and `Log-Warning` tells them why. It needs log format 10.',
+    'Says that the worker knows steps. Other workers get no job while the queue has an unfinished job that has stored a step, and `Log-Warning` tells them why.',
   ),
   false,
 );
@@ -136,24 +136,24 @@ export const claimMessages = call({
     ),
     shared: field.optional(
       field.flag(
-        'Says that the worker may hold these leases beside others, or may not begin them at once. A shared lease that runs out costs no try. Before log format 7, this has no effect, and older nodes refuse it: see `Log-Format`.',
+        'Says that the worker may hold these leases beside others, or may not begin them at once. A shared lease that runs out costs no try.',
       ),
       false,
     ),
     supervised: field.optional(
       field.flag(
-        'Like `shared`, but the worker also heeds `crashes` and `limited` in its leases, so that a message runs alone only after four crashes. Before log format 8, this is the same as `shared`, and older nodes refuse it.',
+        'Like `shared`, but the worker also heeds `crashes` and `limited` in its leases, so that a message runs alone only after four crashes.',
       ),
       false,
     ),
     slots: field.optional(
       field.integer(
-        'With `supervised`, how many leases this `worker` can run at once. It gets more than that only if no other worker waits for them. Before log format 10, this has no effect, and older nodes refuse it.',
+        'With `supervised`, how many leases this `worker` can run at once. It gets more than that only if no other worker waits for them.',
         1,
         maxSlots,
       ),
     ),
-    id: field.optional(claimId('A unique id of your choice, for `end-wait`. Nodes up to 0.10.0 refuse it.')),
+    id: field.optional(claimId('A unique id of your choice, for `end-wait`.')),
   },
   body: jsonBody(shape.named('Claim', claim)),
   needs: needsToUse,
@@ -183,7 +183,7 @@ export const endClaimWait = call({
   summary: { en: "End a claim's wait", es: 'Terminar la espera de una reclamación' },
   description:
     'Makes a waiting claim answer now, at whichever node it waits. Unlike closing its connection, this cannot lose leases that are just ' +
-    'being granted. It has no effect on a claim that has not arrived yet, so repeat it until the claim has answered. It needs log format 8.',
+    'being granted. It has no effect on a claim that has not arrived yet, so repeat it until the claim has answered.',
   query: { id: claimId('The `id` of the claim.'), ...writeQuery },
   needs: needsToUse,
   answers: [emptyAnswer('If the claim was waiting, it is about to answer.', 'Lamport-Time')],

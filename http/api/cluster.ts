@@ -62,7 +62,7 @@ export const rescue = view<RescueView>()('A rescue: the log was forced to contin
   physical_timestamp: shape.number('The time of the rescue, in seconds since 1970.'),
 });
 
-const room = view<NonNullable<MemberView['room']>>()('Nodes before 0.11.0 do not report this.', {
+const room = view<NonNullable<MemberView['room']>>()('The space on its disk.', {
   bytes: shape.integer('How much the log can grow.'),
   reserve_bytes: shape.integer('With less room than this, the node refuses new data.'),
   segment_bytes: shape.integer('The size of its segments.'),
@@ -132,7 +132,7 @@ export const getCluster = call({
       status: 200,
       answer: {
         revision: 0,
-        format: { agreed: 5, known: 5 },
+        format: { agreed: 10, known: 10 },
         first_id: 1,
         keep: { bytes: 0, seconds: 0 },
         is_changing: false,
@@ -143,7 +143,7 @@ export const getCluster = call({
             disk: '9f3b61d02c5e4a17',
             role: 'votes',
             release: '0.14.0',
-            format: 5,
+            format: 10,
             address: '127.0.0.1:9001',
             missing: 0,
             is_leader: true,
@@ -275,7 +275,7 @@ export const patchCluster = call({
     'STOPPING',
   ],
   examples: [
-    { path: '/cluster', body: sentJson('{"format": 3}'), status: 200, answer: { revision: 0 } },
+    { path: '/cluster', body: sentJson('{"format": 10}'), status: 200, answer: { revision: 0 } },
     refused('/cluster', 'CLUSTER_REFUSED', 'a cluster needs 1, 3, 5 or 7 distinct voters, but got 8001, 8002', {
       body: sentJson('{"voters": [8001, 8002]}'),
     }),

@@ -60,12 +60,12 @@ const leaseTime = field.integer(
   maxWaitMs,
 );
 const backoff = field.integer(
-  `How long a stream waits after a failure, doubled for each earlier one, with up to a fifth of jitter. More than ${maxWaitMs} needs log format 8. A new group has ${defaultSettings.backoffMs}.`,
+  `How long a stream waits after a failure, doubled for each earlier one, with up to a fifth of jitter. A new group has ${defaultSettings.backoffMs}.`,
   0,
   maxBackoffMs,
 );
 const tries = field.integer(
-  `After this many failures, a message becomes a dead letter. With 0 there is no limit, and 1 needs log format 7. A new group has ${defaultSettings.tries}.`,
+  `After this many failures, a message becomes a dead letter. With 0 there is no limit. A new group has ${defaultSettings.tries}.`,
   0,
   maxTries,
 );
@@ -77,7 +77,7 @@ const longestBackoff = field.integer(
 
 /** No part of a limit may be null, because that is how `NaN` arrives, and it must not remove the limit. */
 const limitParts = field.object(
-  'A limit of a consumer group. It replaces the previous one as a whole, so `{}` removes that. It needs log format 7.',
+  'A limit of a consumer group. It replaces the previous one as a whole, so `{}` removes that.',
   {
     concurrency: field.optional(field.integer('The most streams that are leased at once.', 1, limitBounds.concurrency)),
     rate: field.optional(

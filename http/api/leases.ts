@@ -70,10 +70,10 @@ export const renewal = field.object(
     receipt: receipt('Any receipt of the lease.'),
     alone: option(
       'Confirms that your process holds no other lease, and begins this one. If it then runs out, it costs a try, and so do the shared leases that ran out before it. ' +
-        'If its work has been paused or removed, the answer is `LEASE_LOST`, and you should give the lease back. It needs log format 7.',
+        'If its work has been paused or removed, the answer is `LEASE_LOST`, and you should give the lease back.',
     ),
     suspect: option(
-      'Confirms that you begin this shared lease beside others, so that a further crash raises its `crashes`. It can be refused like `alone`, and needs log format 8.',
+      'Confirms that you begin this shared lease beside others, so that a further crash raises its `crashes`. It can be refused like `alone`.',
     ),
     started_ms_ago: startedMsAgo,
     appends,
@@ -96,27 +96,27 @@ export const acknowledgement = field.object(
       ),
     ),
     keep_place: option(
-      "Returns the stream to its place in the queue, instead of the back. It needs the lease's own receipt, no `appends`, and log format 7.",
+      "Returns the stream to its place in the queue, instead of the back. It needs the lease's own receipt, and no `appends`.",
     ),
     unstarted: option(
-      'With `keep_place`, says that no handler has begun under this lease. A job then regains its `unique` key, unless a newer job has that. It needs log format 10.',
+      'With `keep_place`, says that no handler has begun under this lease. A job then regains its `unique` key, unless a newer job has that.',
     ),
     rest_ms: field.nullish(
       field.integer(
-        "Gives the lease back, and lets the stream wait this long without using a try. It needs the lease's own receipt, no `appends`, and log format 8.",
+        "Gives the lease back, and lets the stream wait this long without using a try. It needs the lease's own receipt, and no `appends`.",
         1,
         groupLimits.maxWaitMs,
       ),
     ),
     park: field.nullish(
       field.integer(
-        'In a queue, gives a job back without using a try, and delays it until its stream of steps has this many messages. It needs log format 10.',
+        'In a queue, gives a job back without using a try, and delays it until its stream of steps has this many messages.',
         1,
         Number.MAX_SAFE_INTEGER,
       ),
     ),
     linger: option(
-      "Says that the next message's handler may still be running. The lease keeps its place for one more `lease_ms`, and then ends without counting as a crash. It needs log format 8.",
+      "Says that the next message's handler may still be running. The lease keeps its place for one more `lease_ms`, and then ends without counting as a crash.",
     ),
     started_ms_ago: startedMsAgo,
   },
@@ -141,13 +141,13 @@ export const failure = field.object(
     permanent: option('Makes the message a dead letter at once.'),
     hold: field.nullish(
       field.oneOf(
-        "Grants no lease in the whole group, or to the stream's tenant, for `retry_after_ms`. The failure then costs no try. It needs `retry_after_ms` and log format 7.",
+        "Grants no lease in the whole group, or to the stream's tenant, for `retry_after_ms`. The failure then costs no try. It needs `retry_after_ms`.",
         holdScopes,
       ),
     ),
     tries: field.nullish(
       field.integer(
-        "For a job whose step has failed, replaces the queue's `tries` until the next failure or stored step. With 0 there is no limit. It needs log format 10.",
+        "For a job whose step has failed, replaces the queue's `tries` until the next failure or stored step. With 0 there is no limit.",
         0,
         Number.MAX_SAFE_INTEGER - 1,
       ),
@@ -201,7 +201,7 @@ export const renewLease = call({
   path: '/v1/groups/:name/renew',
   summary: { en: 'Renew a lease', es: 'Renovar una concesión' },
   description:
-    'Starts `lease_ms` again. A lease that runs out counts as a failure, unless it is shared. `appends` need log format 10. ' +
+    'Starts `lease_ms` again. A lease that runs out counts as a failure, unless it is shared. ' +
     "In a queue, they are written only if the lease's job is still open, and a step among them resets its failures.",
   body: unparsedJsonBody(shape.named('Renewal', renewal)),
   answers: [jsonAnswer(200, 'The lease was renewed.', renewed, 'Lamport-Time')],

@@ -27,7 +27,7 @@ export const putQueue = call({
   summary: { en: 'Declare or change a queue', es: 'Declarar o cambiar una cola' },
   description:
     'Declares that the streams below `jobs/NAME/` are jobs, and creates the consumer group `NAME` for them. Without settings, it ' +
-    'needs only `write:jobs/NAME/`. With settings, it needs the rights of a worker. All calls to queues need log format 8.',
+    'needs only `write:jobs/NAME/`. With settings, it needs the rights of a worker.',
   body: jsonBody(shape.named('NewQueue', newQueue)),
   needs: ({ name }) => [`write:${prefixOf(name)}`],
   needsForInput: ({ params, body }) => (hasSettings(body) ? needsToWork(params) : []),

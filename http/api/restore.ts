@@ -37,9 +37,7 @@ const restoredPosition = field.object(
     permanent: field.nullish(field.flag('The message becomes a dead letter without another try.'), false),
     retry_at: field.nullish(wallTime('When the back-off ends.')),
     ready_since: field.nullish(
-      offset(
-        'Ready streams go in the order of these offsets, which may come from an earlier log. It needs log format 10.',
-      ),
+      offset('Ready streams go in the order of these offsets, which may come from an earlier log.'),
     ),
   },
   needs('error', 'failures'),
@@ -82,7 +80,7 @@ const groupsToResume = field.list('The groups to resume, each named once.', anyT
   maxItems: groupLimits.groups,
 });
 const queues = field.list(
-  'Each queue is named once. They change one by one, so repeat the call after an error. It needs log format 8, and the rights of a worker of each queue.',
+  'Each queue is named once. They change one by one, so repeat the call after an error. It needs the rights of a worker of each queue.',
   shape.named('RestoredQueue', restoredQueue),
   { maxItems: groupLimits.groups },
 );
@@ -92,7 +90,7 @@ const restoration = field.object(
   {
     first_offset: field.nullish(
       field.integer(
-        'Makes a cluster without streams skip all lower offsets and lease numbers. It needs log format 8, and `write` for all streams.',
+        'Makes a cluster without streams skip all lower offsets and lease numbers. It needs `write` for all streams.',
         1,
         maxFirstOffset,
       ),
@@ -113,7 +111,7 @@ export const restoreGroups = call({
   summary: { en: 'Restore the positions of groups', es: 'Restaurar las posiciones de los grupos' },
   description:
     'Moves paused groups forward to the positions of a backup, and resumes groups, in one write. A position that its group has ' +
-    'already reached stays as it is. `distributed-log restore` makes this call. It needs log format 7, and for each group the ' +
+    'already reached stays as it is. `distributed-log restore` makes this call. It needs for each group the ' +
     'right to read its streams and to write `dead/GROUP`.',
   effect: 'change',
   query: writeQuery,

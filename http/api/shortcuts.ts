@@ -10,7 +10,7 @@ import { cutText, groupName } from './groupSettings.ts';
 export const maxReportBytes = 64 * 1024;
 
 const onlyAWish =
-  'The write goes ahead without it if the group is missing, paused or limited, or if the caller lacks the rights to claim from it. It needs log format 9.';
+  'The write goes ahead without it if the group is missing, paused or limited, or if the caller lacks the rights to claim from it.';
 
 export const takenBy = field.object(
   `Asks for a supervised lease on this stream, if the append creates it with one message, and no other stream is ahead of it. ${onlyAWish}`,

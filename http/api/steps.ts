@@ -82,7 +82,7 @@ export const storeStep = call({
   summary: { en: 'Store a step of a job', es: 'Guardar un paso de un trabajo' },
   description:
     "Stores a step, resets the job's failures, and answers like `renew`. After a wait has begun, get the steps, and park the job with " +
-    '`release` unless the wait has ended. A `job` needs the rights to add and to read that child. The call needs log format 10.',
+    '`release` unless the wait has ended. A `job` needs the rights to add and to read that child.',
   body: jsonBody(shape.named('NewStep', newStep)),
   answers: [
     jsonAnswer(
@@ -120,7 +120,7 @@ export const sendEvent = call({
   summary: { en: 'Send an event to a job', es: 'Enviar un evento a un trabajo' },
   description:
     'The oldest open wait for this event takes it. If there is none, it is kept for the next one. ' +
-    'The right `write=jobs/NAME/steps/ID` is enough. The call needs log format 10.',
+    'The right `write=jobs/NAME/steps/ID` is enough.',
   body: jsonBody(shape.named('JobEvent', jobEvent)),
   needsForInput: ({ params, body }) => [`write=${stepsToFind(params.name, body.id)}`],
   isKeyed: true,

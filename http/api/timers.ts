@@ -41,7 +41,7 @@ export const newTimer = shape.named(
   'NewTimer',
   field.object(
     'A message to append later: once with `at` or `after_ms`, or on a schedule with `cron` or `every_ms`. Setting the same schedule ' +
-      'again keeps its next time. Schedules need log format 7.',
+      'again keeps its next time.',
     {
       value: timerValue,
       at: field.optional(wallTime('When it is due, or when a schedule first runs.')),

@@ -163,7 +163,7 @@ const jobFailure = field.object(
     retry_after_ms: retryDelay,
     tries: field.nullish(
       field.integer(
-        "For the failure of a step, replaces the queue's `tries`. 0 means no limit. It needs log format 10.",
+        "For the failure of a step, replaces the queue's `tries`. 0 means no limit.",
         0,
         groupLimits.maxTries,
       ),
@@ -199,14 +199,10 @@ const jobRelease = field.object(
       "Says that the job's handler has not ended. If the job has a sequence, a schedule or a limit on concurrency, it then keeps its place there for one more `lease_ms`.",
     ),
     unstarted: option(
-      "Says that the job's handler has never begun. The job then regains its `unique` key, unless a newer job has that. It needs log format 10.",
+      "Says that the job's handler has never begun. The job then regains its `unique` key, unless a newer job has that.",
     ),
     park: field.nullish(
-      field.integer(
-        'Delays the job until its stream of steps has this many messages. It needs log format 10.',
-        1,
-        Number.MAX_SAFE_INTEGER,
-      ),
+      field.integer('Delays the job until its stream of steps has this many messages.', 1, Number.MAX_SAFE_INTEGER),
     ),
   },
   atMostOne('still_running', 'unstarted', 'park'),

@@ -116,7 +116,7 @@ export class Access {
 
   /**
    * Refuses an idempotency key that is reserved for other tokens. Keys are never rewritten for a token, because a retry with a
-   * rotated token, or at an older node, would then become a second write.
+   * rotated token would then become a second write.
    */
   keyRefusalOf(req: IncomingMessage, key: string | undefined): HttpError | undefined {
     const reserving = this.rightsToKey(req, key);

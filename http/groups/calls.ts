@@ -1,6 +1,5 @@
 /** What all calls to a consumer group have in common: finding the group, checking rights, and reporting a refusal. */
 
-import { roomIn } from '../../actors/database/decide/groups/room.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../actors/database/schema/groupOperations.ts';
 import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/database/schema/groupRows.ts';
 import { isBeingDeleted } from '../../actors/database/schema/jobMetadata.ts';
@@ -8,7 +7,6 @@ import { shortened } from '../../actors/database/schema/limits.ts';
 import type { Refusal } from '../../actors/database/schema/operations.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
-import { formatOfJobs, formatOfManyGroups } from '../../actors/protocol/formats/logFormats.ts';
 import { grantFor } from '../api/covers.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
@@ -68,7 +66,7 @@ const failures: Readonly<Record<GroupRefusalReason, readonly [code: ErrorCode, d
   groupDiffers: ['GROUP_DIFFERS', 'already exists, and reads other streams'],
   tooManyGroups: [
     'GROUP_LIMIT',
-    `cannot be created, because the limit is ${groupLimits.groups} groups (${roomIn(formatOfManyGroups).groups} in log format 9, and ${roomIn(formatOfJobs).groups} before), and ${groupLimits.groupsOnStream} for any one stream`,
+    `cannot be created, because the limit is ${groupLimits.groups} groups, and ${groupLimits.groupsOnStream} for any one stream`,
   ],
   nothingReady: ['INTERNAL', 'has no message to deliver'], // A claim goes on waiting instead.
   leaseLost: ['LEASE_LOST', 'no longer has the lease that this receipt belongs to'],

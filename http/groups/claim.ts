@@ -101,7 +101,7 @@ export class Claim {
     const { clock } = ports;
     const renew = (): void => {
       if (ports.isWorkerGone()) {
-        for (const { position } of this.#held) ports.spawn(ports.write(giveBackOf(position, ports.view())));
+        for (const { position } of this.#held) ports.spawn(ports.write(giveBackOf(position)));
         return this.#held.clear();
       }
       timer = clock.setTimeout(renew, group.leaseMs / 3);
@@ -115,7 +115,7 @@ export class Claim {
       if (!ports.isWorkerGone()) return attempts;
       // If this fails, the leases run out instead.
       yield* all(
-        this.delivered.map((position) => ports.write(giveBackOf(position, ports.view()))),
+        this.delivered.map((position) => ports.write(giveBackOf(position))),
         ports.spawn,
       );
       return [];
@@ -197,7 +197,7 @@ export class Claim {
   /** Ends a lease whose messages have been read, but do not fit into the response or are not a job. */
   *#decline(lease: GrantedLease): Task<Attempt> {
     const ports = this.#ports;
-    if (!this.#options.asJob) yield* ports.write(giveBackOf(lease.position, ports.view()));
+    if (!this.#options.asJob) yield* ports.write(giveBackOf(lease.position));
     else if (lease.isJob) yield* ports.write(lease.fail('this is not a job, because it has no "value"', true));
     else {
       yield* ports.write(lease.release());

@@ -6,7 +6,6 @@ import type { Position } from '../../actors/database/schema/groupRows.ts';
 import { shortened } from '../../actors/database/schema/limits.ts';
 import type { RangeResult } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
-import { formatOfSteps } from '../../actors/protocol/formats/logFormats.ts';
 import * as api from '../api/claims.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
@@ -20,7 +19,6 @@ import { JsonText, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { type Objection, objectionToGroup } from '../streams/queueRights.ts';
-import { viewAt } from '../streams/views.ts';
 import { awaited, runAsync } from './asyncTask.ts';
 import { deletionError, groupFor, sayFormat } from './calls.ts';
 import { Claim, type ClaimAnswer } from './claim.ts';
@@ -48,7 +46,7 @@ const sizeOfResults = (results: readonly RangeResult[]): number =>
 
 /** If a write fails, its lease runs out instead. The function is kept for a while, so it must not hold on to the result. */
 const releasing = (edge: Needs, leases: readonly Position[]) => (): void => {
-  for (const position of leases) void write(edge, giveBackOf(position, edge.node.streams.view()), step);
+  for (const position of leases) void write(edge, giveBackOf(position), step);
 };
 
 /** The name includes the group, so that the rights for one group cannot end the waits of another. */
@@ -92,8 +90,6 @@ export async function runClaim(
 ): Promise<JsonText | undefined> {
   const { worker = '', max, leases, slots, shared = false, supervised: isSupervised = false, id } = wish;
   const { asJob = false, steps: knowsSteps = false } = wish;
-  const checking = knowsSteps && requireFormatOfSteps(edge);
-  if (checking) await checking;
   const { node, liveCalls, limits } = edge;
   const maxCalls = limits.maxLiveReaders + reservedClaims;
   if (liveCalls.counts.readers >= maxCalls)
@@ -162,20 +158,6 @@ export async function runClaim(
   setHeaders(ctx, { 'Lamport-Time': token, 'Log-Warning': warning ?? edge.clientWarning.text });
   sayFormat(edge, ctx);
   return answer === null ? undefined : new JsonText(orThrow(answer));
-}
-
-/** Returns undefined at once if the cluster is known to have that format. Otherwise this node may have missed an upgrade. */
-export function requireFormatOfSteps({ node }: Pick<Edge, 'node'>): Promise<void> | undefined {
-  const now = node.streams.view();
-  if (now.kind === 'view' && now.format >= formatOfSteps) return undefined;
-  return viewAt(node, { timeoutMs: step.timeoutMs, linearizable: true }).then((view) => {
-    const { format } = orThrow(view);
-    if (format < formatOfSteps)
-      throw new HttpError(
-        'FORMAT_TOO_OLD',
-        `steps need log format ${formatOfSteps}, and the cluster uses log format ${format}`,
-      );
-  });
 }
 
 /** Tells a worker without steps why it gets no job (R162). */

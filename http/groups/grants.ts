@@ -5,18 +5,12 @@
  * another node. An operation that changes no row then carries its request here through the log.
  */
 
-import { claimBytes, expectedBytesOf } from '../../actors/database/decide/groups/delivery.ts';
 import { isShutOut } from '../../actors/database/reading/jobSteps.ts';
 import type { ClaimRequest } from '../../actors/database/schema/groupRequests.ts';
 import type { Position } from '../../actors/database/schema/groupRows.ts';
 import type { Operation } from '../../actors/database/schema/operations.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
-import {
-  formatOfClaimSlots,
-  formatOfHeldClaims,
-  formatOfSupervision,
-} from '../../actors/protocol/formats/logFormats.ts';
-import { all, type Task, wait } from '../../actors/protocol/task.ts';
+import { type Task, wait } from '../../actors/protocol/task.ts';
 import { HttpError } from '../errors.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
 import { giveBackOf } from './leases.ts';
@@ -25,12 +19,11 @@ import { giveBackOf } from './leases.ts';
 const withdrawalMs = 1000;
 const limitedPauseMs = 200;
 
-/** `flatMap` is several times as slow as these loops. */
-function leasesIn(...writes: readonly (readonly Operation[] | HttpError)[]): Position[] {
+/** `flatMap` is several times as slow as this loop. */
+function leasesIn(logged: readonly Operation[] | HttpError): Position[] {
   const leases: Position[] = [];
-  for (const logged of writes)
-    for (const head of logged instanceof HttpError ? [] : logged)
-      if (head.kind === 'position') leases.push(head.position);
+  if (logged instanceof HttpError) return leases;
+  for (const head of logged) if (head.kind === 'position') leases.push(head.position);
   return leases;
 }
 
@@ -58,19 +51,17 @@ export class Grants {
       yield* queue.whileShutOut(group.row.id, this.#until);
       return [];
     }
-    const knowsTerms = now.kind === 'view' && now.format >= formatOfHeldClaims;
-    const request: ClaimRequest = { kind: 'claim', group: group.row.id, worker, max };
-    const isSupervised = this.#options.isSupervised === true && knowsTerms && now.format >= formatOfSupervision;
-    const slots = isSupervised && now.format >= formatOfClaimSlots ? this.#options.slots : undefined;
-    const shared = { ...request, isShared, isSupervised, slots, ...(knowsSteps && { knowsSteps }) };
-    const mayWaitAtLeader = knowsTerms && timeoutMs > 0 && !this.#isTurnedAway && !this.#until.aborted;
+    const isSupervised = this.#options.isSupervised === true;
+    const slots = isSupervised ? this.#options.slots : undefined;
+    const terms = { isShared, isSupervised, slots, ...(knowsSteps && { knowsSteps }) };
+    const request: ClaimRequest = { kind: 'claim', group: group.row.id, worker, max, ...terms };
+    const mayWaitAtLeader = timeoutMs > 0 && !this.#isTurnedAway && !this.#until.aborted;
     const wish = { worker, leases, mayWaitAtLeader, hasMetLimit: this.#hasMetLimit };
-    const granted = yield* queue.inTurn(group.row.id, wish, this.#until, (turn) => {
-      if (turn === 'atLeader') return this.#waitAtLeader({ ...shared, leases, waits: true });
-      if (knowsTerms) return this.#ask([{ ...shared, leases: turn }]);
-      // In an older log format, each lease is a write of its own, and none can be stored as shared.
-      return this.#ask(Array(this.#fitting(group, turn)).fill(request));
-    });
+    const granted = yield* queue.inTurn(group.row.id, wish, this.#until, (turn) =>
+      turn === 'atLeader'
+        ? this.#waitAtLeader({ ...request, leases, waits: true })
+        : this.#ask({ ...request, leases: turn }),
+    );
     const isRefused = Array.isArray(granted) && granted.length === 0;
     this.#hasMetLimit = isRefused && now.kind === 'view' && group.isLimited(now.streamClock());
     // A claim that cannot wait at the leader would otherwise ask again at once, and each refusal is an entry in the log.
@@ -79,13 +70,9 @@ export class Grants {
     return granted ?? [];
   }
 
-  /** It is an error only if no lease was granted. */
-  *#ask(requests: readonly ClaimRequest[]): Task<Position[] | HttpError> {
-    const ports = this.#ports;
-    const writes = requests.map((head) => ports.write([{ head, messages: [] }]));
-    const logged = yield* all(writes, ports.spawn);
-    const granted = leasesIn(...logged);
-    return (granted.length === 0 && logged.find((one) => one instanceof HttpError)) || granted;
+  *#ask(head: ClaimRequest): Task<Position[] | HttpError> {
+    const logged = yield* this.#ports.write([{ head, messages: [] }]);
+    return logged instanceof HttpError ? logged : leasesIn(logged);
   }
 
   /** If the leader cannot be reached, the claim ends without the outcome. Leases that turn up later are released. */
@@ -109,25 +96,12 @@ export class Grants {
         until.removeEventListener('abort', abandonSoon);
         if (timer !== undefined) ports.clock.clearTimeout(timer);
         if (!isAbandoned) return resume(outcome);
-        for (const position of leasesIn(outcome)) ports.spawn(ports.write(giveBackOf(position, ports.view())));
+        for (const position of leasesIn(outcome)) ports.spawn(ports.write(giveBackOf(position)));
       }
       until.addEventListener('abort', abandonSoon);
       ports.spawn(claim());
     });
     this.#isTurnedAway = logged instanceof HttpError;
     return leasesIn(logged);
-  }
-
-  /** How many of the next `count` ready streams fit into a response, and at least one. Those that this node does not track may fit. */
-  #fitting({ ready, lags }: Group, count: number): number {
-    const view = this.#ports.view();
-    let fitting = 0;
-    let bytes = 0;
-    for (const id of ready) {
-      const row = view.kind === 'view' ? view.table.get(id) : undefined;
-      bytes += row ? expectedBytesOf(row, Math.min(this.#options.max, lags.get(id) ?? 1)) : 0;
-      if (bytes > claimBytes || ++fitting === count) return Math.max(1, fitting);
-    }
-    return count;
   }
 }

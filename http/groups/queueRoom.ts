@@ -1,7 +1,7 @@
 /** Explains why the cluster has no capacity for another queue, in terms of queues. */
 
 import { wouldCrowd } from '../../actors/database/decide/groups/decide.ts';
-import { roomIn } from '../../actors/database/decide/groups/room.ts';
+import { room } from '../../actors/database/decide/groups/room.ts';
 import { groupLimits } from '../../actors/database/schema/groupRows.ts';
 import { streamsOf } from '../../actors/database/schema/jobNames.ts';
 import { isError } from '../../actors/facade.ts';
@@ -13,7 +13,7 @@ import { HttpError, refusalOf } from '../errors.ts';
 export function noRoomForQueue({ node }: Pick<Edge, 'node'>, name: string): HttpError {
   const view = node.streams.view();
   if (isError(view)) return refusalOf(view);
-  const { table, format } = view;
+  const { table } = view;
   const refusal = (reason: string, hint: string): HttpError =>
     new HttpError('GROUP_LIMIT', `the queue ${JSON.stringify(name)} cannot be created, because ${reason}`, {
       group: name,
@@ -24,11 +24,10 @@ export function noRoomForQueue({ node }: Pick<Edge, 'node'>, name: string): Http
       `${groupLimits.groupsOnStream} consumer groups read its jobs already, which is the limit`,
       'Delete one of them. To see them: distributed-log groups',
     );
-  const room = roomIn(format);
-  // A full cluster's count of queues would mislead: it lacks those whose workers are starting, and some need no second group.
+  // A full cluster's count of queues would mislead: it lacks those whose workers are starting, and most need no second group.
   const reason =
-    table.groups.size < room.groups && room.forProducers < room.groups
+    table.groups.size < room.groups
       ? `the cluster has ${queueCountOf(table)} queues, and keeps the rest of its room for queues whose worker starts first`
-      : `the cluster is full. It is made for ${room.groups / room.groupsPerQueue} queues with workers, or fewer beside workflows and consumer groups${room.groupsPerQueue < 3 ? ', or with onDead' : ''}`;
+      : `the cluster is full. It is made for ${room.groups / room.groupsPerQueue} queues with workers, or fewer beside workflows and consumer groups`;
   return refusal(reason, remedyForQueues);
 }

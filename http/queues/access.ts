@@ -5,15 +5,10 @@ import { isUnsweptQueue } from '../../actors/database/schema/groupRows.ts';
 import { shortened } from '../../actors/database/schema/limits.ts';
 import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
-import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, refusalOf } from '../errors.ts';
 import { deletionError } from '../groups/calls.ts';
 import { waitForChore, waitForLetters } from '../groups/deaths.ts';
-
-export function requireQueueFormat({ format }: StreamsView): void {
-  if (format < formatOfJobs) throw new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${format}`);
-}
 
 export const queueNotFound = (name: string): HttpError =>
   new HttpError('QUEUE_NOT_FOUND', `the queue ${JSON.stringify(name)} has not been declared`);
@@ -28,7 +23,6 @@ export async function activeQueue(
   earlier: StreamsView,
   timeoutMs: number,
 ): Promise<{ readonly view: StreamsView; readonly group: Group }> {
-  requireQueueFormat(earlier);
   const known = queueNamed(earlier.table, name);
   if (known) {
     await waitForChore(streams, timeoutMs, () => !isUnsweptQueue(known.row));

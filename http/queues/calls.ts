@@ -15,7 +15,7 @@ import { noRoomForQueue } from '../groups/queueRoom.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { write } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
-import { queueNotFound, requireQueueFormat } from './access.ts';
+import { queueNotFound } from './access.ts';
 
 export interface Queue {
   readonly view: StreamsView;
@@ -53,7 +53,7 @@ async function lookUpQueue(
 ): Promise<Queue | HttpError> {
   const known = currentQueue(edge, name);
   if (!(linearizable || known instanceof HttpError) && known.view.commit >= lamportTime) return known;
-  requireQueueFormat(orThrow(await viewAt(edge.node, { timeoutMs, lamportTime, linearizable: true })));
+  orThrow(await viewAt(edge.node, { timeoutMs, lamportTime, linearizable: true }));
   return currentQueue(edge, name);
 }
 

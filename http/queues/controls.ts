@@ -19,7 +19,7 @@ export const putQueue = route(api.putQueue, async ({ edge, ctx, params: { name }
     setHeaders(ctx, { 'Lamport-Time': nextToken(write.lamportTime, queue.view.commit) });
     return queueSettingsOf(queue.group.row);
   } finally {
-    sayFormat(edge, ctx); // A client that is refused learns whether the cluster has queues at all.
+    sayFormat(edge, ctx); // A client learns the log format even if it is refused.
   }
 });
 

@@ -10,7 +10,6 @@ import { summaryBytes } from '../groups/listing.ts';
 import { queueSettingsOf } from '../groups/queueSettings.ts';
 import { answered, route } from '../routing/route.ts';
 import { viewToRead } from '../streams/views.ts';
-import { requireQueueFormat } from './access.ts';
 import type { Queue } from './calls.ts';
 import { finishRead, queueToRead } from './reads.ts';
 
@@ -21,7 +20,6 @@ const summaryOf = ({ view, group }: Queue): AnswerOf<typeof api.getQueue> => ({
 
 export const listQueues = route(api.listQueues, async ({ edge, ctx, turn, query }) => {
   const view = await viewToRead(edge.node, ctx, query);
-  requireQueueFormat(view);
   await turn.expect(view.table.groups.all.length * summaryBytes);
   const lines = view.table.groups.all
     .filter(({ row }) => row.queue && !denialToLook(edge, ctx, row))

@@ -1,5 +1,5 @@
 /**
- * `POST /v1/queues/NAME/delete` (R126). It uses only requests that the leaders of earlier releases know.
+ * `POST /v1/queues/NAME/delete` (R126).
  *
  *   mark the queue --> delete its streams, a step at a time --> delete its groups --> check that nothing is left
  *
@@ -16,7 +16,6 @@ import { deletionMark, isBeingDeleted } from '../../actors/database/schema/jobMe
 import { jobsInStep } from '../../actors/database/schema/jobRequests.ts';
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import { formatOfJobs } from '../../actors/protocol/formats/logFormats.ts';
 import * as api from '../api/queueDeletion.ts';
 import { writeAuditLog } from '../auth/auditLog.ts';
 import type { Edge } from '../edge.ts';
@@ -32,7 +31,7 @@ type Table = StreamsView['table'];
 
 /**
  * A deletion gives up after this many steps in a row in which producers have added as much as it has deleted. They can do so only if
- * the queue has no mark, or the leader is of an earlier release.
+ * the queue has no mark.
  */
 const maxFutileSteps = 10;
 /** The fence of a queue that has no group, and cannot get one. */
@@ -59,7 +58,7 @@ export const deleteQueue = route(api.deleteQueue, async ({ edge, ctx, params: { 
   let view = orThrow(await viewAt(edge.node, { timeoutMs, linearizable: true }));
   let next: Cursor | null = null;
   if (!body.dry_run && !isEmpty(sizeOf(view.table, name))) {
-    const cursor = body.cursor === undefined ? await begin(edge, name, view, options) : parseCursor(body.cursor);
+    const cursor = body.cursor === undefined ? await begin(edge, name, options) : parseCursor(body.cursor);
     if (body.cursor === undefined) writeAuditLog(edge, ctx, 'begun');
     // The idempotency key belongs to the mark. The fence makes all other writes safe to repeat.
     view = await takeStep(edge, name, view, cursor.fence, { timeoutMs, lamportTime });
@@ -71,17 +70,13 @@ export const deleteQueue = route(api.deleteQueue, async ({ edge, ctx, params: { 
   return { left: { jobs, dead_letters: deadLetters, schedules, streams, groups }, cursor: next && cursorText(next) };
 });
 
-/**
- * Marks the queue, which creates its group if there is none. If the cluster is full or the name is taken, no worker can create it either.
- * Before log format 8 there is no mark, and only the pause holds the workers back.
- */
-async function begin(edge: Edge, name: string, view: StreamsView, options: WriteOptions): Promise<Cursor> {
-  const canMark = view.format >= formatOfJobs;
+/** Marks the queue, which creates its group if there is none. If the cluster is full or the name is taken, no worker can create it either. */
+async function begin(edge: Edge, name: string, options: WriteOptions): Promise<Cursor> {
   const mark: StreamRequest = { kind: 'putQueue', name, keep: deletionMark, isRestoring: true };
-  const { table } = canMark ? await viewAfter(edge, [mark], options) : view;
+  const { table } = await viewAfter(edge, [mark], options);
   const { own } = partsOf(table, name);
   // A late repeat of an idempotency key marks nothing, and may find a new queue.
-  const fence = own && (!canMark || isBeingDeleted(own.row.queue)) ? own.row.id : noFence;
+  const fence = own && isBeingDeleted(own.row.queue) ? own.row.id : noFence;
   return { fence, fewest: sizeOf(table, name).streams, futileSteps: 0 };
 }
 

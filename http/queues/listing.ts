@@ -13,7 +13,6 @@ import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import { nextAfter, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { formatOfListingEnds } from '../../actors/protocol/formats/logFormats.ts';
 import * as api from '../api/jobs.ts';
 import { invalid, orThrow } from '../errors.ts';
 import { waitForAllLetters } from '../groups/deaths.ts';
@@ -91,8 +90,7 @@ async function pageStartOf(
     if (error && state === 'dead') throw error;
   }
   const queue = orThrow(readyQueue(edge, name));
-  const { format, commit } = queue.view;
-  const began = format >= formatOfListingEnds ? ([commit, lastLetterOf(queue)] as const) : undefined;
+  const began = [queue.view.commit, lastLetterOf(queue)] as const;
   const cursor =
     given ?? (state === 'dead' ? { after: 0, upTo: lastLetterOf(queue) } : { after: prefixOf(name), began });
   return { streams: turn.counting(streamsFor(edge, query.timeout)), queue, cursor };
@@ -112,7 +110,7 @@ function chooseRecords(
   { after, began }: RecordRange,
 ): { records: JobRow[]; next: Cursor | null } {
   const { view, group } = queue;
-  const [newest, lastLetter] = began ?? [Infinity, lastLetterOf(queue)];
+  const [newest, lastLetter] = began;
   const records: JobRow[] = [];
   let last = after;
   let examined = 0;

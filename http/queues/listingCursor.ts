@@ -15,11 +15,8 @@ export interface LetterRange {
 /** The records after this name. */
 export interface RecordRange {
   readonly after: string;
-  /**
-   * The commit and the last dead letter when the listing began. It leaves out later jobs, so that it ends even if its reader replaces each.
-   * While nodes of 0.11.0 may get the cursor, that has no place for this.
-   */
-  readonly began?: readonly [commit: Lamport, lastLetter: Lamport] | undefined;
+  /** The commit and the last dead letter when the listing began. It leaves out later jobs, so that it ends even if its reader replaces each. */
+  readonly began: readonly [commit: Lamport, lastLetter: Lamport];
 }
 export type Cursor = RecordRange | LetterRange;
 export const isAmongRecords = (cursor: Cursor): cursor is RecordRange => typeof cursor.after === 'string';
@@ -35,8 +32,7 @@ export interface Listing {
 
 /** Throws an `HttpError` unless `cursorText` has made the text for this listing. */
 export function parseCursor(listing: Listing, text: string): Cursor {
-  const { cursor: given } = objectIn(Buffer.from(text, 'base64url'));
-  const cursor = typeof given === 'string' ? { after: given } : given;
+  const { cursor } = objectIn(Buffer.from(text, 'base64url'));
   if (isCursorOf(listing, cursor) && cursorText(listing, cursor) === text) return cursor;
   throw invalid('cursor must come from an earlier page with the same queue, state and tenant');
 }
@@ -45,7 +41,7 @@ export function parseCursor(listing: Listing, text: string): Cursor {
 function isCursorOf(listing: Listing, cursor: unknown): cursor is Cursor {
   const { after, upTo, ...others } = Object(cursor);
   if (typeof after === 'string') {
-    const { began = [0, 0] } = others;
+    const { began } = others;
     const areTimes = Array.isArray(began) && began.length === 2 && began.every(Number.isSafeInteger);
     return areTimes && listing.state !== 'dead' && after.startsWith(prefixOf(listing.queue));
   }
@@ -58,10 +54,6 @@ function isCursorOf(listing: Listing, cursor: unknown): cursor is Cursor {
 }
 
 export function cursorText({ queue, state, tenant }: Listing, place: Cursor): string {
-  const cursor = !isAmongRecords(place)
-    ? place
-    : place.began
-      ? { after: place.after, began: place.began }
-      : place.after;
+  const cursor = isAmongRecords(place) ? { after: place.after, began: place.began } : place;
   return Buffer.from(JSON.stringify({ queue, state, tenant, cursor })).toString('base64url');
 }

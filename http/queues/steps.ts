@@ -8,7 +8,6 @@ import { recordToFind } from '../api/jobs.ts';
 import * as api from '../api/steps.ts';
 import { HttpError, orThrow } from '../errors.ts';
 import { errorFor } from '../groups/calls.ts';
-import { requireFormatOfSteps } from '../groups/claimRoute.ts';
 import { renewalWith } from '../groups/settlements.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
 import { commit } from '../streams/calls.ts';
@@ -44,7 +43,6 @@ export const listSteps = route(api.listSteps, async ({ edge, ctx, turn, params: 
 /** The step is in one write with a renewal, so a try that has lost its lease stores nothing. */
 export const storeStep = route(api.storeStep, async (input) => {
   const { edge, ctx, params, body, write } = input;
-  await requireFormatOfSteps(edge);
   const { record } = await leasedJobOf(edge, params.name, body.receipt, write);
   if (!record) return renew(input); // The job is cancelled or the lease is lost, and the renewal says which.
   const child = body.job && { ...body.job, id: body.job.id ?? newIdFor(edge, write) };
@@ -56,9 +54,8 @@ export const storeStep = route(api.storeStep, async (input) => {
   return renew(input, renewalWith(body.receipt, appends));
 });
 
-/** In an older log format, or in a queue that is not ready, the leader would take the event for an ordinary message. */
+/** In a queue that is not ready, the leader would take the event for an ordinary message. */
 export const sendEvent = route(api.sendEvent, async ({ edge, ctx, params: { name }, body, write }) => {
-  await requireFormatOfSteps(edge);
   const { view, group } = await findQueue(edge, name, write).catch((error: unknown) => {
     // The library adds jobs without declaring their queue, so a job can be there before any worker has done that.
     const now = edge.node.streams.view();

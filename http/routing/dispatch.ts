@@ -6,6 +6,7 @@
  * So a caller who lacks a right that follows from the path cannot make the node read a body.
  */
 
+import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { abandon, jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
 import { type Call, writesToLog } from '../api/call.ts';
 import { maxBodyBytes } from '../api/content.ts';
@@ -53,7 +54,7 @@ export function dispatcherOf({ call, handle }: Route): Dispatch {
       checkOptions(ctx.req);
       const params = call.params ? parseParameters(call.params, { get: (name) => texts[name] }) : none;
       if (call.needs && edge.access.isNeeded) requireNeeds(edge, ctx, call.needs(params));
-      if (writesToLog(call)) requireWritable(edge, call);
+      requireAble(edge, call);
       const query = queryIn(ctx.req.url ?? '');
       if (writesToLog(call)) options = writeOptionsOf(edge.node, ctx, query.timeout as number);
       holding = new Holding(edge.callMemory, call, query);
@@ -98,9 +99,28 @@ function queryParserOf({ query: fields = {}, ignoresOtherParameters }: Call): (u
   return (url) => (defaults && !url.includes('?') ? defaults : parse(url));
 }
 
+/** Throws if the state of the node rules the call out. */
+function requireAble(edge: Edge, call: Call): void {
+  if (call.path.startsWith('/v1/queues')) requireRaisedLog(edge);
+  if (writesToLog(call)) requireWritable(edge, call);
+}
+
 function requireWritable({ node }: Edge, { effect }: Call): void {
   const busy = node.writeRefusal();
   if (busy && !(effect === 'change' && busy.code === 'DISK_FULL')) throw refusalOf(busy);
+}
+
+/**
+ * In a log that no leader has raised to the floor yet, a queue may be undeclared and its jobs without a state (R40). An empty log has
+ * no such queue, so the first calls to a new cluster wait for its leader like any others.
+ */
+function requireRaisedLog({ node }: Edge): void {
+  const view = node.streams.view();
+  if (view.kind !== 'view' || view.format >= floorFormat) return;
+  if (view.table.size + view.table.groups.size + node.status().lastId === 0) return;
+  throw new HttpError('QUEUE_NOT_READY', `the log is still in format ${view.format}`, {
+    hint: `The leader raises it to format ${floorFormat}. If this lasts, see why: distributed-log status`,
+  });
 }
 
 function bodyIn({ method, body }: Call, bytes: Buffer): unknown {

@@ -2,18 +2,16 @@
 
 import { deletingQueueOf } from '../../actors/database/reading/jobState.ts';
 import type { Operation } from '../../actors/database/schema/operations.ts';
-import { formatFor, type StreamRequest } from '../../actors/database/schema/requests.ts';
+import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { Step } from '../../actors/database/schema/steps.ts';
 import {
   type Appended,
   isError,
   type NodeFacade,
-  type Part,
   type RequestError,
   type StreamWriteOptions,
 } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
@@ -21,7 +19,6 @@ import { nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { setHeaders } from './answers.ts';
 import { queueDenials } from './queueRights.ts';
-import { viewAt } from './views.ts';
 
 export type WriteNeeds = Pick<Edge, 'node' | 'access' | 'limits' | 'bodyRoom' | 'turns' | 'log'>;
 
@@ -33,21 +30,6 @@ export interface Result {
   /** The client's next Lamport token. */
   readonly token: Lamport;
   readonly key?: string | undefined;
-}
-
-/**
- * Returns undefined at once if the cluster is known to have the log format for these parts. Otherwise this node may have missed an
- * upgrade, so it first catches up with the leader. It resolves to an error if that fails, or if the cluster has no streams.
- */
-export function formatError(
-  node: NodeFacade,
-  parts: readonly Part[],
-  { timeoutMs }: WriteOptions,
-): Promise<HttpError | undefined> | undefined {
-  const now = node.streams.view();
-  const format = now.kind === 'view' ? now.format : 0;
-  if (format === newestFormat || parts.every(({ steps }) => formatFor(steps) <= format)) return undefined;
-  return viewAt(node, { timeoutMs, linearizable: true }).then((view) => (view instanceof HttpError ? view : undefined));
 }
 
 /** The error for adding to this stream, if this node knows that its queue is being deleted (R126). */
@@ -68,7 +50,7 @@ export function resultOf(
   if (isError(outcome)) return refusalOf(outcome);
   const { steps, firstLamport: at } = outcome;
   const head = steps?.[0]?.head;
-  // The leader logs a reason that earlier releases can decode. If this node has not seen the mark yet, the client tries again.
+  // The log has no reason of its own for a deletion. If this node has not seen the mark yet, the client tries again.
   const deletion = head?.kind === 'refused' && head.reason === 'queueNotReady' && deletionErrorFor(node, head.name);
   if (deletion) return deletion;
   // A refusal takes one Lamport time, whatever was asked, and a claim takes one for each lease.
@@ -82,9 +64,6 @@ export async function write(
   steps: readonly Step<StreamRequest>[],
   options: WriteOptions & Pick<StreamWriteOptions, 'until'>,
 ): Promise<Result | HttpError> {
-  const checking = formatError(node, [{ steps }], options);
-  const error = checking && (await checking);
-  if (error) return error;
   const outcome = await node.streams.write(steps, options);
   await turns.run(() => {}); // One commit may answer a thousand calls.
   return resultOf(node, outcome, options, options.key);

@@ -8,7 +8,6 @@ import type { Stream } from '../../actors/database/schema/packing.ts';
 import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import { type NameRange, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import { formatOfTimers } from '../../actors/protocol/formats/logFormats.ts';
 import * as api from '../api/streams.ts';
 import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
@@ -64,8 +63,6 @@ export const truncateStream = route(api.truncateStream, async ({ edge, ctx, body
 export const deleteStreams = route(api.deleteStreams, async ({ edge, ctx, body, write: options }) => {
   const { prefix, idle_ms: idleMs, finished, from, dry_run: isDry } = body;
   const view = orThrow(await viewAt(edge.node, { timeoutMs: options.timeoutMs, linearizable: true }));
-  if (idleMs !== undefined && view.format < formatOfTimers)
-    throw new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`);
   const idleSince = idleMs === undefined ? 0 : Math.max(1, Math.floor(view.wallClock.now()) - idleMs);
   const range = { ...rangeBelow(prefix), low: from > prefix ? from : prefix };
   const choose = (stream: Stream): Deletion | null => deletionOf(view, stream, idleSince, finished);
@@ -91,18 +88,11 @@ export const deleteStreams = route(api.deleteStreams, async ({ edge, ctx, body, 
 type Deletion = Extract<StreamRequest, { kind: 'delete' }>;
 
 /** Null if the stream is spared. The leader checks `idleSince` again, so it also spares a job that is retried meanwhile. */
-function deletionOf(
-  { table, format }: StreamsView,
-  stream: Stream,
-  since: number,
-  onlyFinished: boolean,
-): Deletion | null {
+function deletionOf({ table }: StreamsView, stream: Stream, since: number, onlyFinished: boolean): Deletion | null {
   const { row } = stream;
   if (row.isDeleted || (onlyFinished && !finishOf(row))) return null;
   const idleSince = since || (onlyFinished ? Math.max(1, row.time) : 0);
-  return idleSince === 0 || isIdle(table, stream, idleSince, format)
-    ? { kind: 'delete', name: row.name, idleSince }
-    : null;
+  return idleSince === 0 || isIdle(table, stream, idleSince) ? { kind: 'delete', name: row.name, idleSince } : null;
 }
 
 /** The first deletions, and the name at which the next call goes on. */

@@ -13,7 +13,7 @@ import { HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { checkKey, type Write, type WriteOptions } from '../request/writes.ts';
 import { setHeaders } from './answers.ts';
-import { formatError, type Result, resultOf, type WriteNeeds } from './calls.ts';
+import { type Result, resultOf, type WriteNeeds } from './calls.ts';
 import { queueDenials } from './queueRights.ts';
 
 /** A part that has failed stays in its place as an error, and the later steps pass it on. */
@@ -64,9 +64,6 @@ async function writeAllowed(
   const { node, turns } = edge;
   const valid = parts.filter((part): part is Part => !(part instanceof HttpError));
   if (valid.length === 0) return parts as HttpError[];
-  const checking = formatError(node, valid, options);
-  const error = checking && (await checking);
-  if (error) return mapParts(parts, () => error);
   const outcomes = await node.streams.writeJointly(valid, options);
   await turns.run(() => {}); // One commit may answer many calls.
   const written = outcomes.map((outcome, i) => resultOf(node, outcome, options, valid[i]?.key));

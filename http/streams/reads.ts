@@ -58,7 +58,7 @@ async function answerRead(
   const row = name.endsWith('*') ? null : orThrow(rowIn(view, name));
   if (row && ctx.req.method === 'HEAD') return describe(ctx, row);
   const { offset: start = wanted.offset, upTo } = await rangeOfTimes(streams, view, row, wanted);
-  // Nodes of 0.8.0 ignore `since` and `until`, so a client needs a sign that they were applied.
+  // Other servers of this protocol ignore `since` and `until`, so a client needs a sign that they were applied.
   if ((wanted.since ?? wanted.until) !== undefined) setHeaders(ctx, { 'Stream-Time-Range': 'true' });
   if (!row && wanted.last !== undefined) {
     const found = orThrow(await prefixMessagesBefore(streams, view, name.slice(0, -1), wanted.before, wanted.last));

@@ -2,7 +2,6 @@
 
 import { rangeOfPart } from '../../actors/database/reading/reading.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { formatOfCompaction } from '../../actors/protocol/formats/logFormats.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError } from '../errors.ts';
 import { archiveWaitFor, readWithArchiveWait } from '../load/archiveWait.ts';
@@ -39,7 +38,7 @@ export async function firstMessageAt(
   if (message) return message;
   // A trim or the key's floor may have passed the write since the leader found its key.
   const now = node.streams.view();
-  if (now.kind !== 'view' || now.format < formatOfCompaction) return unreadable();
+  if (now.kind !== 'view') return unreadable();
   if (at < now.start) return removed('retention');
   return at <= now.keyFloorFor(key) ? removed('compaction') : null;
 }

@@ -80,7 +80,7 @@ export function takenLeasesOf(
     const isUnchanged = message && row.count === 1 && row.cut.count === 0 && position.lease.worker === head.worker;
     if (isUnchanged) leases.push(`{${new GrantedLease(group.row, row, position).fieldsWithOwn(message)}}`);
     else
-      void write(edge, giveBackOf(position, edge.node.streams.view()), {
+      void write(edge, giveBackOf(position), {
         timeoutMs: defaultTimeoutMs,
         lamportTime: undefined,
       });

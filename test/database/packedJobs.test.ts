@@ -20,7 +20,6 @@ import { decodeImage, encodeImage, imageLayout } from '../../actors/database/tab
 import { hashOfBytes, hashOfKey } from '../../actors/database/table/packed/keyHash.ts';
 import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import { StreamTable, type TableImage } from '../../actors/database/table/table.ts';
-import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { noCleanup, step } from '../simulation/jobs/queueWorld.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { byDepth } from '../support/seeds.ts';
@@ -55,7 +54,7 @@ class Decider implements Journal {
     this.table = table;
   }
   get moment() {
-    return { at: this.at, now: this.now, format: newestFormat, clock: this.now, start: 0 };
+    return { at: this.at, now: this.now, clock: this.now, start: 0 };
   }
 
   log(head: Operation, messages: readonly Buffer[] = []): void {

@@ -139,16 +139,13 @@ class Replay {
   /** The last Lamport time that a write has taken. */
   #taken = 0;
 
-  constructor({ reads, expiries = [], keepsFrom = 0 }: StreamHistory, decisions: readonly Decision[]) {
+  constructor({ reads, expiries = [] }: StreamHistory, decisions: readonly Decision[]) {
     const turns = [
       ...decisions.map((decision) => ({ at: decision.at, play: () => this.#decide(decision) })),
       ...expiries.map((expiry) => ({ at: expiry.at, play: () => this.#expire(expiry) })),
       ...reads.map((read) => ({ at: read.asOf + 0.5, play: () => this.#read(read) })),
     ];
-    for (const { at, play } of turns.sort((a, b) => a.at - b.at)) {
-      this.model.appendsKeep = at >= keepsFrom;
-      play();
-    }
+    for (const { play } of turns.sort((a, b) => a.at - b.at)) play();
   }
 
   #decide({ write, at, beganAt, refusal }: Decision): void {

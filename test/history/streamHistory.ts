@@ -148,6 +148,4 @@ export interface StreamHistory {
   readonly expiries?: readonly Expiry[];
   /** Only messages before this time may have been trimmed. Default: 0, which means that nothing was trimmed. */
   readonly trimmedBefore?: number;
-  /** From this time on, the log has format 6, so `keep` in an append also applies to an existing stream. Default: 0. */
-  readonly keepsFrom?: number;
 }

@@ -27,8 +27,6 @@ interface Refusal {
 export class StreamModel {
   /** Every stream that has ever existed. */
   readonly all: ModelStream[] = [];
-  /** Whether an append can make an existing stream a kept one. */
-  appendsKeep = true;
 
   /** A deleted stream keeps its name until its last fork is gone. */
   named(name: string): ModelStream | undefined {
@@ -63,7 +61,7 @@ export class StreamModel {
   }
   #keepAfter(step: StreamStep, { keep }: ModelStream): boolean {
     if (step.kind === 'change') return step.keep;
-    return keep || (step.kind === 'append' && this.appendsKeep && !!step.ifMissing?.keep);
+    return keep || (step.kind === 'append' && !!step.ifMissing?.keep);
   }
 
   #obstacle(step: StreamStep, stream: ModelStream | undefined): Reason | undefined {

@@ -14,7 +14,6 @@ import {
 import type { Step } from '../../actors/database/schema/steps.ts';
 import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import { StreamTable } from '../../actors/database/table/table.ts';
-import { formatOfBulkOperations, formatOfStreams, newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 
 export const json = 'application/json';
 const step = (head: StreamRequest, texts: readonly string[]): Step<StreamRequest> => ({
@@ -57,9 +56,8 @@ export class StreamWorld {
   readonly table: StreamTable;
   readonly log: { readonly at: number; readonly steps: readonly Step<Operation>[] }[] = [];
   readonly limits: StreamLimits;
-  /** The leader's wall time. With 0, the log has format 5. */
+  /** The leader's wall time. */
   now = 1_000_000;
-  format = newestFormat;
   /** The stream clock, and the log's start. */
   clock = 0;
   start = 0;
@@ -81,8 +79,7 @@ export class StreamWorld {
     if (operations.length > 0) this.#log(operations.map((head) => ({ head, messages: [] })));
   }
   get moment() {
-    const format = this.now === 0 ? formatOfStreams : this.format;
-    return { at: this.#at, now: this.now, format, clock: this.clock, start: this.start };
+    return { at: this.#at, now: this.now, clock: this.clock, start: this.start };
   }
   get last(): Operation {
     return this.log.at(-1)!.steps[0]!.head;
@@ -92,9 +89,7 @@ export class StreamWorld {
   }
 
   #log(decided: readonly Step<Operation>[]): void {
-    const contents = operationCodec.encode(
-      this.moment.format >= formatOfBulkOperations ? fold(decided, this.#at) : decided,
-    );
+    const contents = operationCodec.encode(fold(decided, this.#at));
     const logged = valid(operationCodec.decode(contents));
     this.log.push({ at: this.#at, steps: expand(logged, this.#at) });
     this.table.apply(logged, this.#at);

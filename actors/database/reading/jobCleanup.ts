@@ -8,7 +8,6 @@
  */
 
 import type { Lamport } from '../../protocol/epoch.ts';
-import { formatOfQueueCleanup, formatOfSteps } from '../../protocol/formats/logFormats.ts';
 import { type FinishLimits, finishOf } from '../schema/finish.ts';
 import { type DecisionTime, deadLettersOf } from '../schema/groupRows.ts';
 import { hasTies, maxRaises, type QueueSettings, type Raise } from '../schema/jobMetadata.ts';
@@ -29,8 +28,8 @@ const exceeds = (a: FinishLimits, b: FinishLimits): boolean =>
   higher(a.keepSeconds, b.keepSeconds) !== b.keepSeconds || higher(a.keepStreams, b.keepStreams) !== b.keepStreams;
 
 /** A queue's settings once it has been given these limits. */
-export function withLimits(queue: QueueSettings, keep: FinishLimits, { at, format }: DecisionTime): QueueSettings {
-  if (format < formatOfQueueCleanup || !exceeds(keep, queue.keep)) return { ...queue, keep };
+export function withLimits(queue: QueueSettings, keep: FinishLimits, { at }: DecisionTime): QueueSettings {
+  if (!exceeds(keep, queue.keep)) return { ...queue, keep };
   const stillHigher = queue.raises?.filter((raise) => exceeds(raise.keep, keep)) ?? [];
   return { ...queue, keep, raises: bounded([...stillHigher, { at, keep }]) };
 }
@@ -59,26 +58,19 @@ export function limitsOf(table: Pick<Table, 'groups'>, row: StreamRow): FinishLi
   return finish && raisedLimits(queueOfRecord(table, row.name), finish, finish.at);
 }
 
-/** The records that a restore writes have no metadata at first, so the runs of schedules cannot be told from the other jobs. */
-export const canCountJobs = (queue: QueueSettings | undefined, format: number): boolean =>
-  format < formatOfQueueCleanup || (queue?.phase !== 'suspended' && queue?.phase !== 'restored');
-
-const isBeingRestored = (queue: QueueSettings | undefined): boolean =>
+/** The records that a restore writes have no metadata until the queue has been swept. */
+export const isBeingRestored = (queue: QueueSettings | undefined): boolean =>
   queue?.phase === 'suspended' || queue?.phase === 'restored';
 
 /**
  * Whether this is the record of a dead job whose replay needs it, because its letter holds neither its steps nor its parent (R166).
  * Until a restored queue has been swept, any of its records may be one.
  */
-export function isNeededForReplay(table: Table, row: StreamRow, format: number): boolean {
+export function isNeededForReplay(table: Table, row: StreamRow): boolean {
   const { name, job } = row;
-  if (format < formatOfSteps || (job && job.state !== 'dead') || folderOf(name)) return false;
+  if ((job && job.state !== 'dead') || folderOf(name)) return false;
   const group = queueNamed(table, queueNameOf(name));
   if (!group) return false;
   if (isBeingRestored(group.row.queue)) return table.named(deadLettersOf(group.row.name)) !== undefined;
   return hasTies(job) && openLetterOf(table, group, row as JobRow) !== undefined;
 }
-
-/** What a run of a schedule has in its metadata, in this log format. */
-export const runFlagIn = (format: number): { readonly isRun?: true } =>
-  format >= formatOfQueueCleanup ? { isRun: true } : {};

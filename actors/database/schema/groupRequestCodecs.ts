@@ -11,7 +11,6 @@ import {
   type GroupRequest,
   hasLimits,
   hasPacing,
-  needsFormat6,
   type Pacing,
   type PutGroupRequest,
   type ReceiptRequest,
@@ -28,7 +27,7 @@ import {
 import { given, readNumber, readOptional, readText, writeNumber, writeOptional, writeText } from './rows.ts';
 import type { HeadCodecs } from './steps.ts';
 
-/** A flag at the end of a request is left out unless it is set, so that leaders of older releases can decode the rest. */
+/** A flag at the end of a request is left out unless it is set. */
 function writeLastFlag(out: ByteWriter, isSet: boolean | undefined): void {
   if (isSet) out.bool(true);
 }
@@ -54,7 +53,7 @@ function readPacing(from: ByteReader): Pacing {
 const withPacing = <R extends ReceiptRequest>(from: ByteReader, request: R): R =>
   from.left > 0 ? Object.assign(request, readPacing(from)) : request;
 
-/** The last field of formats 5 and 6 is a number that may be missing. If newer fields follow, it is there, and a flag says whether it counts. */
+/** A request may end with a number that can be missing. If further fields follow, it is there, and a flag says whether it counts. */
 function writeLastNumber(out: ByteWriter, value: number | null, hasMore: boolean): void {
   if (value !== null || hasMore) out.varint(value ?? 0);
   if (hasMore) out.bool(value !== null);
@@ -196,7 +195,8 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       writeReceipt(out.varint(request.group), request.receipt);
       writeOptional(out, request.error, writeText);
       const hasMore = hasPacing(request) || request.thrown !== undefined || request.tries !== undefined;
-      if (needsFormat6(request) || hasMore) out.bool(request.isPermanent === true);
+      const hasTerms = request.isPermanent === true || typeof request.retryAfterMs === 'number';
+      if (hasTerms || hasMore) out.bool(request.isPermanent === true);
       writeLastNumber(out, request.retryAfterMs ?? null, hasMore);
       if (hasMore) writePacing(out, request);
       if (request.tries !== undefined) out.text(request.thrown ?? '').varint(request.tries);

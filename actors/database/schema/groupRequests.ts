@@ -1,28 +1,7 @@
 /** What a client asks of a consumer group. These travel to the leader like the requests to streams (requests.ts). */
 
-import {
-  formatOfClaimSlots,
-  formatOfLimits,
-  formatOfReadyTimes,
-  formatOfRestoredGroups,
-  formatOfSharedLeases,
-  formatOfShortcuts,
-  formatOfSteps,
-  formatOfStreams,
-  formatOfSupervision,
-  formatOfTimers,
-  formatOfUnstartedJobs,
-} from '../../protocol/formats/logFormats.ts';
 import type { HoldScope, Limit } from './groupLimits.ts';
-import {
-  type GroupId,
-  type GroupSettings,
-  groupLimits,
-  type Point,
-  type Position,
-  type ReadyTime,
-  type Receipt,
-} from './groupRows.ts';
+import type { GroupId, GroupSettings, Point, Position, ReadyTime, Receipt } from './groupRows.ts';
 import type { StreamId } from './rows.ts';
 
 /** Creates a group or updates it. A setting that is null keeps its value, or gets its default. */
@@ -181,49 +160,12 @@ export type GroupRequest =
   | ShortcutRequest
   | ReceiptRequest;
 
-/** The log format that the request needs. */
-export function formatForGroup(request: GroupRequest): number {
-  if (request.kind === 'claim' && request.knowsSteps) return formatOfSteps;
-  if (request.kind === 'fail' && request.tries !== undefined) return formatOfSteps;
-  if (request.kind === 'renewAndAppend' || request.kind === 'park') return formatOfSteps;
-  if (request.kind === 'declareSteps') return formatOfSteps;
-  if (request.kind === 'claim' && request.slots !== undefined) return formatOfClaimSlots;
-  if (request.kind === 'ack' && request.isUnstarted) return formatOfUnstartedJobs;
-  if (request.kind === 'readyTime') return formatOfReadyTimes;
-  if (isShortcut(request)) return formatOfShortcuts;
-  if (needsFormat8(request)) return formatOfSupervision;
-  if (request.kind === 'place') return formatOfRestoredGroups;
-  if (hasLimits(request) || hasPacing(request)) return formatOfLimits;
-  if (needsFormat7(request)) return formatOfSharedLeases;
-  return needsFormat6(request) ? formatOfTimers : formatOfStreams;
-}
-
 export const hasLimits = (request: GroupRequest): boolean =>
   request.kind === 'putGroup' && !!(request.limit ?? request.tenantLimit);
 export const hasPacing = (request: GroupRequest): boolean =>
   'receipt' in request && (request.startedMsAgo ?? request.hold) !== undefined;
 
-/** The terms that came with log format 7 share one number. It is 0, and is left out, for a claim that any leader can decode. */
+/** These terms of a claim share one number, which is left out if it is 0. */
 export const claimTerms = { isShared: 1, waits: 2, furtherLease: 4 };
 export const claimTermsOf = ({ isShared, waits, leases = 1 }: ClaimRequest): number =>
   (isShared ? claimTerms.isShared : 0) + (waits ? claimTerms.waits : 0) + (leases - 1) * claimTerms.furtherLease;
-
-function needsFormat8(request: GroupRequest): boolean {
-  if (request.kind === 'putGroup') return (request.settings.backoffMs ?? 0) > groupLimits.maxWaitMs;
-  if (request.kind === 'claim') return request.isSupervised === true;
-  if (request.kind === 'fail') return request.thrown !== undefined;
-  return ['beginSuspect', 'rest', 'linger', 'expire', 'endWait'].includes(request.kind);
-}
-
-function needsFormat7(request: GroupRequest): boolean {
-  if (request.kind === 'putGroup') return request.settings.tries === 1;
-  if (request.kind === 'claim') return claimTermsOf(request) > 0;
-  if (request.kind === 'ack') return request.keepsPlace === true;
-  return request.kind === 'renew' && request.isAlone === true;
-}
-
-export function needsFormat6(request: GroupRequest): boolean {
-  if (request.kind === 'putGroup') return request.settings.maxBackoffMs !== null;
-  if (request.kind === 'fail') return request.isPermanent === true || typeof request.retryAfterMs === 'number';
-  return request.kind === 'control' || request.kind === 'takeLetters';
-}

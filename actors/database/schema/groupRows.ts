@@ -9,13 +9,11 @@ import { readOptional, readText, type StreamId, writeOptional, writeText } from 
 /** Like a stream's id, a group's id is the time of its creation. */
 export type GroupId = Lamport;
 
-/** When the leader decides. `now` is its wall time in milliseconds, or 0 while the log format cannot hold times. */
+/** When the leader decides. `now` is its wall time in milliseconds. */
 export interface DecisionTime {
   readonly at: Lamport;
   readonly now: number;
-  /** The log format in which the decision is written. */
-  readonly format: number;
-  /** The stream clock (R47). Like `now`, it is 0 before format 6. */
+  /** The stream clock (R47). */
   readonly clock: number;
 }
 
@@ -31,16 +29,15 @@ export interface GroupSettings {
 export const defaultSettings: GroupSettings = { leaseMs: 30_000, backoffMs: 1_000, tries: 10, maxBackoffMs: 600_000 };
 
 export const groupLimits = {
-  /** Older log formats allow fewer (room.ts). */
   groups: 3_600,
   /** The most groups that may cover any one name. Every append updates each of them. */
   groupsOnStream: 16,
   minLeaseMs: 1_000,
-  /** The limit for a lease. Before log format 8, it is also the limit for a first back-off. */
+  /** The limit for a lease. */
   maxWaitMs: 600_000,
   /** The limit for any back-off, and for a wait that a worker asks for. */
   maxBackoffMs: 30 * 86_400_000,
-  /** A single try needs log format 7, in which a failure with an unknown culprit cannot use it up (R56). */
+  /** A single try is enough, because a failure with an unknown culprit cannot use it up (R56). */
   minTries: 1,
   maxTries: 100,
   leaseMessages: 1_000,
@@ -120,7 +117,7 @@ export interface Position extends Point {
   /** The failures since the position last moved, and the error of the last one. */
   readonly failures: number;
   readonly error: string | null;
-  /** Whether the last failure was a crash, that is, a lease that ran out. From log format 8, it says if the message ran `alone` then. */
+  /** Whether the last failure was a crash, that is, a lease that ran out. It also says if the message ran `alone` then. */
   readonly hasCrashed: boolean | 'alone';
   /** The shared leases that have run out since the position last moved. They are not among the failures (R70). */
   readonly unchargedCrashes: number;
@@ -200,12 +197,6 @@ export const crashError = 'the lease ran out';
 /** This stands in for the error of a job whose worker has given none. */
 export const noReason = 'no reason was given';
 
-/**
- * Before log format 7, a position has no field for a crash, and the text of its error stands in for one. So there, a handler's own
- * error can pass for a crash.
- */
-export const isCrashBeforeFormat7 = (error: string | null): boolean => error?.startsWith(crashError) ?? false;
-
 /** Names a lease, and a point in its stream. The lease's own receipt stands before its first message (R53). */
 export interface Receipt extends Point {
   readonly stream: StreamId;
@@ -222,7 +213,7 @@ const groupHasMore = 128;
 const groupFlags = { isPaused: 1, hasLimits: 2, isQueue: 4 };
 /** The lowest two bits of a lease's terms are its sharing. */
 const leaseFlags = { isCharged: 4, isSupervised: 8, isRevoked: 16, hasStart: 32 };
-const positionFlags = { hasBackoff: 4, isPaused: 8, isDead: 16, hasLetter: 32, hasFormat7Fields: 64, isChosen: 128 };
+const positionFlags = { hasBackoff: 4, isPaused: 8, isDead: 16, hasLetter: 32, isLongForm: 64, isChosen: 128 };
 
 const needsMore = ({ isPaused, maxBackoffMs, limits, queue }: GroupRow): boolean =>
   isPaused || !!queue || !!limits || maxBackoffMs !== defaultSettings.maxBackoffMs;
@@ -274,7 +265,7 @@ export function readGroup(from: ByteReader): GroupRow {
 
 const backoffCodes: readonly Position['isBackingOff'][] = [false, true, 'forArchive', 'forLetter'];
 const crashCodes: readonly Position['hasCrashed'][] = [false, true, 'alone'];
-/** From log format 10, this bit is added to the code of a crash. */
+/** This bit is added to the code of a crash. */
 const hasWakeCount = 4;
 
 const termsOf = ({ sharing, isCharged, isSupervised, isRevoked, startedAt }: Lease): number =>
@@ -284,13 +275,16 @@ const termsOf = ({ sharing, isCharged, isSupervised, isRevoked, startedAt }: Lea
   (isRevoked ? leaseFlags.isRevoked : 0) |
   (startedAt === undefined ? 0 : leaseFlags.hasStart);
 
-/** Whether a reader of format 6 would take the position for a different one. */
-const needsFormat7 = ({ lease, error, hasCrashed, unchargedCrashes, place, wakeCount }: Position): boolean =>
+/** The short form of a position has no field for a crash, and the text of its error stands in for one. */
+const impliesCrash = (error: string | null): boolean => error?.startsWith(crashError) ?? false;
+
+/** Whether the short form would be read as a different position. */
+const needsLongForm = ({ lease, error, hasCrashed, unchargedCrashes, place, wakeCount }: Position): boolean =>
   (lease !== null && termsOf(lease) > 0) ||
   unchargedCrashes > 0 ||
   place > 0 ||
   wakeCount !== undefined ||
-  hasCrashed !== isCrashBeforeFormat7(error);
+  hasCrashed !== impliesCrash(error);
 
 export function writePosition(out: ByteWriter, position: Position): void {
   const { backoff, letter, wakeCount } = position;
@@ -301,14 +295,14 @@ export function writePosition(out: ByteWriter, position: Position): void {
     (position.isPaused ? positionFlags.isPaused : 0) |
     (position.isDead ? positionFlags.isDead : 0) |
     (letter ? positionFlags.hasLetter : 0) |
-    (needsFormat7(position) ? positionFlags.hasFormat7Fields : 0);
+    (needsLongForm(position) ? positionFlags.isLongForm : 0);
   out.varint(position.group).varint(position.stream).varint(position.offset).varint(position.count);
   out.varint(position.failures).varint(position.singleTo).u8(flags);
   writeOptional(out, position.error, writeText);
   writeOptional(out, position.lease, (_, { number, size, worker }) => out.varint(number).varint(size).text(worker));
   if (backoff) out.varint(backoff.ms).varint(backoff.until);
   if (letter) writePoint(out, letter);
-  if (!(flags & positionFlags.hasFormat7Fields)) return;
+  if (!(flags & positionFlags.isLongForm)) return;
   out.u8(crashCodes.indexOf(position.hasCrashed) | (wakeCount === undefined ? 0 : hasWakeCount));
   out.varint(position.unchargedCrashes).varint(position.place);
   if (wakeCount !== undefined) out.varint(wakeCount).varint((position.tries ?? -1) + 1);
@@ -329,9 +323,9 @@ export function readPosition(from: ByteReader): Position {
   const backoff = flags & positionFlags.hasBackoff ? readBackoff(from, isChosen) : null;
   if (isChosen && !backoff) from.fail();
   const letter = flags & positionFlags.hasLetter ? readPoint(from) : null;
-  const hasMore = (flags & positionFlags.hasFormat7Fields) > 0;
+  const hasMore = (flags & positionFlags.isLongForm) > 0;
   const crashCode = hasMore ? from.u8() : 0;
-  const hasCrashed = hasMore ? crashCodes[crashCode & ~hasWakeCount] : isCrashBeforeFormat7(error);
+  const hasCrashed = hasMore ? crashCodes[crashCode & ~hasWakeCount] : impliesCrash(error);
   if (hasCrashed === undefined) from.fail();
   const unchargedCrashes = hasMore ? from.varint() : 0;
   const place = hasMore ? from.varint() : 0;
@@ -356,7 +350,7 @@ export function readPosition(from: ByteReader): Position {
     place,
   };
   if (ofSteps) return Object.assign(position, ofSteps);
-  if (hasMore && !needsFormat7(position)) from.fail();
+  if (hasMore && !needsLongForm(position)) from.fail();
   return position;
 }
 function readFieldsOfSteps(from: ByteReader): Pick<Position, 'wakeCount' | 'tries'> {

@@ -31,7 +31,7 @@ export interface JobMetadata {
   readonly letter?: MessagePlace | undefined;
   /** The key that the job holds until its first lease. */
   readonly unique?: string | undefined;
-  /** From log format 10, the key that the job's current lease has freed, if that is its first (R124). */
+  /** The key that the job's current lease has freed, if that is its first (R124). */
   readonly formerKey?: string | undefined;
   /** For a run of a schedule, the checksum of the schedule's message. */
   readonly digest?: number | undefined;
@@ -39,9 +39,9 @@ export interface JobMetadata {
   readonly oldAttempts?: MessagePlace | undefined;
   readonly hasProgress?: true | undefined;
   readonly hasAttempts?: true | undefined;
-  /** From log format 9, the run of a schedule has this, also once it has ended (R103). */
+  /** The run of a schedule has this, also once it has ended (R103). */
   readonly isRun?: true | undefined;
-  /** From log format 10, the job has a stream of steps, which may hold only events. */
+  /** The job has a stream of steps, which may hold only events. */
   readonly hasSteps?: true | undefined;
   /** A worker has stored a step or a wait, so only a worker that knows steps may run the job. */
   readonly hasStoredStep?: true | undefined;
@@ -115,13 +115,13 @@ export interface QueueSettings {
   readonly since: Lamport;
   /** The limits for finished jobs. */
   readonly keep: FinishLimits;
-  /** The times at which they were raised, oldest first, from log format 9 (R103). It is never empty. */
+  /** The times at which they were raised, oldest first (R103). It is never empty. */
   readonly raises?: readonly Raise[];
   /** A worker with steps has asked for a job. From then on, the names below `steps/` are reserved (R157). */
   readonly usesSteps?: true;
 }
 
-/** A queue that is being deleted is suspended, and has these limits, which no client can set. Earlier releases can store that too (R126). */
+/** A queue that is being deleted is suspended, and has these limits, which no client can set (R126). */
 export const deletionMark: FinishLimits = { keepSeconds: null, keepStreams: null };
 export const isBeingDeleted = (queue: QueueSettings | undefined): boolean =>
   queue?.phase === 'suspended' && queue.keep.keepSeconds === null && queue.keep.keepStreams === null;

@@ -1,6 +1,3 @@
-/** The bounds of named streams, and the rules for their names. */
-import { formatOfTimers } from '../../protocol/formats/logFormats.ts';
-
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;
 /** Cuts a text to that limit, without splitting a character, and marks the cut. */
@@ -31,11 +28,6 @@ export const streamLimits: StreamLimits = {
   producers: 100_000,
   timers: 1_000_000,
 };
-
-/** Nodes of 0.8.0 cannot hold more, so this limit applies until the cluster has agreed on format 6. */
-const maxStreamsInFormat5 = 100_000;
-export const limitsIn = (format: number, limits: StreamLimits): StreamLimits =>
-  format >= formatOfTimers ? limits : { ...limits, streams: Math.min(limits.streams, maxStreamsInFormat5) };
 
 /** Sizes that only affect speed. The simulator lowers these, so that short runs reach them. */
 export interface StreamSizes {

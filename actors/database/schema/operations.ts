@@ -108,7 +108,7 @@ export interface DeleteOperation {
 export interface TruncateOperation extends Pick<StreamRow, 'id' | 'cut' | 'bytes'> {
   readonly kind: 'truncate';
   readonly time: number;
-  /** The leader has measured the stream's finished dead letters. It needs log format 8. */
+  /** The leader has measured the stream's finished dead letters. */
   readonly settledBytes?: number;
 }
 
@@ -185,9 +185,9 @@ export interface CheckpointOperation {
   readonly summary: Summary | null;
   readonly packed: Buffer;
   readonly timers: readonly Timer[];
-  /** Only format 7 has these. */
+  /** The windows of the groups' rates. */
   readonly windows?: readonly WindowRow[];
-  /** From format 10, the times at which this part's streams became ready, where their rows do not tell them (R128). */
+  /** The times at which this part's streams became ready, where their rows do not tell them (R128). */
   readonly readyTimes?: readonly ReadyTime[];
 }
 

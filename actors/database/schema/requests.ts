@@ -2,18 +2,11 @@
 
 import type { Lamport } from '../../protocol/epoch.ts';
 import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
-import {
-  formatOfJobBatches,
-  formatOfJobs,
-  formatOfLimits,
-  formatOfStreams,
-  formatOfTimers,
-} from '../../protocol/formats/logFormats.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
-import { groupRequestCodecs, isGroupRequest } from './groupRequestCodecs.ts';
-import { formatForGroup, type GroupRequest } from './groupRequests.ts';
+import { groupRequestCodecs } from './groupRequestCodecs.ts';
+import type { GroupRequest } from './groupRequests.ts';
 import { readPoint, writePoint } from './groupRows.ts';
-import { isBatchRequest, isJobRequest, type JobRequest, jobRequestCodecs } from './jobRequests.ts';
+import { type JobRequest, jobRequestCodecs } from './jobRequests.ts';
 import {
   given,
   type Producer,
@@ -31,7 +24,7 @@ import {
   writeRouting,
   writeText,
 } from './rows.ts';
-import { type Step, StepCodec } from './steps.ts';
+import { StepCodec } from './steps.ts';
 import { noTimers, readTimerRequest, type TimerRequest, writeTimerRequest } from './timers.ts';
 
 export interface ForkRequest {
@@ -60,7 +53,7 @@ export interface AppendRequest {
   readonly name: string;
   /** Null matches any stream. With `ifMissing`, so does `application/octet-stream`, except for JSON streams. */
   readonly contentType: string | null;
-  /** If set, a missing stream is created, unless an offset is expected. From format 6, `keep` also applies to an existing one. */
+  /** If set, a missing stream is created, unless an offset is expected. `keep` also applies to an existing one. */
   readonly ifMissing: { readonly keep: boolean } | null;
   /** The time to live of the stream, if this creates it. */
   readonly ttlSeconds?: number | null;
@@ -123,30 +116,9 @@ export type StreamRequest =
   /** Reports a read, which restarts the stream's time to live (R47). */
   | { readonly kind: 'touch'; readonly id: StreamId };
 
-/** The log format that a write needs. A leader of an older release could not even decode it. */
-export const formatFor = (steps: readonly Step<StreamRequest>[]): number =>
-  steps.reduce((format, { head }) => Math.max(format, formatForOne(head)), formatOfStreams);
-
-function formatForOne(head: StreamRequest): number {
-  if (isGroupRequest(head)) return formatForGroup(head);
-  if (isBatchRequest(head)) return formatOfJobBatches;
-  if (head.kind === 'append' ? head.unique : isJobRequest(head)) return formatOfJobs;
-  if (needsFormat7(head)) return formatOfLimits;
-  return needsFormat6(head) ? formatOfTimers : formatOfStreams;
-}
-
-function needsFormat7(head: StreamRequest): boolean {
-  if (head.kind === 'append') return hasFormat7Fields(head) || !!head.timers?.some(({ schedule }) => schedule);
-  return head.kind === 'change' && !!head.routing;
-}
-const hasFormat7Fields = ({ routing, expectedTimers, finish }: AppendRequest): boolean =>
+/** An append without any of these has a shorter encoding. */
+const hasRareFields = ({ routing, expectedTimers, finish }: AppendRequest): boolean =>
   !!routing || !!expectedTimers?.length || !!finish;
-
-function needsFormat6(head: StreamRequest): boolean {
-  if (head.kind === 'append') return !!head.timers?.length || typeof head.ttlSeconds === 'number';
-  if (head.kind === 'delete') return !!head.idleSince;
-  return head.kind === 'change' || head.kind === 'truncate';
-}
 
 function writeFork(out: ByteWriter, { source, offset, subOffset, resolved }: ForkRequest): void {
   out.text(source).varint(subOffset);
@@ -186,7 +158,7 @@ function readAppend(from: ByteReader): AppendRequest {
     ...(finish && { finish }),
     ...(from.left > 0 && { unique: { key: readText(from), replaces: from.bool() } }),
   };
-  if ((ttlSeconds ?? 0) !== request.ttlSeconds || !(hasFormat7Fields(whole) || whole.unique)) from.fail();
+  if ((ttlSeconds ?? 0) !== request.ttlSeconds || !(hasRareFields(whole) || whole.unique)) from.fail();
   return whole;
 }
 
@@ -226,7 +198,7 @@ export const requestCodec = new StepCodec<StreamRequest>({
       writeOptional(out, request.seq, writeText);
       writeOptional(out, request.expected, (_, expected) => out.varint(expected - noMessage));
       const { timers = noTimers, ttlSeconds = null, routing = null, expectedTimers = [] } = request;
-      const hasMore = hasFormat7Fields(request) || !!request.unique;
+      const hasMore = hasRareFields(request) || !!request.unique;
       if (timers.length > 0 || ttlSeconds !== null || hasMore) writeList(out, timers, writeTimerRequest);
       if (ttlSeconds !== null || hasMore) out.varint(ttlSeconds ?? 0);
       if (!hasMore) return;

@@ -10,11 +10,10 @@
 
 import type { Lamport } from '../../protocol/epoch.ts';
 import { ByteWriter, writeList } from '../../protocol/formats/bytes.ts';
-import { formatOfReadyTimes, formatOfTimers } from '../../protocol/formats/logFormats.ts';
 import type { WindowRow } from '../schema/groupLimits.ts';
 import type { ReadyTime } from '../schema/groupRows.ts';
 import { streamSizes } from '../schema/limits.ts';
-import type { CheckpointedStream, CheckpointOperation } from '../schema/operations.ts';
+import type { CheckpointOperation } from '../schema/operations.ts';
 import { encodedOf, type Stream } from '../schema/packing.ts';
 import { writeProducerRow } from '../schema/rows.ts';
 import { type Timer, timerKeyOf } from '../schema/timers.ts';
@@ -28,8 +27,6 @@ const readyTimeBytes = 24;
 export class Checkpoint {
   readonly #table: StreamTable;
   readonly #partBytes: number;
-  readonly #isPacked: boolean;
-  readonly #hasReadyTimes: boolean;
   /** The time of the last write before the first part, and the same for the first timer. Newer rows are left out. */
   #streamsUpTo: Lamport | undefined;
   #timersUpTo: Lamport | undefined;
@@ -40,11 +37,9 @@ export class Checkpoint {
   /** The estimated size of the current part. */
   #bytes = 0;
 
-  constructor(table: StreamTable, partBytes = streamSizes.partBytes, format = formatOfTimers) {
+  constructor(table: StreamTable, partBytes = streamSizes.partBytes) {
     this.#table = table;
     this.#partBytes = partBytes;
-    this.#isPacked = format >= formatOfTimers;
-    this.#hasReadyTimes = format >= formatOfReadyTimes;
   }
 
   get isComplete(): boolean {
@@ -56,13 +51,11 @@ export class Checkpoint {
     const isFirst = this.#streamsUpTo === undefined;
     this.#streamsUpTo ??= appliedTo;
     this.#bytes = 0;
-    const streams: CheckpointedStream[] = [];
     const packed = new ByteWriter();
     const readyTimes: ReadyTime[] = [];
-    const listsTimes = this.#hasReadyTimes && groups.readyTimeCount > 0;
+    const listsTimes = groups.readyTimeCount > 0;
     this.#takeStreams((stream) => {
-      if (this.#isPacked) this.#pack(packed, stream);
-      else this.#list(streams, stream);
+      this.#pack(packed, stream);
       if (listsTimes) this.#addReadyTimes(readyTimes, stream);
     });
     const timers = this.#streams || this.#timers === null ? [] : this.#takeTimers();
@@ -70,8 +63,8 @@ export class Checkpoint {
     return {
       kind: 'checkpoint',
       groups: isFirst ? groups.all.map(({ row }) => row) : [],
-      summary: isFirst && this.#isPacked ? { ...groups.summary, clock, firstTime, erasures } : null,
-      streams,
+      summary: isFirst ? { ...groups.summary, clock, firstTime, erasures } : null,
+      streams: [],
       packed: packed.finish(),
       timers,
       ...(windows.length > 0 && { windows }),
@@ -95,12 +88,6 @@ export class Checkpoint {
     const before = out.length;
     writeList(out.bytes(encodedOf(stream)), [...this.#table.producersOf(stream.row.id).values()], writeProducerRow);
     this.#bytes += out.length - before + rowBytes;
-  }
-  /** Format 5 lists the streams in a longer encoding. */
-  #list(streams: CheckpointedStream[], stream: Stream): void {
-    const whole = this.#table.whole(stream);
-    streams.push(whole);
-    this.#pack(new ByteWriter(), whole);
   }
   #addReadyTimes(readyTimes: ReadyTime[], { row }: Stream): void {
     const times = this.#table.groups.readyTimesIn(row);

@@ -30,8 +30,6 @@ import { isWellFormed, type PackedQueueImage } from './packed/packedQueue.ts';
 import type { TableImage } from './table.ts';
 
 export const imageLayout = 6;
-/** The layout of 0.11.0. A node reads that too, so that its first start after the upgrade is quick. */
-export const layoutWithoutSlots = 4;
 
 /** Yields each block when it is full. */
 type Writing = Generator<Buffer, void>;
@@ -104,11 +102,11 @@ export function* encodeImage(image: TableImage, blockBytes: number): Writing {
   yield blocks.endBlock();
 }
 
-export function* decodeImage(layout = imageLayout): Reading<TableImage | 'malformed'> {
+export function* decodeImage(): Reading<TableImage | 'malformed'> {
   const blocks = new BlockReader();
   const counts = yield* blocks.item(readCounts);
   const pages = yield* blocks.list(readPage);
-  const streams = { pages, slots: layout === layoutWithoutSlots ? [] : yield* decodePackedJobs(blocks) };
+  const streams = { pages, slots: yield* decodePackedJobs(blocks) };
   const all = yield* blocks.list(readPage);
   const queue = yield* blocks.list(readPage);
   const schedules = yield* blocks.item(readNumber);

@@ -283,7 +283,7 @@ export class Leader {
       tell(core.scope, 'clock', { type: 'batch.extended', lastLamport: firstLamport + count - 1 });
     const firstId = content instanceof Configuration ? content.nextIdFrom(log.nextId) : log.nextId;
     const header = { epoch: this.epoch, type, baseIndex, baseLamport: firstLamport, firstId, count };
-    const batch = encodeBatch(header, writes, content, this.decider.version);
+    const batch = encodeBatch(header, writes, content, core.configuration.format);
     core.failpoints.reach(entry === 'barrier' ? 'barrier.appended' : 'batch.encoded');
     core.append(previous, batch);
     if (entry === 'barrier') this.#barrierIndex = batch.endIndex;

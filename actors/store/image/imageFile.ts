@@ -12,7 +12,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type { BatchName } from '../../database/table/committed.ts';
-import { decodeImage, imageLayout, layoutWithoutSlots } from '../../database/table/image.ts';
+import { decodeImage, imageLayout } from '../../database/table/image.ts';
 import type { TableImage } from '../../database/table/table.ts';
 import type { Disk, DiskFile, DiskOutcome } from '../../ports.ts';
 import type { Index } from '../../protocol/epoch.ts';
@@ -37,16 +37,14 @@ export interface ImageHeader extends Owner {
   /** The last batch that the table has applied. It was committed. */
   readonly batch: BatchName;
   readonly bytesSinceCheckpoint: number;
-  /** Default: the newest. */
-  readonly layout?: number;
 }
 
 function encodeHeader(header: ImageHeader): Buffer {
-  const { clusterId, incarnation, boot, batch, bytesSinceCheckpoint, layout = imageLayout } = header;
+  const { clusterId, incarnation, boot, batch, bytesSinceCheckpoint } = header;
   const out = new ByteWriter().text(clusterId).text(incarnation).varint(boot);
   const fields = out.varint(batch.epoch).varint(batch.index).u32(batch.crc).varint(bytesSinceCheckpoint).finish();
   return new ByteWriter()
-    .u32(magic + layout)
+    .u32(magic + imageLayout)
     .u32(crc32(fields))
     .u32(fields.length)
     .raw(fields)
@@ -54,8 +52,7 @@ function encodeHeader(header: ImageHeader): Buffer {
 }
 function decodeHeader(bytes: Buffer): ImageHeader | null {
   const frame = new ByteReader(bytes);
-  const layout = frame.u32() - magic;
-  if (layout !== imageLayout && layout !== layoutWithoutSlots) return null;
+  if (frame.u32() !== magic + imageLayout) return null;
   const crc = frame.u32();
   const fields = frame.raw(frame.u32());
   const from = new ByteReader(fields);
@@ -65,7 +62,6 @@ function decodeHeader(bytes: Buffer): ImageHeader | null {
     boot: from.varint(),
     batch: { epoch: from.varint(), index: from.varint(), crc: from.u32() },
     bytesSinceCheckpoint: from.varint(),
-    layout,
   };
   return from.done && crc32(fields) === crc ? header : null;
 }
@@ -97,8 +93,8 @@ export class ImageFile {
     return this.#write(0, [encodeHeader(header)]);
   }
 
-  *readTable({ batch, layout }: ImageHeader): Task<TableImage | null> {
-    const decoding = decodeImage(layout);
+  *readTable({ batch }: ImageHeader): Task<TableImage | null> {
+    const decoding = decodeImage();
     let step = decoding.next();
     let offset = imageHeaderBytes;
     let chain = batch.crc;

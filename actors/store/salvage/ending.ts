@@ -14,7 +14,7 @@ import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
 import type { EncodedWrite } from '../../protocol/formats/write.ts';
 import type { Cut } from './census.ts';
 
-const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0, physicalSeconds: 0 };
+const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0 };
 
 /** Where the entries begin. `moment.at` is the Lamport time of the first one. */
 export interface Opening {
@@ -22,23 +22,25 @@ export interface Opening {
   readonly index: Index;
   readonly nextId: number;
   readonly moment: DecisionContext;
+  /** The log format of the batches. */
+  readonly format: number;
 }
 
 /** Returns the checkpoint and the truncations. There is at least one batch. */
 export function closingWrites(table: StreamTable, cuts: readonly Cut[], opening: Opening): Batch[] {
-  const { epoch, nextId: firstId } = opening;
+  const { epoch, nextId: firstId, format } = opening;
   let { index, moment } = opening;
   const batches: Batch[] = [];
   const append = (writes: readonly EncodedWrite[]): void => {
     const count = writes.reduce((sum, write) => sum + write.count, 0);
     const header = { epoch, type: 'streams', baseIndex: index, baseLamport: moment.at, firstId, count } as const;
-    batches.push(encodeBatch(header, writes, null, moment.format));
+    batches.push(encodeBatch(header, writes, null, format));
     index += count;
     moment = momentAt(moment, moment.at + count);
   };
 
   const draft = table.draft();
-  const checkpoint = new Checkpoint(draft, table.sizes.partBytes, moment.format);
+  const checkpoint = new Checkpoint(draft, table.sizes.partBytes);
   do append([encodedWriteOf(ownWrite, undefined, [{ head: checkpoint.nextPart(), messages: [] }], moment)]);
   while (!checkpoint.isComplete);
 

@@ -150,8 +150,8 @@ function* writeLog(input: SalvageInput, plan: SalvagePlan, identity: Identity, w
   const index = outline.last.index + hole + 1;
   const now = gap.wallTime * 1000;
   const at = leapFrom(outline.lamport + hole);
-  const moment = { at, now, latest: now, format, clock: table.clock, start: configuration.startLamport };
-  const closing = closingWrites(table, cuts, { epoch: identity.promised, index, nextId, moment });
+  const moment = { at, now, latest: now, clock: table.clock, start: configuration.startLamport };
+  const closing = closingWrites(table, cuts, { epoch: identity.promised, index, nextId, moment, format });
   const last = closing.at(-1) as Batch;
 
   const mending = new Mending({ ...plan.mending, asOf: last.endIndex + 1 });

@@ -53,7 +53,7 @@ const creation = logged(() => streams.write(create('deleted', {}, 'dead')));
 const survivor = logged(() => streams.write(create('survivor', {}, 'live')));
 const deletion = logged(() => streams.write(remove('deleted')));
 const brief = logged(() => streams.write(create('brief', {}, 'dead')));
-const checkpoint = logged(() => streams.own(new Checkpoint(streams.table, 1e6, newestFormat).nextPart()));
+const checkpoint = logged(() => streams.own(new Checkpoint(streams.table, 1e6).nextPart()));
 const completion = configured({ tableFrom: checkpoint.baseIndex });
 skipEntry();
 const lateDeletion = logged(() => streams.write(remove('brief')));

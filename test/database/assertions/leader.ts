@@ -8,7 +8,6 @@ import type { Operation } from '../../../actors/database/schema/operations.ts';
 import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
 import type { Step } from '../../../actors/database/schema/steps.ts';
 import { StreamTable } from '../../../actors/database/table/table.ts';
-import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 
 export class Leader implements Journal {
   readonly committed = new StreamTable();
@@ -23,7 +22,7 @@ export class Leader implements Journal {
   }
 
   get moment(): DecisionContext {
-    return { at: this.table.appliedTo + 1, now: 1_000_000, format: newestFormat, clock: 1_000_000, start: 0 };
+    return { at: this.table.appliedTo + 1, now: 1_000_000, clock: 1_000_000, start: 0 };
   }
   get group(): number {
     return this.table.groups.named('q')?.row.id ?? 0;

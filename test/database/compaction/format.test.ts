@@ -57,11 +57,11 @@ Format('takes at most 36 bytes for the key of a session, even if many sessions t
 
 Format('keeps the exact time of a keyed write from before format 6', () => {
   const logs = new TwoLogs();
-  logs.now = 0;
+  logs.now = 1_000 / 3; // Such a write has the time of its client's node, which need not be in whole milliseconds.
   logs.decide([create('a')], 'key');
   logs.commit();
   logs.compact();
-  assert.is(logs.compacted.batches[0]?.keyRecords[0]?.writes.get('key')?.physicalSeconds, 1 / 3);
+  assert.is(logs.compacted.batches[0]?.keyRecords[0]?.writes.get('key')?.physicalSeconds, logs.now / 1_000);
 });
 
 Format('is never larger than its target size, unless it stands for one batch that was larger still', () => {

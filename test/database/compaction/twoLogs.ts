@@ -124,7 +124,7 @@ export class TwoLogs {
   }
   get moment(): DecisionContext {
     const { at, now } = this;
-    return { at, now, latest: now, format: newestFormat, clock: 1, start: this.start.lamport };
+    return { at, now, latest: now, clock: 1, start: this.start.lamport };
   }
   get rows(): StreamRow[] {
     return Array.from(this.table.streams.within(rangeBelow('')), ({ row }) => row);
@@ -135,7 +135,7 @@ export class TwoLogs {
 
   /** Adds a write to the next batch. */
   log(steps: readonly Step<Operation>[], key?: string): void {
-    const submitted = { tag: { origin: 8001, boot: 1, n: 1 }, seen: 7, physicalSeconds: 1 / 3 };
+    const submitted = { tag: { origin: 8001, boot: 1, n: 1 }, seen: 7 };
     const ownKey = key === undefined ? undefined : { key, bodyHash: bodyHashOf([Buffer.from(key)]) };
     const write = encodedWriteOf(submitted, ownKey, steps, this.moment);
     this.table.apply(write.decided!.storedSteps, this.at);

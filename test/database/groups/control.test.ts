@@ -142,19 +142,17 @@ Control("letters are taken only from the group's own stream of dead letters", ()
   assert.is(answer, 'streamNotInGroup');
 });
 
-Control('in log format 5, the leader writes the very bytes that 0.8.0 wrote', () => {
+Control('the leader writes the very bytes that 0.13.0 wrote', () => {
   const world = new GroupWorld({ tries: 2 });
-  world.now = 0;
   for (const kind of ['fail', 'fail', 'ack', 'renew'] as const) {
     world.claim();
     world.say(kind, world.receipt(2), append('results', { ifMissing }, '1'));
     world.passDeadlines();
   }
   world.say('ack', world.receipt(3));
-  const part = new Checkpoint(world.table, undefined, 5).nextPart();
-  world.own({ ...part, streams: part.streams.toReversed() }); // The order means nothing, and 0.8.0 did not sort by name.
+  world.own(new Checkpoint(world.table).nextPart());
   const bytes = Buffer.concat(world.log.slice(2).flatMap(({ steps }) => operationCodec.encode(steps)));
-  assert.is(hash('md5', bytes), '8b03c14ffc186d7d367b6920ee54b996');
+  assert.is(hash('md5', bytes), '7953205d533f3fe94ff083443a94e139');
 });
 
 Control.run();

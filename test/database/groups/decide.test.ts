@@ -114,34 +114,30 @@ Groups('after a lease has run out, each of its messages is leased alone', () => 
 
 Groups('a node that dies before it writes the dead letter changes neither the failures nor the error', () => {
   const world = new GroupWorld({ tries: 1 });
-  world.format = 7;
   world.claim();
   world.say('fail', world.receipt(1));
+  // Before log format 8, a message that had used all its tries waited for a claim.
+  world.own({ kind: 'position', position: { ...world.position, isDead: false, isBackingOff: false } });
   world.claim();
   world.passDeadlines();
   assert.equal([world.position.failures, world.position.error, world.position.lease], [1, 'no', null]);
   assert.is(world.claim(), 'done');
 });
 
-Groups(
-  'the last try is followed by the dead letter, or before log format 8 by no back-off, unless tries are unlimited',
-  () => {
-    for (const [tries, format, wait] of [
-      [2, 8, 'forLetter'],
-      [2, 7, false],
-      [0, 8, true],
-    ] as const) {
-      const world = new GroupWorld({ tries });
-      world.format = format;
-      for (let i = 0; i < 2; i++) {
-        world.passDeadlines();
-        world.claim();
-        world.say('fail', world.receipt(1));
-      }
-      assert.equal([world.position.failures, world.position.isBackingOff], [2, wait]);
+Groups('the last try is followed by the dead letter, unless tries are unlimited', () => {
+  for (const [tries, wait] of [
+    [2, 'forLetter'],
+    [0, true],
+  ] as const) {
+    const world = new GroupWorld({ tries });
+    for (let i = 0; i < 2; i++) {
+      world.passDeadlines();
+      world.claim();
+      world.say('fail', world.receipt(1));
     }
-  },
-);
+    assert.equal([world.position.failures, world.position.isBackingOff], [2, wait]);
+  }
+});
 
 Groups('a back-off doubles with each failure, up to ten minutes', () => {
   const waits = [1, 2, 3, 11, 5_000].map((failures) => backoffMsOf(defaultSettings, failures));
@@ -200,26 +196,19 @@ Groups('deleting a stream or a group ends its leases, even if the name is used a
   assert.is(world.write(toGroup({ kind: 'ack', group, receipt })), 'groupNotFound');
 });
 
-Groups('there are at most 3,600 groups, 2,400 in log format 9 and 256 before, and 16 for any one name', () => {
+Groups('there are at most 3,600 groups, and 16 for any one name', () => {
   const world = new StreamWorld();
-  world.format = 8;
   const put = (name: string, streams: string): string => world.write(putGroup(name, streams));
   for (let i = 0; i < 16; i++) assert.is(put(`g${i}`, ['a/*', 'a/b/*', 'a/b/c', 'a/b/c'][i % 4]!), 'done');
   for (const streams of ['a/*', 'a/b/*', 'a/b/c']) assert.is(put('more', streams), 'tooManyGroups');
-  for (let i = 16; i < 256; i++) assert.is(put(`g${i}`, `a/b/${i}`), 'done');
+  for (let i = 16; i < 3_600; i++) assert.is(put(`g${i}`, `a/b/${i}`), 'done');
   assert.equal([put('more', 'z'), put('g0', 'a/*')], ['tooManyGroups', 'done']);
-  world.format = 9;
-  for (let i = 256; i < 2_400; i++) assert.is(put(`g${i}`, `b/${i}`), 'done');
-  assert.is(put('more', 'z'), 'tooManyGroups');
-  world.format = 10;
-  for (let i = 2_400; i < 3_600; i++) assert.is(put(`g${i}`, `b/${i}`), 'done');
-  assert.is(put('more', 'z'), 'tooManyGroups');
 });
 
 Groups('a stream does not expire while a group lags on it', () => {
   const world = new GroupWorld();
   world.write(create('jobs/brief', { ttlSeconds: 1 }, '1'));
-  const expiry = new Expiry(world.table, 10, true);
+  const expiry = new Expiry(world.table, 10);
   const expiredAt = (clock: number): number => expiry.takeExpired({ clock, wallNow: 0 }, 10).length;
   assert.is(expiredAt(2_000), 0);
   world.write(toGroup({ kind: 'deleteGroup', group: world.group.row.id }));

@@ -5,7 +5,6 @@ import { decide } from '../../../actors/database/decide/streams/decide.ts';
 import { type StreamSizes, streamSizes } from '../../../actors/database/schema/limits.ts';
 import { Checkpoint } from '../../../actors/database/table/checkpoint.ts';
 import { StreamTable } from '../../../actors/database/table/table.ts';
-import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { append, putGroup, remove, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 import { miscountsOf } from '../../support/tableAudit.ts';
@@ -72,7 +71,7 @@ Order('is the same after a start from a checkpoint, however few streams the grou
     const early = world.log.length;
     writeAtRandom(world, random, 30);
     const start = world.log.length;
-    for (const checkpoint = new Checkpoint(world.table, 1_000, newestFormat); !checkpoint.isComplete;) {
+    for (const checkpoint = new Checkpoint(world.table, 1_000); !checkpoint.isComplete;) {
       world.own(checkpoint.nextPart());
       writeAtRandom(world, random, 4);
     }
@@ -91,12 +90,12 @@ Order('follows from the rows where a checkpoint is too old to list it', () => {
   const names = [...'dbeac'].map((id) => `jobs/${id}`);
   for (const name of [...names, ...names.toSorted()]) world.write(append(name, { ifMissing }, '1'));
   const start = world.log.length;
-  world.own(new Checkpoint(world.table, undefined, 9).nextPart());
+  world.own({ ...new Checkpoint(world.table).nextPart(), readyTimes: [] });
   for (const readyStreams of [2, 10])
     assert.equal(orderIn(replayed(world, start, { readyStreams }), world), { ' 3': names });
 });
 
-Order('is left out of a checkpoint before log format 10, and only a paused group takes it from a backup', () => {
+Order('is taken from a backup only by a paused group, and goes into a checkpoint', () => {
   const world = new GroupWorld();
   const group = world.group.row.id;
   world.write(append('jobs/b', { ifMissing }, '1'));
@@ -107,8 +106,7 @@ Order('is left out of a checkpoint before log format 10, and only a paused group
   assert.is(setTime(), 'done');
   world.write(toGroup({ kind: 'control', group, action: 'resume', stream: null }));
   assert.equal(orderIn(world.table, world), { ' 3': ['jobs/b', 'jobs/a'] });
-  const timesIn = (format: number) => new Checkpoint(world.table, undefined, format).nextPart().readyTimes?.length;
-  assert.equal([9, 10].map(timesIn), [undefined, 1]);
+  assert.is(new Checkpoint(world.table).nextPart().readyTimes?.length, 1);
 });
 
 Order.run();

@@ -1,4 +1,4 @@
-/** What a crash costs, a stream's place in the queue, and the other rules of log format 7 (R56, R70, R72, R73). */
+/** What a crash costs, a stream's place in the queue, and what a pause protects (R56, R70, R72, R73). */
 import { hash } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -170,15 +170,11 @@ Crashes('truncating a stream does not withdraw a letter that is replayed in it',
   assert.is(world.confirm(), 'done');
 });
 
-Crashes("a handler's error passes for a crash only before format 7", () => {
-  const marks = [6, 7].map((format) => {
-    const world = new World({ tries: 2 });
-    world.format = format;
-    world.claim();
-    world.fail(world.receipt(1), 'the lease ran out, said the landlord');
-    return world.isMarked;
-  });
-  assert.equal(marks, [true, false]);
+Crashes("a handler's error never passes for a crash", () => {
+  const world = new World({ tries: 2 });
+  world.claim();
+  world.fail(world.receipt(1), 'the lease ran out, said the landlord');
+  assert.is(world.isMarked, false);
 });
 
 Crashes('with a single try, a failure makes a dead letter only if its culprit is known', () => {
@@ -198,9 +194,8 @@ Crashes('with a single try, a failure makes a dead letter only if its culprit is
   assert.equal([isDeadAfter(1, crashAlone), isDeadAfter(5, crashAlone)], [true, false]);
 });
 
-Crashes('in log format 6, the leader writes the very bytes that 0.9.0 wrote', () => {
+Crashes('the leader writes the very bytes that 0.13.0 wrote', () => {
   const world = new GroupWorld({ tries: 4 });
-  world.format = 6;
   for (const error of [null, 'no', 'the lease ran out, said the landlord', null, null]) {
     world.claim();
     world.say('renew', world.receipt());
@@ -210,7 +205,7 @@ Crashes('in log format 6, the leader writes the very bytes that 0.9.0 wrote', ()
   }
   world.own(new Checkpoint(world.table).nextPart());
   const bytes = Buffer.concat(world.log.flatMap(({ steps }) => operationCodec.encode(steps)));
-  assert.is(hash('md5', bytes), '3158188507feafd50293ead813b21c75');
+  assert.is(hash('md5', bytes), '7a7e236b6f536a3fb8e06a1d91b1542f');
 });
 
 Crashes.run();
@@ -289,17 +284,16 @@ Places.run();
 
 const Pauses = suite('a paused stream');
 
-Pauses('does not expire until it is resumed, from format 7 on', () => {
+Pauses('does not expire until it is resumed', () => {
   for (const lifetime of [{ ttlSeconds: 1 }, { expiresAt: '1970-01-01T00:00:01Z' }]) {
     const world = new World();
     world.write(create('jobs/brief', lifetime));
     world.control('pause', 'jobs/brief');
-    const expiry = new Expiry(world.table, 10, true);
-    const expiredAt = (ms: number, format: number): number =>
-      expiry.takeExpired({ clock: ms, wallNow: ms }, 10, format).length;
-    assert.equal([expiredAt(2_000, 6), expiredAt(20_000, 7)], [1, 0]);
+    const expiry = new Expiry(world.table, 10);
+    const expiredAt = (ms: number): number => expiry.takeExpired({ clock: ms, wallNow: ms }, 10).length;
+    assert.equal([expiredAt(2_000), expiredAt(20_000)], [0, 0]);
     world.control('resume', 'jobs/brief');
-    assert.is(expiredAt(21_000, 7), 1);
+    assert.is(expiredAt(21_000), 1);
   }
 });
 

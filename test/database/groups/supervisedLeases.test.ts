@@ -1,8 +1,8 @@
-/** The rules of log format 8: narrowing down suspects (R87), revoked leases (R88), and long back-offs. And repeated holds (R84). */
+/** Supervised leases: narrowing down suspects (R87), revoked leases (R88), and long back-offs. And repeated holds (R84). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isBusy } from '../../../actors/database/decide/streams/expiry.ts';
-import { formatForGroup, type GroupRequest } from '../../../actors/database/schema/groupRequests.ts';
+import type { GroupRequest } from '../../../actors/database/schema/groupRequests.ts';
 import type { Receipt } from '../../../actors/database/schema/groupRows.ts';
 import { crashesOf, hasUsedAllTries, mustRunAlone } from '../../../actors/database/table/groups/failures.ts';
 import { append, putGroup, toGroup } from '../../support/streamWorld.ts';
@@ -158,7 +158,7 @@ Revoked('a finish keeps the place under a limit, until the lease is given back o
     const own = world.newest;
     const result: Receipt = world.receipt(1);
     world.finish();
-    const isKept = () => isBusy(world.table, world.table.streams.get(own.stream)!, world.format);
+    const isKept = () => isBusy(world.table, world.table.streams.get(own.stream)!);
     assert.equal([world.take(), world.say('ack', result), isKept()], ['nothingReady', 'leaseLost', true]);
     if (isGivenBack) world.ask({ kind: 'ack', receipt: own, keepsPlace: true });
     else world.passDeadlines();
@@ -209,11 +209,6 @@ Settings('raises the longest back-off, unless somebody has chosen that', () => {
   };
   const steps = [{ backoffMs: hourMs }, {}, { backoffMs: 1000 }, { maxBackoffMs: 4 * hourMs }, { backoffMs: hourMs }];
   assert.equal(steps.map(maxAfter), [720, 720, 1 / 6, 4, 4]);
-});
-
-Settings('needs log format 8', () => {
-  const formatOf = (backoffMs: number) => formatForGroup(putGroup('g', 'jobs/*', { backoffMs }).head as GroupRequest);
-  assert.equal([600_000, 600_001].map(formatOf), [5, 8]);
 });
 
 Settings.run();

@@ -13,17 +13,10 @@ import { folderOf } from '../../../actors/database/schema/jobNames.ts';
 import type { PlainJob } from '../../../actors/database/schema/jobRequests.ts';
 import { streamLimits } from '../../../actors/database/schema/limits.ts';
 import type { Operation } from '../../../actors/database/schema/operations.ts';
-import {
-  formatFor,
-  keptAppend,
-  noMessage,
-  requestCodec,
-  type StreamRequest,
-} from '../../../actors/database/schema/requests.ts';
+import { keptAppend, noMessage, requestCodec, type StreamRequest } from '../../../actors/database/schema/requests.ts';
 import type { Step } from '../../../actors/database/schema/steps.ts';
 import type { Group } from '../../../actors/database/table/groups/group.ts';
 import { StreamTable } from '../../../actors/database/table/table.ts';
-import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { jobSteps, noCleanup, step } from '../../simulation/jobs/queueWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { byDepth } from '../../support/seeds.ts';
@@ -40,7 +33,7 @@ class Leader implements Journal {
   now = 1_000_000;
 
   get moment() {
-    return { at: this.at, now: this.now, format: newestFormat, clock: this.now, start: 0 };
+    return { at: this.at, now: this.now, clock: this.now, start: 0 };
   }
   get group(): Group {
     return this.table.groups.named('q') as Group;
@@ -245,11 +238,6 @@ Batches('leave the same table, messages and figures as single requests', () => {
   ];
   const missed = expected.filter((each) => !seen.has(each));
   assert.equal(missed, [], 'the histories must cover these cases');
-});
-
-Batches('need log format 9', () => {
-  const batches = [step({ kind: 'addJobs', jobs: [] }), step({ kind: 'completeJobs', queue: 'q', receipts: [] })];
-  for (const batch of batches) assert.is(formatFor([batch]), 9);
 });
 
 Batches.run();

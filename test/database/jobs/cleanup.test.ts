@@ -85,10 +85,9 @@ Cleanup('restored runs are counted apart too, and an id that only looks like tha
   assert.is(await world.leftAfter(12_000), 'ab@2@@');
 });
 
-Cleanup('a queue remembers few raises, forgets none that matters, and has none before log format 9', () => {
-  const moment = (at: number, format = 9) => ({ at, now: 1, clock: 1, format });
+Cleanup('a queue remembers few raises, and forgets none that matters', () => {
+  const moment = (at: number) => ({ at, now: 1, clock: 1 });
   let queue: QueueSettings = { phase: 'active', since: 0, keep: limits(0, 0) };
-  assert.is(withLimits(queue, limits(5, 5), moment(1, 8)).raises, undefined);
   for (let at = 1; at <= 20; at++) queue = withLimits(queue, limits(at, 100 - at), moment(at));
   assert.is(queue.raises?.length, maxRaises);
   assert.equal(

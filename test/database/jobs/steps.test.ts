@@ -349,12 +349,6 @@ Steps('a queue reserves the names below steps/ only once it uses steps, and reme
   assert.is(await world.ask(toSteps('after', { step: 's' })), 'notEvent');
 });
 
-Steps('in log format 9, an event is a job like any other message', async () => {
-  const world = await withJob({}, { foundersFormat: 9 });
-  await world.send('a');
-  assert.equal(world.counts, { waiting: 2 });
-});
-
 Steps('a worker without steps gets no job while an open one has stored a step', async () => {
   const world = await withJob();
   for (const id of ['b', 'c']) await world.ask(...jobSteps(id, 2));

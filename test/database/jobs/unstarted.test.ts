@@ -43,10 +43,4 @@ for (const [name, interrupt] of Object.entries(interruptions))
     assert.is(world.table.jobs.withKey('q', 'k'), world.table.named('jobs/q/a')!.id);
   });
 
-Unstarted('does not remember the key in log format 9, whose nodes could not read that', async () => {
-  const { world } = await leased({ foundersFormat: 9 });
-  const { state, formerKey } = world.table.named('jobs/q/a')!.job!;
-  assert.equal([state, formerKey], ['running', undefined]);
-});
-
 Unstarted.run();

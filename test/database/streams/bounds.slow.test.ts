@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { decide } from '../../../actors/database/decide/streams/decide.ts';
 import { producersToForget } from '../../../actors/database/decide/streams/producers.ts';
-import { limitsIn, streamLimits } from '../../../actors/database/schema/limits.ts';
+import { streamLimits } from '../../../actors/database/schema/limits.ts';
 import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
 import type { Step } from '../../../actors/database/schema/steps.ts';
 import { StreamTable } from '../../../actors/database/table/table.ts';
@@ -20,7 +20,7 @@ function aTable() {
   const table = new StreamTable();
   let at = 1;
   const write = (...requests: Step<StreamRequest>[]): string => {
-    const steps = decide(table, requests, { at, now: 1, format: 5, clock: 1, start: 0 }, limitsIn(5, streamLimits));
+    const steps = decide(table, requests, { at, now: 1, clock: 1, start: 0 }, { ...streamLimits, streams: 100_000 });
     table.apply(steps, at);
     for (const { messages } of steps) at += 1 + messages.length;
     const head = steps[0]?.head;
@@ -31,7 +31,7 @@ function aTable() {
   return { table, write };
 }
 
-Bounds('a log of format 5 has 100,000 streams, and a write that would exceed that creates none', () => {
+Bounds('a write that would exceed a limit of 100,000 streams creates none', () => {
   const { table, write } = aTable();
   for (let i = 1; i < 100_000; i++) write(create(`${i}`));
   const tooMany = /^403 STREAM_LIMIT: .* limit of streams/;

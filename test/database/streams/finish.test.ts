@@ -4,7 +4,6 @@ import * as assert from 'uvu/assert';
 import { Expiry } from '../../../actors/database/decide/streams/expiry.ts';
 import { deletionOf } from '../../../actors/database/decide/streams/lifetime.ts';
 import type { FinishLimits } from '../../../actors/database/schema/finish.ts';
-import { formatFor } from '../../../actors/database/schema/requests.ts';
 import { append, putGroup, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 import { GroupWorld, ifMissing } from '../groups/groupWorld.ts';
 
@@ -16,7 +15,7 @@ const control = (world: GroupWorld, action: 'pause' | 'resume'): string =>
   world.write(toGroup({ kind: 'control', group: world.group.row.id, action, stream: 'jobs/a' }));
 
 /** Lets time pass, and returns the streams that a leader deletes then. By default, that is a new one. */
-function cleanedAfter(world: StreamWorld, ms: number, expiry = new Expiry(world.table, 100, true)): string[] {
+function cleanedAfter(world: StreamWorld, ms: number, expiry = new Expiry(world.table, 100)): string[] {
   world.now += ms;
   world.clock += ms;
   const rows = expiry.takeExpired({ clock: world.clock, wallNow: world.now }, 100).map((id) => world.table.get(id)!);
@@ -52,9 +51,8 @@ Finish('a lease and a back-off end, and a pause stays', () => {
   assert.equal([count, failures, isBackingOff, isPaused], [6, 0, false, true]);
 });
 
-Finish('it needs log format 7, creates no stream without a message, and is refused by a closed one', () => {
+Finish('it creates no stream without a message, and is refused by a closed one', () => {
   const world = new StreamWorld();
-  assert.is(formatFor([finishing('a')]), 7);
   assert.equal([world.write(finishing('a')), world.table.size], ['done', 0]);
   world.write(append('a', { ifMissing, close: true }, '1'));
   assert.is(world.write(finishing('a')), 'closed');
@@ -82,7 +80,7 @@ Finish('each folder keeps the streams that finished last, however old their mess
 
 Finish('a stream that is finished again gets a new grace, which a wall clock that is set back cannot prolong', () => {
   const world = new StreamWorld();
-  const expiry = new Expiry(world.table, 100, true);
+  const expiry = new Expiry(world.table, 100);
   for (const texts of [['1'], []]) {
     world.write(finishing('a', { keepStreams: 0 }, ...texts));
     expiry.used(world.row('a'), { clock: world.clock, wallNow: world.now });
@@ -112,7 +110,7 @@ Finish('a timer, a pause and a waiting replay each keep a stream, which goes onc
   ];
   for (const [hold, release] of holds) {
     const world = new GroupWorld();
-    const expiry = new Expiry(world.table, 100, true);
+    const expiry = new Expiry(world.table, 100);
     hold?.(world);
     world.write(finishing('jobs/a', { keepSeconds: 0, keepStreams: 0 }));
     assert.equal(cleanedAfter(world, 60_000, expiry), []);

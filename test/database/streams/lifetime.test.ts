@@ -15,7 +15,7 @@ Lifetime('a time to live counts from the last use in the row, whichever leader l
   world.clock = 6 * day;
   world.write(append('b', {}, '2'), change('c', null, null));
   const expiredAt = (clock: number): string[] =>
-    new Expiry(world.table, 10, true).takeExpired({ clock, wallNow: 0 }, 10).map((id) => world.table.get(id)!.name);
+    new Expiry(world.table, 10).takeExpired({ clock, wallNow: 0 }, 10).map((id) => world.table.get(id)!.name);
   assert.equal([35 * day, 35.1 * day, 99 * day].map(expiredAt), [[], ['a'], ['a', 'b']]);
 });
 

@@ -39,7 +39,7 @@ Timers('end when their stream is closed or deleted, and cancelling one creates n
 Timers('keep their stream from expiring until the last one has fired', () => {
   for (const lifetime of [{ ttlSeconds: 1 }, { expiresAt: '1970-01-01T00:00:01Z' }]) {
     const world = new StreamWorld();
-    const expiry = new Expiry(world.table, 10, true);
+    const expiry = new Expiry(world.table, 10);
     const expiredAt = (ms: number): number => expiry.takeExpired({ clock: ms, wallNow: ms }, 10).length;
     world.write(create('a', lifetime));
     world.write(append('a', timers({ x: 1 })));

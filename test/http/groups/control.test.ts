@@ -1,11 +1,7 @@
-/** Retries, pauses and dead letters over HTTP, with the rights and the log format that they and timers need. */
+/** Retries, pauses and dead letters over HTTP, with the rights that they and timers need. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { StreamsView } from '../../../actors/facade.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { useFormat5 } from '../../formats/format5.ts';
 import { bearer, callAt, clusterTests, errorOf, type Listening, tokensFor, trimAll } from '../../support/nodeCalls.ts';
-import { largeWrites } from '../../support/testCluster.ts';
 import { append, get, hasMetrics, post, put, timeAt, Wall } from '../jobCalls.ts';
 
 const Control = suite('job control over HTTP');
@@ -208,71 +204,6 @@ test(
     assert.is(errorOf(listing), '403 RIGHT_MISSING');
   },
   guarded,
-);
-
-test(
-  'log format 5 refuses the new writes and stores no times, until it is upgraded',
-  async ([node], cluster) => {
-    await useFormat5(cluster);
-    const group = groupAt(node, 'g');
-    await put(node, 'groups/g', { streams: 'in', tries: 2, backoff_ms: 0 });
-    await append(node, { stream: 'in', values: [1] });
-    await group.drain('fail');
-    await append(node, { stream: 'in', values: [2] });
-    const receipt = (await group.next())?.receipt;
-    const refused = await Promise.all([
-      post(node, 'append', timerIn('in')),
-      put(node, 'groups/g', { streams: 'in', max_backoff_ms: 5 }),
-      group.call('ack', { receipt, ...timerIn('in') }),
-      ...[forGood, { retry_after_ms: 0 }].map((fields) => group.call('fail', { receipt, ...fields })),
-      ...controls.map((kind) => group.call(kind, { stream: 'in' })),
-      append(node, { stream: 'new', values: [1], ttl_seconds: 5 }),
-      post(node, 'truncate', { stream: 'in', before: 'now' }),
-      post(node, 'delete', { prefix: 'in', idle_ms: 0 }),
-      callAt(node, '/v1/stream/in', { method: 'PATCH', body: '{"keep":true}' }),
-    ]);
-    assert.equal(refused.map(errorOf), Array(14).fill('409 FORMAT_TOO_OLD'));
-    // An existing stream cannot become a kept one yet. The response says so, also to a retry and an acknowledgement.
-    await append(node, { stream: 'old', values: [0] });
-    const appends = ['old', 'fresh'].map((stream) => ({ stream, keep: true, values: [1] }));
-    const keyed = () => post(node, 'append', { appends }, { 'Idempotency-Key': 'keep' });
-    for (const { json } of [await keyed(), await keyed(), await group.call('ack', { receipt, appends })])
-      assert.equal(json.not_kept, ['old']);
-    const { streams } = node.parts.facade;
-    const batches = (await streams.scan((streams.view() as StreamsView).startIndex, 1e6)) as readonly Batch[];
-    assert.is(Math.max(...batches.map(({ version }) => version)), 5);
-
-    assert.is((await callAt(node, '/cluster', { method: 'PATCH', body: '{"format":6}' })).status, 200);
-    await append(node, { stream: 'in', values: [3] });
-    const read = await get(node, `stream/in?envelope=true&since=${timeAt(0)}`);
-    assert.equal(
-      read.map(({ time }) => time),
-      [undefined, undefined, timeAt(0)],
-    );
-    assert.equal([await group.take('replay'), valuesOf(await group.drain('ack'))], [1, '13']);
-  },
-  { nodes: 1, ports, ...largeWrites },
-);
-
-const logged: string[] = [];
-test(
-  'before format 6, a node warns once about each stream that it cannot keep',
-  async ([node], cluster) => {
-    await useFormat5(cluster);
-    const streams = [
-      { stream: 'a', values: [1] },
-      { stream: 'b', values: [1] },
-      { stream: 'c', base64: ['AA=='] },
-    ];
-    await post(node, 'append', { appends: streams });
-    const warnings: number[] = [];
-    for (const each of [...streams, ...streams]) {
-      await append(node, { ...each, keep: true });
-      warnings.push(logged.filter((event) => event === 'stream_not_kept').length);
-    }
-    assert.equal(warnings, [1, 2, 3, 3, 3, 3]);
-  },
-  { nodes: 1, ports: { ...ports, log: { write: (_, event) => logged.push(event) } }, ...largeWrites },
 );
 
 Control.run();

@@ -1,11 +1,8 @@
-/** Shared leases over HTTP, and the log format that they need. */
+/** Shared leases over HTTP. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { StreamsView } from '../../../actors/facade.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { TestNode } from '../../../testing/cluster.ts';
-import { useFormat5 } from '../../formats/format5.ts';
-import { callAt, clusterTests, errorOf, whileAdvancing } from '../../support/nodeCalls.ts';
+import { clusterTests, errorOf, whileAdvancing } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 import { append, get, post, put } from '../jobCalls.ts';
 
@@ -59,38 +56,5 @@ test('a worker gives a lease back to its place, and confirms one that must run a
   const [letter] = await get(two, 'groups/g/dead');
   assert.equal([letter?.stream, letter?.failures, letter?.error], ['in/a', 1, 'the lease ran out']);
 });
-
-test(
-  'before format 7, leases are not shared, the new fields are refused, and 0.9.0 can read the log',
-  async ([node], cluster) => {
-    const upgradeTo = async (format: number): Promise<void> =>
-      assert.is((await callAt(node, '/cluster', { method: 'PATCH', body: JSON.stringify({ format }) })).status, 200);
-    const newestVersion = async (): Promise<number> => {
-      const { streams } = node.parts.facade;
-      const batches = (await streams.scan((streams.view() as StreamsView).startIndex, 1e6)) as readonly Batch[];
-      return Math.max(...batches.map(({ version }) => version));
-    };
-    await useFormat5(cluster);
-    await upgradeTo(6);
-    await put(node, 'groups/g', { streams: 'in', tries: 2, backoff_ms: 0, lease_ms: 1_000 });
-    await append(node, { stream: 'in', values: [1] });
-    const lease = await claim(node, 'g');
-    assert.equal(termsOf(lease), ['in', 0, undefined, undefined]);
-    const refused = [
-      await put(node, 'groups/g', { streams: 'in', tries: 1 }),
-      await post(node, 'groups/g/renew', { receipt: lease.receipt, alone: true }),
-      await post(node, 'groups/g/ack', { receipt: lease.receipt, keep_place: true }),
-    ];
-    assert.equal(refused.map(errorOf), Array(3).fill('409 FORMAT_TOO_OLD'));
-    await cluster.advance(2_000);
-    assert.is(await newestVersion(), 6);
-
-    // The crash from before the upgrade still raises suspicion.
-    await upgradeTo(7);
-    assert.equal(termsOf(await claim(node, 'g')), ['in', 1, true, true]);
-    assert.is(await newestVersion(), 7);
-  },
-  { nodes: 1, ...largeWrites },
-);
 
 Shared.run();

@@ -2,7 +2,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { TestNode } from '../../../testing/cluster.ts';
-import { useFormat } from '../../formats/format5.ts';
 import { clusterTests, errorOf } from '../../support/nodeCalls.ts';
 import { append, post } from '../jobCalls.ts';
 import { bodyOf, type Json, QueueCalls } from '../queues/queueCalls.ts';
@@ -94,24 +93,6 @@ test(
 
     bodyOf(await toGroup('/ack', { receipt: messages[0].receipt, outcome: {} }));
     assert.equal([await early, await late], [200, 200]);
-  },
-  { nodes: 1 },
-);
-
-test(
-  'in log format 9, every request of a worker with steps is refused',
-  async ([node], cluster) => {
-    await useFormat(cluster, 9);
-    const { toGroup, toSteps } = await withJob(node, 'old');
-    const { receipt } = bodyOf(await toGroup('/claim', {}));
-    const calls = {
-      '/claim': { steps: true },
-      '/renew': { receipt, appends: [toSteps('a', { step: 's' })] },
-      '/ack': { receipt, park: 1 },
-      '/fail': { receipt, tries: 3 },
-    };
-    for (const [path, body] of Object.entries(calls))
-      assert.is(errorOf(await toGroup(path, body)), '409 FORMAT_TOO_OLD', path);
   },
   { nodes: 1 },
 );

@@ -2,7 +2,7 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { useFormat5 } from '../../formats/format5.ts';
+import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 import { append, get } from '../jobCalls.ts';
@@ -114,25 +114,9 @@ test(
 );
 
 test(
-  'batches need log format 9, and an append says when the cluster has it',
-  async ([node], cluster) => {
-    const queue = new QueueCalls(node, 'q');
-    async function upgrade(format: number): Promise<void> {
-      bodyOf(await callAt(node, '/cluster', { method: 'PATCH', body: JSON.stringify({ format }) }));
-      assert.is((await append(node, { stream: 'a', values: [1] })).headers['log-format'], `${format}`);
-    }
-    await useFormat5(cluster);
-    await upgrade(8);
-    for (const [path, job] of Object.entries({
-      '/add-many': { id: 'a', value: 1 },
-      '/complete-many': { receipt: anyReceipt },
-    })) {
-      const answer = await queue.call('POST', path, { jobs: [job] });
-      assert.equal([errorOf(answer), answer.json.outcome], ['409 FORMAT_TOO_OLD', 'not_done']);
-    }
-    await upgrade(9);
-    assert.equal(await queue.post('/add-many', jobsWith('a')), { known: [], left_out: [] });
-  },
+  'an append says which log format the cluster has',
+  async ([node]) =>
+    assert.is((await append(node, { stream: 'a', values: [1] })).headers['log-format'], `${newestFormat}`),
   { nodes: 1 },
 );
 

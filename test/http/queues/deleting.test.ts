@@ -50,7 +50,7 @@ test('it frees all that the queue has, spares similar names, and leaves the name
   await queue.add('ordered', { sequence: 's', after_ms: 60_000 });
   await queue.post('/jobs', { value: 1, unique: 'key' });
   await append(node, 'jobs/mail/schedules/daily', { timers: { run: { every_ms: 86_400_000, value: { value: 1 } } } });
-  await putGroup(node, 'mail.dead', { streams: 'dead/mail', tries: 0, max_backoff_ms: 5_000 });
+  await putGroup(node, 'mail.dead', { streams: 'dead/mail' });
   await putGroup(node, 'mail.died', { streams: 'dead/mail', tries: 0 });
   const full = usageAt(node);
   assert.equal(await queue.post('/delete', { dry_run: true }), {
@@ -119,7 +119,6 @@ for (const isDeclared of [true, false])
       ['GET', ''],
     ] as const)
       assert.is(errorOf(await queue.call(method, path, body, collection)), '409 QUEUE_DELETING', `${method} ${path}`);
-    // Nodes of earlier releases do not know the mark.
     assert.is(bodyOf(await queue.call('GET', '', undefined, 'groups')).paused, true);
     await deleteAll(queue);
   });

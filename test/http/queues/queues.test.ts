@@ -1,7 +1,8 @@
-/** Declaring, changing and restoring queues over HTTP, with the rights and the log format that queues need. */
+/** Declaring, changing and restoring queues over HTTP, with the rights that queues need. */
+import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { useFormat5 } from '../../formats/format5.ts';
+import { floorFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { get, post, put } from '../jobCalls.ts';
 import { anyReceipt, bodyOf, type Json, QueueCalls } from './queueCalls.ts';
@@ -47,21 +48,13 @@ test('a queue is not ready during its restore, and then counts the restored jobs
   assert.equal((await queue.get('')).keep_finished, begin.keep_finished);
 });
 
-test("the settings in a backup suspend a new queue until the restore's resume, but never an existing one", async ([
-  node,
-]) => {
-  const queue = new QueueCalls(node, 'old');
+test("the listed settings of a queue's group can be sent back, and change nothing", async ([node]) => {
+  const queue = new QueueCalls(node, 'listed');
   const settings = await queue.put({ keep_finished: { count: 7 } });
   const groups = (await get(node, 'streams?groups=true')).flatMap((line) => (line.groups ?? []) as Json[]);
-  const saved = { streams: 'jobs/old/*', queue: groups.find(({ group }) => group === 'old')?.queue };
-  bodyOf(await put(node, 'groups/old', saved));
+  const saved = { streams: 'jobs/listed/*', queue: groups.find(({ group }) => group === 'listed')?.queue };
+  bodyOf(await put(node, 'groups/listed', saved));
   assert.equal(await queue.put(), settings);
-  await callAt(node, '/v1/groups/old', { method: 'DELETE' });
-  assert.is((await put(node, 'groups/old', saved)).status, 201);
-  bodyOf(await post(node, 'restore'));
-  assert.equal(await queue.put(), { ...settings, ready: false });
-  bodyOf(await post(node, 'restore', { resume: [] }));
-  assert.equal([await queue.counts(), await queue.put()], [{}, settings]);
 });
 
 /** Too deep for `JSON.stringify`, and for anything else that recurses. */
@@ -69,9 +62,9 @@ const deep = `${'{"cause":'.repeat(100_000)}1${'}'.repeat(100_000)}`;
 
 test('deeply nested settings and long names in a restore get a short refusal', async ([node]) => {
   const queue = new QueueCalls(node, 'deep');
-  for (const name of ['keep_finished', 'ready', 'other']) {
-    const settings = `{"streams":"jobs/deep/*","queue":{"restoring":true,"${name}":${deep}}}`;
-    const answer = await queue.call('PUT', '', settings, 'groups');
+  for (const name of ['keep_finished', 'other']) {
+    const body = `{"queues":[{"queue":"deep","restoring":true,"${name}":${deep}}]}`;
+    const answer = await callAt(node, '/v1/restore', { body });
     assert.equal([errorOf(answer), answer.body.length < 1_000], ['400 PARAMETER_INVALID', true]);
   }
   assert.is(errorOf(await queue.call('GET', '', undefined, 'groups')), '404 GROUP_NOT_FOUND');
@@ -177,28 +170,33 @@ test(
 );
 
 test(
-  'every call needs log format 8',
-  async ([node], cluster) => {
-    const upgrade = async (format: number): Promise<unknown> =>
-      bodyOf(await callAt(node, '/cluster', { method: 'PATCH', body: JSON.stringify({ format }) }));
-    await useFormat5(cluster);
-    await upgrade(7);
+  'no queue is ready while the log is below the floor format, but its streams and groups can be read',
+  async ([node]) => {
     const queue = new QueueCalls(node, 'q');
-    await queue.fill(2);
-    const answers = [await callAt(node, '/v1/queues'), await post(node, 'restore', { queues: [] })];
+    await queue.add('a');
+    const { streams } = node.parts.facade;
+    const view = streams.view.bind(streams);
+    const oldView = mock.method(streams, 'view', () => ({ ...view(), format: floorFormat - 1 }));
+    const answers = [await callAt(node, '/v1/queues')];
     for (const [method, path, body] of calls) answers.push(await queue.call(method, path, body));
     for (const [path, fields] of Object.entries(reports))
       answers.push(await queue.call('POST', path, { receipt: anyReceipt, ...fields }));
     assert.equal(
       answers.map(errorOf),
-      answers.map(() => '409 FORMAT_TOO_OLD'),
+      answers.map(() => '503 QUEUE_NOT_READY'),
     );
-    assert.equal(await get(node, 'groups'), []);
-    await upgrade(8);
-    await queue.run('/complete');
-    assert.equal(await queue.counts(), { waiting: 1, done: 1 });
+    assert.equal([(await get(node, 'groups')).length, (await get(node, 'stream/jobs/q/a')).length], [1, 1]);
+    oldView.mock.restore();
+    assert.equal(await queue.counts(), { waiting: 1 });
   },
   { nodes: 1 },
 );
+
+test('the group QUEUE.dead is refused with its reason', async ([node]) => {
+  await new QueueCalls(node, 'retired').add('a');
+  const answer = await put(node, 'groups/retired.dead', { streams: 'dead/retired', tries: 0, max_backoff_ms: 5_000 });
+  assert.is(errorOf(answer), '409 GROUP_DIFFERS');
+  assert.match(`${answer.json.detail}`, 'queues no longer have');
+});
 
 Queues.run();

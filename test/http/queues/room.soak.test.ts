@@ -39,7 +39,7 @@ Room('producers cannot take the last of it, and the refusal says what to do', ()
   }),
 );
 
-Room('1,200 queues can have workers with `onDead`', () =>
+Room('1,800 queues can have workers with `onDead`', () =>
   withTestCluster({ nodes: 1 }, async ({ leader: node }) => {
     const log = connect(node.url, { timeoutMs: 120_000, notice: () => {} });
     const bury = (name: string): Promise<unknown> =>
@@ -52,11 +52,11 @@ Room('1,200 queues can have workers with `onDead`', () =>
         queue.add(1).catch(reject);
       });
     try {
-      for (let first = 0; first < 1_200; first += 50)
+      for (let first = 0; first < 1_800; first += 50)
         await Promise.all(Array.from({ length: 50 }, (_, i) => bury(`customer${first + i}`)));
       const { code, detail } = (await new QueueCalls(node, 'mail').call('POST', '/claim?timeout=0', {})).json;
       assert.is(code, 'GROUP_LIMIT');
-      assert.match(`${detail}`, 'It is made for 1200 queues with workers');
+      assert.match(`${detail}`, 'It is made for 1800 queues with workers');
     } finally {
       await log.close();
     }

@@ -1,7 +1,6 @@
 /** Steps, events and parking over HTTP, and what a job's status says about them. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { useFormat5 } from '../../formats/format5.ts';
 import { atNodes, bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { timeAt, Wall } from '../jobCalls.ts';
 import { anyReceipt, bodyOf, type Json, QueueCalls } from './queueCalls.ts';
@@ -175,28 +174,6 @@ test('the status leaves out the waits of a job with large steps, which are still
   const results = ((await stepsOf(queue)).steps as Json[]).map((step) => step.result);
   assert.equal(results, [...Array(12).fill(result), undefined]);
 });
-
-test(
-  'steps need log format 10, so an event is never taken for a job',
-  async ([node], cluster) => {
-    await useFormat5(cluster);
-    bodyOf(await callAt(node, '/cluster', { method: 'PATCH', body: '{"format":9}' }));
-    const queue = new QueueCalls(node, 'old');
-    await queue.add('a');
-    const { receipt } = await queue.claim();
-    const calls = {
-      '/claim': { steps: true },
-      '/step': { receipt, name: 'step' },
-      '/release': { receipt, park: 1 },
-      '/fail': { receipt, error: 'no', tries: 9 },
-      '/send': { id: 'a', event: 'e' },
-    };
-    for (const [path, body] of Object.entries(calls))
-      assert.is(errorOf(await queue.call('POST', path, body)), '409 FORMAT_TOO_OLD', path);
-    assert.equal(await queue.counts(), { running: 1 });
-  },
-  { nodes: 1 },
-);
 
 const [guarded, sender, follower] = tokensFor(['write=jobs/q/steps/a'], ['read=jobs/q/a']);
 

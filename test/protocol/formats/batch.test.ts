@@ -199,7 +199,7 @@ Batches('the leader keeps the steps that it has encoded, and they are those that
     { head: { kind: 'reply' }, messages: [Buffer.from('{}'), Buffer.alloc(300)] },
   ] as const;
   const writes = [undefined, { key: 'a key', bodyHash: Buffer.alloc(bodyHashBytes) }].map((key, n) =>
-    encodedWriteOf({ tag: { origin: 1, boot: 1, n }, seen: 0, physicalSeconds: 0 }, key, steps, moment),
+    encodedWriteOf({ tag: { origin: 1, boot: 1, n }, seen: 0 }, key, steps, moment),
   );
   const batch = encodeBatch(
     { epoch: e(1, 1), type: 'streams', baseIndex: 1, baseLamport: 10, firstId: 1, count: 8 },

@@ -12,11 +12,8 @@ export * from '../../../actors/replication/leader/trimming/checkpointer.ts';
 
 export class Checkpointer extends real.Checkpointer {
   constructor(core: Core, writer: StreamWriter, horizon: Horizon) {
-    const committed: Pick<StreamWriter, 'table' | 'version' | 'entryOf'> = {
+    const committed: Pick<StreamWriter, 'table' | 'entryOf'> = {
       table: core.applier.table,
-      get version() {
-        return writer.version;
-      },
       entryOf: (own) => writer.entryOf(own),
     };
     super(core, committed as StreamWriter, horizon);

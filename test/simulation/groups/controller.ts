@@ -10,7 +10,6 @@ import type { Step } from '../../../actors/database/schema/steps.ts';
 import type { Group } from '../../../actors/database/table/groups/group.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { formatOfRestoredGroups, formatOfTimers, newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { HttpError } from '../../../http/errors.ts';
 import { OpenLetters, requestsFor } from '../../../http/groups/letters.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
@@ -46,14 +45,6 @@ export class Controller {
     const view = this.#calls.view(node);
     if (!view) return;
     if (this.isHealed) return this.#resumeAll(node, view);
-    // A cluster that began with an older format works in format 6 for a while, so that the last upgrade meets leases and back-offs.
-    if (view.format < formatOfTimers || (view.format < newestFormat && random.chance(0.05))) {
-      const order = {
-        revision: null,
-        change: { format: view.format < formatOfTimers ? formatOfTimers : newestFormat },
-      };
-      return this.#cluster.ask(node, 'council', { type: 'order.given', order, settle: () => undefined });
-    }
     const groups = view.table.groups.all;
     if (groups.length === 0 || random.chance(0.5))
       return this.#send(node, random.chance(0.05) ? remove(random.pick(timedStreams)) : this.timerStep());
@@ -74,7 +65,7 @@ export class Controller {
   restore(node: NodeId): void {
     const random = this.#random;
     const view = this.#calls.view(node);
-    if (!view || this.isHealed || view.format < formatOfRestoredGroups) return;
+    if (!view || this.isHealed) return;
     const steps: Step<StreamRequest>[] = [];
     for (const { row: group } of view.table.groups.all) {
       const control = (action: 'pause' | 'resume'): Step<StreamRequest> =>

@@ -5,7 +5,6 @@
 
 import type { FinishLimits } from '../../../actors/database/schema/finish.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { formatOfLimits } from '../../../actors/protocol/formats/logFormats.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { append } from '../../support/streamWorld.ts';
@@ -45,9 +44,8 @@ export class Finisher {
 
   /** What a worker adds to the acknowledgement of a lease on this stream. */
   stepsWithAck(stream: string): Steps {
-    const isAgreed = this.#cluster.invariants.configurations.some(({ format }) => format >= formatOfLimits);
     const isOwn = folders.some((folder) => stream.startsWith(folder));
-    if (this.#isStopping || !isAgreed || !isOwn || this.#random.chance(0.5)) return [];
+    if (this.#isStopping || !isOwn || this.#random.chance(0.5)) return [];
     return [append(stream, { finish: this.#drawLimits() })];
   }
 

@@ -14,7 +14,6 @@
 
 import type { GroupRow, Receipt } from '../../../actors/database/schema/groupRows.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import { formatOfTimers } from '../../../actors/protocol/formats/logFormats.ts';
 import { parseReceipt } from '../../../http/api/receipts.ts';
 import type { GroupHistory } from '../../history/groupCheckers.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
@@ -160,8 +159,7 @@ export class Workers {
     });
   }
   #usesControl(): boolean {
-    const isAgreed = this.#cluster.invariants.configurations.some(({ format }) => format >= formatOfTimers);
-    return this.#plan.hasControl && !this.#healthy && isAgreed && this.#random.chance(0.3);
+    return this.#plan.hasControl && !this.#healthy && this.#random.chance(0.3);
   }
 
   #operate(name: string, streams: string): void {

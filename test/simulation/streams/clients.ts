@@ -8,7 +8,6 @@
 
 import { cutOf } from '../../../actors/database/reading/reading.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import { formatOfStreams, formatOfTimers } from '../../../actors/protocol/formats/logFormats.ts';
 import type {
   AppendStep,
   LifetimeStep,
@@ -207,7 +206,6 @@ export class StreamClients {
       const answered = (outcome: WriteOutcome): void => {
         this.#learn(steps, outcome);
         if (hasKey && outcome.kind === 'done') this.#decided.push({ send, outcome });
-        if ('code' in outcome && outcome.code === 'FORMAT_TOO_OLD') this.#upgrade(this.#anyNode());
         // Now and then a response is lost on its way, so the client repeats a write that was decided long ago.
         if (left > 0 && (!('at' in outcome) || random.chance(0.1))) attempt(random.between(5, 300), left - 1);
         if (--open === 0) next();
@@ -239,14 +237,6 @@ export class StreamClients {
       });
     }
     this.#cluster.runUntil(() => open === 0);
-  }
-
-  /** A cluster may have an older format if its founders were older (R40). */
-  #upgrade(node: NodeId): void {
-    const format = this.#random.chance(this.#plan.lifetime) ? formatOfTimers : formatOfStreams;
-    const order = { revision: null, change: { format } };
-    if (this.#cluster.serves(node))
-      this.#cluster.ask(node, 'council', { type: 'order.given', order, settle: () => undefined });
   }
 
   #drawSteps(): readonly StreamStep[] {

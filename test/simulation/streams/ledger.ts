@@ -14,7 +14,6 @@ import type { StreamTable } from '../../../actors/database/table/table.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { Index, Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { formatOfTimers } from '../../../actors/protocol/formats/logFormats.ts';
 import type { Expiry, StreamMessage } from '../../history/streamHistory.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { contentsOf } from '../../support/streamWorld.ts';
@@ -47,8 +46,6 @@ class Replayed {
   readonly expiries: Expiry[] = [];
   /** The Lamport times between these bounds were skipped by a rescue (R42). */
   readonly lost: { readonly after: Lamport; readonly before: Lamport }[] = [];
-  /** When the log got format 6. */
-  keepsFrom = Number.POSITIVE_INFINITY;
   readonly counts = { forks: 0, copies: 0 };
   readonly groups: GroupLedger;
   readonly letters: LetterLedger;
@@ -144,8 +141,6 @@ export class StreamLedger {
       // If the rescued log was empty, the rescue's entry is the first.
       const { nextId, endLamport } = committedLog[replayed.batches - 1] ?? { nextId: 1, endLamport: 0 };
       if (batch.firstId > nextId) replayed.lost.push({ after: endLamport, before: batch.baseLamport });
-      if ((batch.configuration?.format ?? 0) >= formatOfTimers)
-        replayed.keepsFrom = Math.min(replayed.keepsFrom, batch.baseLamport);
       const appended = this.#appended.get(`${batch.baseIndex} ${batch.crc}`);
       if (!appended) continue;
       for (const write of appended.writes) replayed.apply(write, appended.at, this.#now());

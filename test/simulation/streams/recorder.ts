@@ -12,7 +12,7 @@ export class StreamRecorder {
   readonly reads: StreamRead[] = [];
 
   history(ledger: StreamLedger, trimmedBefore: number): StreamHistory {
-    const { effects, expiries, lost, keepsFrom } = ledger.committed;
+    const { effects, expiries, lost } = ledger.committed;
     const isLost = (at: number): boolean => lost.some(({ after, before }) => at > after && at < before);
     // A rescue voids what was answered from the part of the log that it lost (R42).
     const surviving = (attempt: Attempt): Attempt =>
@@ -40,6 +40,6 @@ export class StreamRecorder {
       );
       (cause ?? alike[0])?.loggedAt.push(at);
     }
-    return { writes, reads, expiries, trimmedBefore, keepsFrom };
+    return { writes, reads, expiries, trimmedBefore };
   }
 }

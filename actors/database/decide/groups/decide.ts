@@ -19,7 +19,7 @@ import type { GroupTable } from '../../table/groups/table.ts';
 import type { StreamTable } from '../../table/table.ts';
 import { grant, settle } from './leases.ts';
 import { place } from './placement.ts';
-import { roomIn } from './room.ts';
+import { room } from './room.ts';
 
 type Decision = GroupOperation | GroupRefusalReason;
 
@@ -55,11 +55,11 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, decisi
   }
 }
 
-function put(groups: GroupTable, request: PutGroupRequest, { at, format }: DecisionTime): Decision {
+function put(groups: GroupTable, request: PutGroupRequest, { at }: DecisionTime): Decision {
   const { name, streams, settings } = request;
   const known = groups.named(name)?.row;
   if (known && known.streams !== streams) return 'groupDiffers';
-  if (!known && (groups.size >= roomIn(format).groups || wouldCrowd(groups, streams))) return 'tooManyGroups';
+  if (!known && (groups.size >= room.groups || wouldCrowd(groups, streams))) return 'tooManyGroups';
   const { leaseMs, backoffMs, tries, maxBackoffMs } = known ?? defaultSettings;
   const { limit = (known?.limits ?? noLimits).limit, tenantLimit = (known?.limits ?? noLimits).tenantLimit } = request;
   // A limit that nobody has chosen must not cut a long first back-off short.

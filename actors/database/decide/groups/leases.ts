@@ -181,7 +181,7 @@ function failed(
   const before = isKnown ? movedTo(position, { offset: receipt.offset - 1, count: receipt.count - 1 }) : position;
   if (!request.hold) {
     const after = afterFailure(group.row, before, isKnown ? 1 : lease.size, request, decisionTime);
-    return placed(typeof request.retryAfterMs === 'number' ? withChosenWait(group.row, after, decisionTime) : after);
+    return placed(typeof request.retryAfterMs === 'number' ? withChosenWait(group.row, after) : after);
   }
   // A hold keeps the stream's place, so a stream that has one already has probably held before.
   if (position.place === 0 || before.count > position.count) return placed(releasedInPlace(before, lease));
@@ -201,7 +201,7 @@ function afterRepeatedHold(
 ): Position {
   const { priority = defaultPriority } = table.get(position.stream)?.settings ?? {};
   if (!group.ready.hasLessUrgentThan(priority)) return released(position);
-  return withChosenWait(group.row, resting(position, holdMs + Math.max(holdMs, minTurnMs), decisionTime), decisionTime);
+  return withChosenWait(group.row, resting(position, holdMs + Math.max(holdMs, minTurnMs), decisionTime));
 }
 
 /** Ends the lease with a back-off that follows no failure. */

@@ -36,7 +36,7 @@ export function place(
   const failed = { ...position, ...failure };
   // A backup does not say who has chosen a wait, but only a worker can have asked for a longer one than the settings give.
   const isChosen = !isUsualBackoff(group.row, failures, waitMs);
-  return { kind: 'position', position: isChosen ? withChosenWait(group.row, failed, decisionTime) : failed };
+  return { kind: 'position', position: isChosen ? withChosenWait(group.row, failed) : failed };
 }
 
 function hasReached(current: Position, wanted: PlaceRequest): boolean {

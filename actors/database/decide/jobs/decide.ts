@@ -1,7 +1,6 @@
-/** Decides a write from log format 8 on. It handles what concerns queues, and leaves the rest to streams/decide.ts. */
+/** Decides a write. It handles what concerns queues, and leaves the rest to streams/decide.ts. */
 
 import { objectIn } from '../../../protocol/formats/json.ts';
-import { formatOfSteps } from '../../../protocol/formats/logFormats.ts';
 import { doneOutcome, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { isActive, jobAt, keepsJobs, queueOf } from '../../reading/jobState.ts';
 import type { ReceiptRequest } from '../../schema/groupRequests.ts';
@@ -66,8 +65,7 @@ export function decideWithJobs(
 
   const plain = settlesJob(requests) ? settling(table, first as ReceiptRequest, requests, context) : requests;
   if ('steps' in plain) return plain;
-  if (context.format >= formatOfSteps && plain.some(mayConcernSteps))
-    return withChildren(table, plain, decideWithSteps(table, plain, context, limits));
+  if (plain.some(mayConcernSteps)) return withChildren(table, plain, decideWithSteps(table, plain, context, limits));
   const decision = decideRequests(table, plain, context, limits);
   markAppends(table, decision.steps, context.at);
   return decision;

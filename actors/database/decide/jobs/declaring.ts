@@ -12,7 +12,7 @@ import type { Group } from '../../table/groups/group.ts';
 import { rangeBelow } from '../../table/streams/streamMap.ts';
 import type { StreamTable } from '../../table/table.ts';
 import { decideForGroup } from '../groups/decide.ts';
-import { roomIn } from '../groups/room.ts';
+import { room } from '../groups/room.ts';
 import type { Journal } from '../streams/journal.ts';
 
 /** The request that creates a queue's group, and leaves an existing one as it is. */
@@ -47,7 +47,7 @@ export function declarationOf(
   if (typeof put === 'string' || put.kind !== 'group') return put;
   // A worker creates the group before it declares the queue, so a new one is a producer's.
   const isProducers = isRestoring === null && !table.groups.named(name);
-  if (isProducers && table.groups.size >= roomIn(decisionTime.format).forProducers) return 'tooManyGroups';
+  if (isProducers && table.groups.size >= room.forProducers) return 'tooManyGroups';
   const known = put.row.queue?.phase;
   const isReleased = isRestoring === false && (known ?? 'suspended') === 'suspended';
   const phase = isRestoring ? 'suspended' : isReleased ? 'restored' : (known ?? firstPhaseOf(table, name));

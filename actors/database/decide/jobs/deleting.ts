@@ -1,8 +1,7 @@
 /**
  * Finds the requests that would add to a queue that is being deleted, or bring back a part of a deleted job (R126).
  *
- * The leader refuses an addition with `queueNotReady`, which earlier releases can decode. The node that answers turns that into
- * `QUEUE_DELETING`.
+ * The leader refuses an addition with `queueNotReady`. The node that answers turns that into `QUEUE_DELETING`.
  */
 import { deletingQueueOf, isLinked, queueOf } from '../../reading/jobState.ts';
 import { folderOf, siblingOf } from '../../schema/jobNames.ts';

@@ -1,7 +1,6 @@
 /** Collects the operations that the leader adds to a batch for jobs, dead letters and expired streams (R89, R90, R47), and makes writes of them. */
 
 import type { Lamport } from '../../../protocol/epoch.ts';
-import { formatOfBulkOperations } from '../../../protocol/formats/logFormats.ts';
 import {
   beginWrite,
   type EncodedWrite,
@@ -21,7 +20,7 @@ import type { Journal } from '../streams/journal.ts';
 import { type DecisionContext, momentAt } from '../streams/lifetime.ts';
 import { type Transition, tellRelatives, transitionIn } from './relatives.ts';
 
-const followUp = { tag: followUpTag, seen: 0, physicalSeconds: 0 };
+const followUp = { tag: followUpTag, seen: 0 };
 /** A write ends after this many steps, or before the step that would give it too many contents. */
 const stepsInWrite = 1_000;
 const usualHeadBytes = 96;
@@ -86,13 +85,13 @@ function timesOf(steps: readonly Step<unknown>[]): number {
 
 /** The context is that of the first step. */
 export function encodedWriteOf(
-  submitted: Pick<Write, 'tag' | 'seen' | 'physicalSeconds'>,
+  submitted: Pick<Write, 'tag' | 'seen'>,
   key: WriteKey | undefined,
   steps: readonly Step<Operation>[],
-  { at, now, format }: DecisionContext,
+  { at, now }: DecisionContext,
 ): EncodedWrite {
   const { tag, seen } = submitted;
-  const physicalSeconds = now > 0 ? now / 1000 : submitted.physicalSeconds; // A search by time compares these (R75).
+  const physicalSeconds = now / 1000; // A search by time compares these (R75).
   let count = 0;
   let bytes = 0;
   for (const { messages } of steps) {
@@ -100,7 +99,7 @@ export function encodedWriteOf(
     bytes += usualHeadBytes + bytesOf(messages);
   }
   const out = beginWrite({ tag, stream: streamsMark, seen, physicalSeconds, key, run: undefined }, count, bytes);
-  const storedSteps = format >= formatOfBulkOperations ? fold(steps, at) : steps;
+  const storedSteps = fold(steps, at);
   invariant(
     timesOf(storedSteps) === count,
     'R97',

@@ -1,6 +1,5 @@
 /** Links the messages of sequences and schedules to the records of their jobs (R89). */
 import { objectIn } from '../../../protocol/formats/json.ts';
-import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { digestOf, outcomeStateOf, textOf, withMembers } from '../../reading/jobMessages.ts';
 import { asOpenJob, type JobRow, jobAt } from '../../reading/jobState.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
@@ -67,8 +66,7 @@ export function startRun(lifecycle: JobLifecycle, { row, offset, count, time, du
     due: `"${timeText(due ?? time)}"`,
     added_at: `"${timeText(time)}"`,
   });
-  const runFlag = runFlagIn(lifecycle.journal.moment.format);
-  const metadata = { state: 'waiting', line: row.id, copy: { offset, count }, digest, ...runFlag } as const;
+  const metadata = { state: 'waiting', line: row.id, copy: { offset, count }, digest, isRun: true } as const;
   lifecycle.append(
     freeNameOf(lifecycle, [usual]),
     { finish: noCleanup, ...routingOf(row.settings) },

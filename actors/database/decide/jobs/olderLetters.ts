@@ -13,7 +13,8 @@ import type { BackgroundTaskPorts } from '../streams/journal.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
 import type { JobLifecycle } from './lifecycle.ts';
 import { recordedIn } from './migration/deadGroup.ts';
-import { recordOfLetter, recreateRecord, reopen } from './replay.ts';
+import { adoptReplay } from './migration/replays.ts';
+import { recordOfLetter } from './replay.ts';
 
 export interface LetterMatch {
   /** The id of the stream of dead letters. */
@@ -61,7 +62,7 @@ export function adoptLetter(lifecycle: JobLifecycle, match: LetterMatch): boolea
     lifecycle.takeLetters([{ ...letter, waitsIn: noStream }], stream);
     return true;
   }
-  if (isReplaying) return isOpen(linked?.job) || adoptReplay(lifecycle, record, match);
+  if (isReplaying) return isOpen(linked?.job) || adoptReplay(lifecycle, record, letter, dead);
   if (!record || linked) return true;
   const metadata = withOutcome(record.job, 'dead', letter);
   const outcome = deadOutcome(
@@ -81,22 +82,4 @@ function couldHaveDied({ table, group }: JobLifecycle, record: JobRow, letter: P
   if (!isOpen(job)) return job.state === 'dead' && (job.letter?.offset ?? 0) < letter.offset;
   if (job.letter || timerOf(table, record) || group.positionIn(record.id).count < record.count) return false;
   return !job.copy || !table.get(job.line ?? 0) || job.copy.count <= positionOf(group, record).count;
-}
-
-/** Before log format 8, a letter could wait without a record, in the record of a newer job, or in the stream of dead letters. */
-function adoptReplay(lifecycle: JobLifecycle, known: JobRow | undefined, { letter, dead }: LetterMatch): boolean {
-  const { table, group } = lifecycle;
-  const position = group.positionIn(group.letters.taken.get(letter.count)?.waitsIn ?? noStream);
-  const hasItsTurn = position.letter?.offset === letter.offset;
-  const isInPlace = known && position.stream === (dead.line ? table.named(dead.line)?.id : known.id);
-  if (hasItsTurn && position.lease && !isInPlace) return false;
-  const record = known ?? recreateRecord(lifecycle, dead);
-  if (!record) return true;
-  const taken = reopen(lifecycle, record, dead.line, letter);
-  if (taken.waitsIn !== position.stream) {
-    lifecycle.takeLetters([taken]);
-    if (hasItsTurn) lifecycle.reset(position);
-  }
-  lifecycle.restate(record.id);
-  return true;
 }

@@ -1,7 +1,6 @@
 /** Classifies a record that the sweep has found without metadata, from its messages (R93). */
 import { objectIn } from '../../../protocol/formats/json.ts';
 import type { Task } from '../../../protocol/task.ts';
-import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { digestOf, isWake, outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { asOpenJob, type JobRow, stateOf, timerOf } from '../../reading/jobState.ts';
 import { type JobMetadata, plainMetadata, unknownLine } from '../../schema/jobMetadata.ts';
@@ -63,8 +62,8 @@ export function* findingsOf(
 }
 
 export function metadataFor(lifecycle: JobLifecycle, row: StreamRow, found: Findings): JobMetadata {
-  const { table, group, journal } = lifecycle;
-  const runFlag = found.isRun && runFlagIn(journal.moment.format);
+  const { table, group } = lifecycle;
+  const runFlag = found.isRun && ({ isRun: true } as const);
   if (found.outcome) return runFlag ? { state: found.outcome, ...runFlag } : plainMetadata(found.outcome);
   const { digest, unique } = found;
   const orderedRow = found.line === undefined ? undefined : table.named(found.line);

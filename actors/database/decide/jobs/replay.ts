@@ -4,7 +4,6 @@
  * A newer job may have taken the id since that cleanup. The dead job then gets its *spare record*, whose id is `ID~OFFSET`.
  */
 
-import { runFlagIn } from '../../reading/jobCleanup.ts';
 import { asJob, type JobRow, type Table } from '../../reading/jobState.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
 import type { Point } from '../../schema/groupRows.ts';
@@ -72,7 +71,7 @@ export function reopen(
   { offset, count }: Point,
 ): TakenLetter {
   const line = orderedName === null ? undefined : orderedStreamFor(lifecycle, orderedName, record);
-  const { at: since, format } = lifecycle.journal.moment;
+  const since = lifecycle.journal.moment.at;
   const { oldAttempts, hasProgress, hasAttempts } = record.job;
   lifecycle.setMetadata(record, {
     state: 'waiting',
@@ -83,7 +82,7 @@ export function reopen(
     hasProgress,
     hasAttempts,
     ...stepFieldsOf(record.job),
-    ...(folderOf(orderedName ?? '') === 'schedules' && runFlagIn(format)),
+    ...(folderOf(orderedName ?? '') === 'schedules' && { isRun: true }),
   });
   return { waitsIn: line ?? record.id, offset, count };
 }

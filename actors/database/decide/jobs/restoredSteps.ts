@@ -1,5 +1,3 @@
-/** Tells a restored stream of steps from a job's record with the same kind of name, and gives it back to its job (R166). */
-import { formatOfSteps } from '../../../protocol/formats/logFormats.ts';
 import type { Task } from '../../../protocol/task.ts';
 import { asJob } from '../../reading/jobState.ts';
 import { isEvent, isStepEntry } from '../../reading/jobSteps.ts';
@@ -35,7 +33,7 @@ export function* readContentsOfSteps(
 export function adoptSteps(lifecycle: JobLifecycle, row: StreamRow, contents: StepsContents): boolean {
   const { table, journal } = lifecycle;
   const record = asJob(table.named(recordOfSteps(row.name) as string));
-  if (row.job || journal.moment.format < formatOfSteps) return false;
+  if (row.job) return false;
   if (contents === 'noSteps' && !record?.job.hasSteps) return false;
   if (!record) {
     // The leader finishes every stream of steps, so these have lost their job.

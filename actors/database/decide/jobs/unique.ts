@@ -11,7 +11,7 @@ import type { Operation, RefusalReason } from '../../schema/operations.ts';
 import type { AppendRequest, StreamRequest } from '../../schema/requests.ts';
 import type { Step } from '../../schema/steps.ts';
 import type { StreamTable } from '../../table/table.ts';
-import { roomIn } from '../groups/room.ts';
+import { room } from '../groups/room.ts';
 import { decide, refusal } from '../streams/decide.ts';
 import type { DecisionContext } from '../streams/lifetime.ts';
 import { declarationOf } from './declaring.ts';
@@ -93,7 +93,7 @@ export function decideUnique(
 
 function canDeclare(table: StreamTable, queue: string, all: ReadonlySet<string>, context: DecisionContext): boolean {
   const newGroups = [...all].filter((name) => !table.groups.named(name)).length;
-  const hasCapacity = newGroups === 0 || table.groups.size + newGroups <= roomIn(context.format).forProducers;
+  const hasCapacity = newGroups === 0 || table.groups.size + newGroups <= room.forProducers;
   return hasCapacity && typeof declarationOf(table, declaring(queue), context) !== 'string';
 }
 

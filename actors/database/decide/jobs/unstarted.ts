@@ -1,10 +1,3 @@
-/**
- * Returns its unique key to a job that no worker has begun (R124).
- *
- * A job's first lease frees its key, because the handler may start at any moment. For as long as that lease lasts, the job's metadata
- * remembers the key as `formerKey`.
- */
-import { formatOfUnstartedJobs } from '../../../protocol/formats/logFormats.ts';
 import { asOpenJob, type JobRow } from '../../reading/jobState.ts';
 import type { StreamRequest } from '../../schema/requests.ts';
 import type { JobLifecycle } from './lifecycle.ts';
@@ -12,7 +5,7 @@ import type { JobLifecycle } from './lifecycle.ts';
 /** Call this when a job has got a lease. `before` is its row from before that. */
 export function rememberKey(lifecycle: JobLifecycle, before: JobRow): void {
   const { unique, formerKey } = before.job;
-  if (unique === formerKey || lifecycle.journal.moment.format < formatOfUnstartedJobs) return;
+  if (unique === formerKey) return;
   const record = asOpenJob(lifecycle.table.get(before.id));
   if (record?.job.state === 'running') lifecycle.setMetadata(record, { ...record.job, formerKey: unique });
 }

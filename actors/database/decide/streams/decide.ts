@@ -90,7 +90,7 @@ function decideOne(
   if (request.kind === 'truncate') return truncate(table, row, request, context.now);
   const known = request.producer ? table.producersOf(row.id).get(request.producer.id) : undefined;
   const { close, producer, seq, routing, finish } = request;
-  const keeps = context.now > 0 && !!request.ifMissing?.keep && !row.settings.keep;
+  const keeps = !!request.ifMissing?.keep && !row.settings.keep;
   const reason =
     obstacle(row, known, request, messages.length > 0) ?? (keeps ? obstacleToKeeping(table, row, context) : null);
   if (reason) return reason;

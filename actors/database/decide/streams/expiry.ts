@@ -9,9 +9,8 @@
  * from 10 seconds to about 5 minutes, depending on the number of streams.
  */
 
-import { formatOfSharedLeases } from '../../../protocol/formats/logFormats.ts';
 import { Heap } from '../../collections/heap.ts';
-import { canCountJobs, isNeededForReplay, limitsOf, queueOfRecord, raisedLimits } from '../../reading/jobCleanup.ts';
+import { isBeingRestored, isNeededForReplay, limitsOf, queueOfRecord, raisedLimits } from '../../reading/jobCleanup.ts';
 import type { Table } from '../../reading/jobState.ts';
 import { type FinishLimits, finishGraceMs } from '../../schema/finish.ts';
 import { isParked } from '../../schema/groupRows.ts';
@@ -30,19 +29,18 @@ export const canExpire = ({ isDeleted, settings: { ttlSeconds, expiresAt } }: St
 
 /**
  * Whether the stream holds something that would be lost with it: a pending timer (R71), a job that is being replayed (R91), a dead job's
- * steps or parent (R166), or a group's pause (R73). Leaders of 0.9.0 do not look at pauses, so those count only from log format 7.
- * Otherwise the outcome would depend on which node leads.
+ * steps or parent (R166), or a group's pause (R73).
  */
-function isPinned(table: Table, row: StreamRow, format: number): boolean {
+function isPinned(table: Table, row: StreamRow): boolean {
   const { timers, groups } = table;
   const { id, name, job } = row;
-  if (timers.hasAny(id) || (job?.letter && isOpen(job)) || isNeededForReplay(table, row, format)) return true;
-  return format >= formatOfSharedLeases && groups.covering(name).some((group) => group.held.get(id)?.isPaused);
+  if (timers.hasAny(id) || (job?.letter && isOpen(job)) || isNeededForReplay(table, row)) return true;
+  return groups.covering(name).some((group) => group.held.get(id)?.isPaused);
 }
 
 /** Whether the stream is pinned or has a parked job, or a group has not handled all of it (R57) or still counts a revoked lease on it (R88). */
-export const isBusy = (table: Table, stream: Stream, format: number): boolean =>
-  isPinned(table, stream.row, format) ||
+export const isBusy = (table: Table, stream: Stream): boolean =>
+  isPinned(table, stream.row) ||
   stream.positions.some((position) => isParked(position) && table.groups.get(position.group) !== undefined) ||
   table.groups
     .covering(stream.row.name)
@@ -70,8 +68,6 @@ interface Check {
 export class Expiry {
   readonly #table: StreamTable;
   readonly #sweepRows: number;
-  /** Before format 6, rows cannot say when they were used, so each leader remembers that for itself. */
-  readonly #usedAt: Map<StreamId, number> | undefined;
   readonly #checks = new Map<StreamId, Check>();
   readonly #heap = new Heap<Check>(
     (a, b) => a.at < b.at,
@@ -86,15 +82,13 @@ export class Expiry {
   #seesTtl = true;
   #sawTtl = true;
 
-  constructor(table: StreamTable, sweepRows: number, isUseLogged: boolean) {
+  constructor(table: StreamTable, sweepRows: number) {
     this.#table = table;
     this.#sweepRows = sweepRows;
-    this.#usedAt = isUseLogged ? undefined : new Map();
   }
 
-  /** The stream was created, changed, written to or read. */
+  /** The stream was created, changed or finished. */
   used(row: StreamRow, clocks: Clocks): void {
-    if (canExpire(row)) this.#usedAt?.set(row.id, clocks.clock);
     this.#watch(row, clocks);
   }
   /** This is `used` for a plain job that has got its outcome. */
@@ -107,7 +101,6 @@ export class Expiry {
     this.#surplus.forget(id);
   }
   deleted(id: StreamId): void {
-    this.#usedAt?.delete(id);
     this.#checks.delete(id);
     this.#surplus.forget(id);
   }
@@ -132,7 +125,7 @@ export class Expiry {
   }
 
   /** Looks at up to `max` streams, and returns those that have expired. Only a fixed expiry time ignores a group's lag. */
-  takeExpired(clocks: Clocks, max: number, format = formatOfSharedLeases): StreamId[] {
+  takeExpired(clocks: Clocks, max: number): StreamId[] {
     const [table, { clock }] = [this.#table, clocks];
     const expired: StreamId[] = [];
     if (!this.isDue(clocks)) return expired;
@@ -146,13 +139,13 @@ export class Expiry {
       const { expiresAt } = row.settings;
       const waitsForLag = expiresAt === null || Date.parse(expiresAt) > clocks.wallNow;
       if (this.#leftMsOf(row, clocks) > 0) this.#watch(row, clocks);
-      else if (waitsForLag ? isBusy(table, stream, format) : isPinned(table, row, format)) this.#checkAgain(row, clock);
+      else if (waitsForLag ? isBusy(table, stream) : isPinned(table, row)) this.#checkAgain(row, clock);
       else {
         this.#surplus.forget(id);
         expired.push(id);
       }
     }
-    this.#takeSurplus(expired, clocks, max, format);
+    this.#takeSurplus(expired, clocks, max);
     if (expired.length > 0 && !this.isDue(clocks)) this.#gathersUntil = clock + gatherMs;
     return expired;
   }
@@ -163,24 +156,25 @@ export class Expiry {
   }
 
   /** If a stream stays, the next sweep counts it again. */
-  #takeSurplus(expired: StreamId[], clocks: Clocks, max: number, format: number): void {
+  #takeSurplus(expired: StreamId[], clocks: Clocks, max: number): void {
     for (let seen = expired.length; seen < max; seen++) {
       const first = this.#surplus.firstAt(clocks);
       if (!first) return;
       this.#surplus.forget(first.id);
-      if (this.#mayDelete(first, format)) expired.push(first.id);
+      if (this.#mayDelete(first)) expired.push(first.id);
     }
   }
   /** It must be idle, and its queue must not have raised the limit since it was counted. */
-  #mayDelete({ id, list }: Counted, format: number): boolean {
+  #mayDelete({ id, list }: Counted): boolean {
     const table = this.#table;
     const queue = queueOfRecord(table, list.folder);
-    if (!canCountJobs(queue, format)) return false;
+    // Without their metadata, the runs of schedules cannot be told from the other jobs.
+    if (isBeingRestored(queue)) return false;
     const job = table.streams.plainJob(id);
     if (job?.keep && table.groups.soleReaderOf(job.prefix)?.letters.countWaitingIn(id) === 0)
       return raisedLimits(queue, job.keep, job.tail).keepStreams === list.max;
     const stream = table.streams.get(id);
-    return !!stream && limitsOf(table, stream.row)?.keepStreams === list.max && !isBusy(table, stream, format);
+    return !!stream && limitsOf(table, stream.row)?.keepStreams === list.max && !isBusy(table, stream);
   }
 
   #sweep(clocks: Clocks): void {
@@ -203,7 +197,7 @@ export class Expiry {
     if (!canExpire(row)) return Number.POSITIVE_INFINITY;
     const { ttlSeconds, expiresAt } = row.settings;
     if (ttlSeconds === null) return Date.parse(expiresAt ?? '') - wallNow;
-    return (this.#usedAt?.get(row.id) ?? row.usedAt) + ttlSeconds * 1000 + slackMsOf(ttlSeconds) - clock;
+    return row.usedAt + ttlSeconds * 1000 + slackMsOf(ttlSeconds) - clock;
   }
   #watch(row: StreamRow, clocks: Clocks): void {
     const { clock } = clocks;

@@ -20,8 +20,8 @@ export interface DecisionContext extends DecisionTime {
 }
 
 /** The same context for another step of a batch. Every field is named, because spreading takes several times as long. */
-export function momentAt({ now, format, clock, start, latest }: DecisionContext, at: Lamport): DecisionContext {
-  return { at, now, format, clock, start, latest };
+export function momentAt({ now, clock, start, latest }: DecisionContext, at: Lamport): DecisionContext {
+  return { at, now, clock, start, latest };
 }
 
 export const usedAtOf = ({ ttlSeconds }: Settings, { clock }: DecisionContext): number =>
@@ -83,25 +83,20 @@ export function truncationOf(row: StreamRow, wanted: StreamRow['cut'], time: num
  * A stream is idle if nobody has written to it since that wall time, and nothing is left to do in it. One that is finished without limits
  * waits for a later message, as the record of a job in a sequence does (R86).
  */
-export function isIdle(
-  table: Table & Pick<StreamTable, 'firstTime'>,
-  stream: Stream,
-  since: number,
-  format: number,
-): boolean {
+export function isIdle(table: Table & Pick<StreamTable, 'firstTime'>, stream: Stream, since: number): boolean {
   const writtenAt = stream.row.time || table.firstTime;
   const finish = finishOf(stream.row);
   const waits = finish !== null && finish.keepSeconds === null && finish.keepStreams === null;
-  return writtenAt > 0 && writtenAt <= since && !waits && !isBusy(table, stream, format);
+  return writtenAt > 0 && writtenAt <= since && !waits && !isBusy(table, stream);
 }
 
 export function deleteIfIdle(
   table: StreamTable,
   row: StreamRow,
   idleSince: number,
-  { now, format }: DecisionTime,
+  { now }: DecisionTime,
 ): DeleteOperation | RefusalReason {
-  const isSpared = idleSince > 0 && !isIdle(table, table.streams.named(row.name) as Stream, idleSince, format);
+  const isSpared = idleSince > 0 && !isIdle(table, table.streams.named(row.name) as Stream, idleSince);
   return isSpared ? 'notIdle' : deletionOf(table, row, now);
 }
 

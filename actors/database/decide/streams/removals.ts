@@ -34,7 +34,7 @@ function removes({ head, messages }: Step<StreamRequest>): boolean {
   }
 }
 
-/** An append can cancel timers and finish its stream. Before log format 8, that is also how the library cancels a job. */
+/** An append can cancel timers and finish its stream. That is how a job is cancelled while its queue is not ready. */
 function onlyCancels({ timers = [], finish }: AppendRequest, messages: readonly Buffer[]): boolean {
   if (timers.some(({ value }) => value !== null)) return false;
   const [message] = messages;

@@ -6,12 +6,6 @@
  * with `shared`.
  */
 
-import {
-  formatOfChosenWaits,
-  formatOfJobs,
-  formatOfSharedLeases,
-  formatOfSupervision,
-} from '../../../protocol/formats/logFormats.ts';
 import type { Failure } from '../../schema/groupRequests.ts';
 import {
   crashError,
@@ -19,7 +13,6 @@ import {
   defaultSettings,
   type GroupRow,
   type GroupSettings,
-  isCrashBeforeFormat7,
   type Lease,
   type Position,
   withoutSteps,
@@ -44,8 +37,7 @@ export function afterFailure(
 ): Position {
   const isSpared = suspects > 1 && isLastFailure(settings.tries, position.failures + 1);
   const failures = isSpared ? position.failures : position.failures + 1;
-  const hasCrashed = decisionTime.format < formatOfSharedLeases && isCrashBeforeFormat7(error);
-  const failed = { ...position, failures, error, hasCrashed, isDead: isPermanent };
+  const failed = { ...position, failures, error, hasCrashed: false, isDead: isPermanent };
   return backingOff(settings, withTries(failed, tries), suspects, decisionTime, retryAfterMs);
 }
 
@@ -61,7 +53,7 @@ function backingOff(
   settings: GroupSettings,
   failed: Position,
   suspects: number,
-  { at, now, format }: DecisionTime,
+  { at, now }: DecisionTime,
   retryAfterMs?: number | null,
 ): Position {
   const isLast = hasUsedAllTries(settings, failed);
@@ -72,19 +64,15 @@ function backingOff(
     place: 0,
     singleTo: Math.max(failed.singleTo, failed.count + suspects),
     isBackingOff: waitMs > 0,
-    backoff: now > 0 && (isLast || waitMs > 0) ? { ms: waitMs, until: now + waitMs } : null,
+    backoff: isLast || waitMs > 0 ? { ms: waitMs, until: now + waitMs } : null,
   };
-  return isLast && format >= formatOfJobs ? dying(position) : position;
+  return isLast ? dying(position) : position;
 }
 
 /** Notes that the worker has chosen the position's back-off, if it has one. Only a queue keeps that. */
-export function withChosenWait(
-  { queue }: GroupRow,
-  position: Position,
-  { format }: Pick<DecisionTime, 'format'>,
-): Position {
+export function withChosenWait({ queue }: GroupRow, position: Position): Position {
   const { backoff, isBackingOff } = position;
-  if (!queue || format < formatOfChosenWaits || !backoff || isBackingOff !== true) return position;
+  if (!queue || !backoff || isBackingOff !== true) return position;
   return { ...position, backoff: { ...backoff, isChosen: true } };
 }
 
@@ -135,8 +123,7 @@ export function afterDeadline(settings: GroupSettings, position: Position, decis
     ...position,
     ...countsAfterCrash(settings, position, lease),
     error: crashErrorOf(position),
-    hasCrashed:
-      decisionTime.format >= formatOfSupervision && hasCrashedAlone(position, lease) ? ('alone' as const) : true,
+    hasCrashed: hasCrashedAlone(position, lease) ? ('alone' as const) : true,
   };
   // A long back-off is meant for a job that fails. This one was probably a bystander, so it need not wait as long (R87).
   const isBystander = lease.isSupervised && lease.sharing !== 'alone';

@@ -141,7 +141,7 @@ export class Activity {
 
 const attemptStart = Buffer.from(',"attempt":[');
 
-/** When the try in a `doneOutcome` (messages.ts) began. The result before it may be large, so it is not parsed. Workers of 0.10.0 add no try. */
+/** When the try in a `doneOutcome` (messages.ts) began. The result before it may be large, so it is not parsed. An outcome that a client has appended has no try. */
 function startOfSuccess(outcome: Buffer): number | undefined {
   // The outcome ends in `",START,END]}`.
   const end = outcome.length - 2;

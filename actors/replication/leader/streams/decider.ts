@@ -68,10 +68,6 @@ export class Decider {
     this.writer.garbage.appended(batch);
     this.writer.removalRoom.appended(batch);
   }
-  /** The version of the batches that hold the decided writes. */
-  get version(): number {
-    return this.writer.version;
-  }
   /** Whether the full disks can still take a client's removal. */
   get hasRoomForRemovals(): boolean {
     return this.writer.removalRoom.allows('client');

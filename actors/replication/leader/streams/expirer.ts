@@ -14,20 +14,17 @@ import type { Core } from '../../core.ts';
 const tick = { shareOfTerm: 1 / 8, minMs: 1_000, maxMs: 600_000 };
 
 export class Expirer {
-  /** Whether the log format has a place for the clock. */
-  readonly isLogged: boolean;
   readonly #core: Core;
   readonly #table: StreamTable;
   readonly #expiry: Expiry;
   readonly #origin: number;
   readonly #firstReading: number;
 
-  constructor(core: Core, table: StreamTable, isLogged: boolean) {
-    this.isLogged = isLogged;
+  constructor(core: Core, table: StreamTable) {
     this.#core = core;
     this.#table = table;
     const { streamSizes, streamClockSeenAt } = core.applier;
-    this.#expiry = new Expiry(table, streamSizes.sweepRows, isLogged);
+    this.#expiry = new Expiry(table, streamSizes.sweepRows);
     this.#origin = table.clock > 0 ? streamClockSeenAt - table.clock : core.clock.now();
     this.#firstReading = this.clock;
   }
@@ -41,7 +38,7 @@ export class Expirer {
 
   get needsTick(): boolean {
     const table = this.#table;
-    if (!this.isLogged || this.clock - table.clock < tick.minMs) return false;
+    if (this.clock - table.clock < tick.minMs) return false;
     const everyMs = Math.min(tick.maxMs, Math.max(tick.minMs, (this.clock - this.#firstReading) * tick.shareOfTerm));
     return this.clock - table.clock >= everyMs && (this.#expiry.needsClock || this.#hasOpenWindow);
   }
@@ -58,7 +55,7 @@ export class Expirer {
   }
 
   takeExpired(max: number): StreamId[] {
-    return this.#expiry.takeExpired(this.#clocks, max, this.#core.configuration.format);
+    return this.#expiry.takeExpired(this.#clocks, max);
   }
 
   /** Call this after the operation has been applied. */
@@ -68,12 +65,11 @@ export class Expirer {
     if (this.#table.expiring === 0) return;
     const job = head.kind === 'append' && head.finish ? this.#table.streams.plainJob(head.id) : undefined;
     if (job) return this.#expiry.ended(job, this.#clocks);
-    // A plain append to an existing stream cannot bring its end closer, so only a leader that remembers uses must be notified of it.
-    const isUse = head.kind === 'append' || head.kind === 'touch';
+    // A plain append to an existing stream cannot bring its end closer.
     const setsEnd = head.kind === 'change' || (head.kind === 'append' && (head.settings || head.finish));
     // A restored run of a schedule was counted with the other jobs until it got its mark.
     const marksRun = head.kind === 'mark' && head.job.isRun;
-    const row = setsEnd || marksRun || (isUse && !this.isLogged) ? this.#table.get(head.id) : undefined;
+    const row = setsEnd || marksRun ? this.#table.get(head.id) : undefined;
     if (row) this.#expiry.used(row, this.#clocks);
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Decides whether full disks have space for another removal (R38). Removals must leave the working space to the trim that frees their data.
  *
- * An older release or another program may have taken that space already. A removal is then the only way to make the trim smaller, so there
+ * Another program may have taken that space already. A removal is then the only way to make the trim smaller, so there
  * is a small overdraft. It is paid back when the log's start has passed the entries that used it.
  */
 import type { Index } from '../../../protocol/epoch.ts';

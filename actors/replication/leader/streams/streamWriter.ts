@@ -18,7 +18,7 @@ import { encodedWriteOf, FollowUps } from '../../../database/decide/jobs/followU
 import { markAppends } from '../../../database/decide/jobs/marking.ts';
 import { type Transition, transitionsIn } from '../../../database/decide/jobs/relatives.ts';
 import { decideShortcut } from '../../../database/decide/jobs/shortcuts.ts';
-import { decide, firingOf } from '../../../database/decide/streams/decide.ts';
+import { firingOf } from '../../../database/decide/streams/decide.ts';
 import { type DecisionContext, deletionOf, momentAt } from '../../../database/decide/streams/lifetime.ts';
 import { producersToForget } from '../../../database/decide/streams/producers.ts';
 import {
@@ -27,7 +27,7 @@ import {
   type ShortcutRequest,
 } from '../../../database/schema/groupRequests.ts';
 import { type GroupId, isUnsweptQueue, type Position } from '../../../database/schema/groupRows.ts';
-import { limitsIn, type StreamLimits } from '../../../database/schema/limits.ts';
+import type { StreamLimits } from '../../../database/schema/limits.ts';
 import type { Operation } from '../../../database/schema/operations.ts';
 import type { StreamRequest } from '../../../database/schema/requests.ts';
 import type { StreamId, StreamRow } from '../../../database/schema/rows.ts';
@@ -37,7 +37,6 @@ import { afterDeadline } from '../../../database/table/groups/failures.ts';
 import type { Group } from '../../../database/table/groups/group.ts';
 import type { StreamTable } from '../../../database/table/table.ts';
 import type { Index, Lamport } from '../../../protocol/epoch.ts';
-import { formatOfJobs, formatOfLimits, formatOfStreams, formatOfTimers } from '../../../protocol/formats/logFormats.ts';
 import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
 import type { Core } from '../../core.ts';
@@ -47,7 +46,7 @@ import { Expirer } from './expirer.ts';
 import { Garbage } from './garbage.ts';
 import { RemovalRoom } from './removalRoom.ts';
 
-const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0, physicalSeconds: 0 };
+const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0 };
 const wholeMs = (time: number): number => Math.max(1, Math.floor(time));
 const maxOwnWrites = 1_000;
 /** A node applies all that one commit covers at once. With thousands of timers in flight, its peers would take it for dead. */
@@ -107,30 +106,23 @@ export class StreamWriter {
     return this.#table;
   }
 
-  /** The version of the batches that hold this writer's writes. */
-  get version(): number {
-    return Math.max(formatOfStreams, this.#core.configuration.format);
-  }
   get #expiry(): Expirer {
-    const isLogged = this.version >= formatOfTimers;
-    if (this.#expirer?.isLogged !== isLogged) this.#expirer = new Expirer(this.#core, this.table, isLogged);
+    this.#expirer ??= new Expirer(this.#core, this.table);
     return this.#expirer;
   }
   /** The stream clock (R47). */
   get clock(): number {
     return this.#expiry.clock;
   }
-  /** Its times are 0 while the log format has no place for them. */
   #contextAt(at: Lamport): DecisionContext {
     const { wallClock, configuration } = this.#core;
-    const { isLogged, clock } = this.#expiry;
+    const { clock } = this.#expiry;
     const start = Math.max(configuration.startLamport, this.plannedStart());
-    if (!isLogged) return { at, now: 0, format: this.version, clock: 0, start, latest: 0 };
     // A time in the future would stop schedules for good. But a clock that is before the log's first write cannot be right.
     const earliest = wallClock.now();
     const latest = wallClock.isAgreed ? earliest : wallClock.latest();
     const now = wholeMs(earliest < this.table.firstTime ? latest : earliest);
-    return { at, now, format: this.version, clock, start, latest: wholeMs(latest) };
+    return { at, now, clock, start, latest: wholeMs(latest) };
   }
 
   /**
@@ -144,11 +136,8 @@ export class StreamWriter {
     const count = countBeforeShortcuts(decoded.requests);
     const requests = decoded.requests.slice(0, count);
     const moment = this.#contextAt(at);
-    const limits = limitsIn(moment.format, this.#core.applier.streamLimits);
-    const { steps, afterwards } =
-      moment.format >= formatOfJobs
-        ? decideWithJobs(this.table, requests, moment, limits)
-        : { steps: decide(this.table, requests, moment, limits) };
+    const limits = this.#core.applier.streamLimits;
+    const { steps, afterwards } = decideWithJobs(this.table, requests, moment, limits);
     const request = requests[0]?.head;
     this.#applyWrite(steps, at, request);
     if (afterwards) this.#followUps.push(afterwards);
@@ -233,11 +222,11 @@ export class StreamWriter {
     return [...(this.#table?.groups.shortlists.get('unswept') ?? [])];
   }
 
-  /** Whether a group's sweep may still find another tenant or priority, which older log formats lack, or a queue's may find jobs. */
+  /** Whether a group's sweep may still find another tenant or priority, or a queue's may find jobs. */
   isSweeping(id: GroupId): boolean {
     const table = this.#table ?? this.#core.applier.table;
     const group = table.groups.get(id);
-    return this.version >= formatOfLimits && group !== undefined && (group.needsSweep || isUnsweptQueue(group.row));
+    return group !== undefined && (group.needsSweep || isUnsweptQueue(group.row));
   }
 
   /** Returns the next entry of the leader's own, if one is due. */
@@ -342,8 +331,7 @@ export class StreamWriter {
   }
 
   #applyWrite(steps: readonly Step<Operation>[], at: Lamport, request?: StreamRequest): void {
-    if (this.version >= formatOfJobs)
-      this.#followUps.push(...consequencesOf({ table: this.table, steps, request }, at));
+    this.#followUps.push(...consequencesOf({ table: this.table, steps, request }, at));
     this.#transitions.push(...transitionsIn(this.table, steps));
     this.#apply(steps, at);
   }

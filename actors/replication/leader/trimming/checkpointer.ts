@@ -72,7 +72,7 @@ export class Checkpointer {
   next(): InternalEntry | null {
     const { log, configuration, applier } = this.#core;
     this.#running ??= {
-      parts: new Checkpoint(this.#writer.table, applier.streamSizes.partBytes, this.#writer.version),
+      parts: new Checkpoint(this.#writer.table, applier.streamSizes.partBytes),
       sizes: this.#quietLog.sizesOfNext,
       from: log.last.index + 1,
       last: 0,

@@ -42,7 +42,7 @@ export const thrown = { name: 'TypeError', message: 'no', stack: 'at x', cause: 
 function settingSamples(): readonly Sample[] {
   const put = (rights: readonly Grant[], group: string, body: object): Sample =>
     sample(rights, `PUT /v1/groups/${group}`, body);
-  const queue = { ready: true, restoring: true, keep_finished: keepFinished };
+  const queue = { ready: true, keep_finished: keepFinished };
   const second = { tries: 0, max_backoff_ms: 5_000 };
   return [
     put(rightsTo.billing, 'billing', { streams: 'orders/*', from: 'start', ...settings }),
@@ -50,7 +50,7 @@ function settingSamples(): readonly Sample[] {
     put(rightsTo.render, 'render', { streams: 'jobs/render/*', tries: 1 }),
     put(rightsTo.mail, 'mail', { streams: 'jobs/mail/*', tries: 1 }),
     put(rightsTo['mail.dead'], 'mail.dead', { streams: 'dead/mail', tries: 1 }),
-    put(toManage('fresh'), 'fresh', { streams: 'jobs/fresh/*', queue }),
+    put(rightsTo.mail, 'mail', { streams: 'jobs/mail/*', tries: 2, queue }),
     conflicting(put(toConsume('billing', 'fresh/*'), 'billing', { streams: 'fresh/*' })),
     put(toConsume('render.dead', 'dead/render'), 'render.dead', { streams: 'dead/render' }),
     // The two groups together declare a queue, if the second has the library's settings.
@@ -139,7 +139,7 @@ function operatorSamples({ letters, offsets }: Scene): readonly Sample[] {
       positions: [{ group: 'paused', stream: 'jobs/paused/only', offset: offsets.pausedJob, acknowledged: 1 }],
     }),
     ...(['paused', 'halted.dead'] as const).map((group) => restore(rightsTo[group], { resume: [group] })),
-    restore(toManage('restoring'), { resume: [] }),
+    restore(toManage('restoring'), { queues: [{ queue: 'restoring', restoring: false }] }),
     restore(rightsTo.mail, { queues: [{ queue: 'mail', restoring: true, keep_finished: keepFinished }] }),
     restore(['write'], { first_offset: 1 }),
   ];

@@ -5,7 +5,7 @@
  *   notes/, vault/    streams with timers, a schedule and a fork; the paused group `archive` reads notes/
  *   orders/           the group `billing`, with a stream in every state
  *   jobs/mail/        the queue `mail`, with a job in every state, and its second group `mail.dead`
- *   jobs/paused/      a paused queue; `restoring` and `halted` are suspended, by a restore and by a pause of the second group
+ *   jobs/paused/      a paused queue; `restoring` is suspended, and `halted` is paused with its second group, as when a restore begins
  *   jobs/flow/        a queue with steps, in which one job is parked and one is running
  *   jobs/render/      the plain group `render`, which only looks like a queue; `pdf.dead` is a second group without a first
  */
@@ -172,7 +172,7 @@ async function addJobs(builder: Builder) {
   };
 
   await builder.send('PUT /v1/queues/mail', patient);
-  await builder.send('PUT /v1/groups/mail.dead', { streams: 'dead/mail', tries: 0, max_backoff_ms: 5_000 });
+  await builder.send('PUT /v1/groups/mail.dead', { streams: 'dead/mail' });
   await add('job-done');
   await fail('job-done', false);
   await queue('retry', { ids: ['job-done'] });
@@ -236,6 +236,7 @@ async function addOtherQueues(builder: Builder) {
   await builder.send('POST /v1/queues/paused/pause');
   const [{ offset: pausedJob }] = await builder.send('GET /v1/stream/jobs/paused/only?envelope=true');
   await builder.send('POST /v1/restore', { queues: [{ queue: 'restoring', restoring: true }] });
+  await builder.send('POST /v1/queues/halted/pause');
   await builder.send('PUT /v1/groups/halted.dead', { streams: 'dead/halted', tries: 0, max_backoff_ms: 5_000 });
   await builder.send('POST /v1/groups/halted.dead/pause');
   await builder.send('PUT /v1/groups/pdf.dead', { streams: 'dead/pdf', tries: 0, max_backoff_ms: 5_000 });
