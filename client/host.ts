@@ -4,7 +4,7 @@
  */
 
 export { LogError } from './common/errors.ts';
-export { InstanceFailed, isRetryLater } from './common/handlerErrors.ts';
+export { InstanceFailed, RetryLater } from './common/handlerErrors.ts';
 export { bindContext } from './runtime/asyncContext.ts';
 export { nodeRuntime } from './runtime/nodeRuntime.ts';
 export { isRealSetImmediate, type Runtime } from './runtime/runtime.ts';

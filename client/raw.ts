@@ -14,6 +14,7 @@ import type { Options } from './types.ts';
 export { InvalidAnswer } from './common/errors.ts';
 export { Attempts } from './connection/attempts.ts';
 export { objectIn } from './connection/failure.ts';
+export { tooOld } from './connection/formatCheck.ts';
 export type { Call, Reply } from './connection/request.ts';
 export { sourceOf } from './copies.ts';
 export { Deadline } from './runtime/deadline.ts';
@@ -26,7 +27,6 @@ export {
   keyFor,
   pathOf,
   type StreamSource,
-  tooOld,
   truncateStream,
 } from './streams/calls.ts';
 export { askLines } from './streams/lines.ts';

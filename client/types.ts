@@ -141,13 +141,10 @@ export interface NamedStream<V> {
   /** Sets a schedule, which appends the value at each of its times until it is cancelled. Setting the same again changes nothing. */
   schedule(value: V, options: AppendOptions & Schedule & { readonly name: string }): Promise<string>;
   /**
-   * Cancels a timer or a schedule, and resolves with whether it was pending. It resolves with undefined if it cannot tell: before log
-   * format 7, and sometimes after a retry with your own `key`.
-   *
-   * The result is a `boolean | undefined`. It is typed as `any` because programs written for 0.9.0 use it as `void`.
+   * Cancels a timer or a schedule, and resolves with whether it was pending. After a retry with your own `key`, it may be unable to
+   * tell, and then resolves with undefined.
    */
-  // biome-ignore lint/suspicious/noExplicitAny: no other type is assignable to both, also after `catch` or `Promise.all`
-  cancel(timer: string, options?: AppendOptions): Promise<any>;
+  cancel(timer: string, options?: AppendOptions): Promise<boolean | undefined>;
   /** Lists the pending timers, the next to fire first. */
   timers(options?: CallOptions): Promise<PendingTimer<V>[]>;
   /** Iterates over the messages that the stream has now, oldest first. Fails with STREAM_NOT_FOUND if it does not exist. */
@@ -197,7 +194,7 @@ export interface ListOptions extends CallOptions {
   readonly delimiter?: '/' | undefined;
   /** Start after this stream or folder, to get the next page. Default: start at the first name. */
   readonly after?: string;
-  /** The most entries to return, up to 100,000 at nodes of 0.8.0. Default: 1,000. */
+  /** The most entries to return. Default: 1,000. */
   readonly limit?: number;
 }
 /** A line of `GET /v1/streams`. `messages` and `bytes` include what was trimmed, but not what was truncated or a fork inherits. */
@@ -223,7 +220,7 @@ export interface ListedStream {
   /** The offset at which the stream was last finished, and while it has no later message, the limits that were given. */
   readonly finished_to?: string;
   readonly finish?: { readonly keep_seconds?: number; readonly keep_streams?: number };
-  /** The time of the last write, unless that was before log format 6. */
+  /** The time of the last write, unless that was stored without a time. */
   readonly written_at?: string;
 }
 /** The totals of all streams whose names begin with `folder`, which ends in `/`. */

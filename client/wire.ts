@@ -1,7 +1,6 @@
 /**
  * The JSON that clients exchange with nodes, derived from the declarations of the calls. It has only types.
  *
- * A declaration describes this release. Clients also talk to older nodes, so this file makes the newer members optional.
  * The published types must not reach it, because the package has no types of `http/api/`. They stay plain interfaces, which
  * wireChecks.ts compares with the declarations.
  */
@@ -24,7 +23,6 @@ import type { listTimers } from '../http/api/timers.ts';
 import type { Parsed, TypeOf } from '../http/schema/shapes.ts';
 import type { StoredError } from './types.ts';
 
-type WithOptional<T, Name extends keyof T> = Omit<T, Name> & Partial<Pick<T, Name>>;
 type WithRequired<T, Name extends keyof T> = Omit<T, Name> & Required<Pick<T, Name>>;
 
 /** A body whose values come straight from the application. The compiler checks their names, and the node checks the rest. */
@@ -43,21 +41,16 @@ export type DeletionBody = Unchecked<SentBodyOf<typeof deleteStreams>>;
 
 // --------------------------------------------------------------------------------------------------------- groups
 
-/** Nodes of 0.8.0 do not send these. */
-type NewerGroupMember = 'max_backoff_ms' | 'paused' | 'replaying' | 'paused_streams';
-type NewerDetail = 'pauses' | 'lagging_streams';
-
-export type GroupJson = WithOptional<Parsed<LineOf<typeof listGroups>>, NewerGroupMember>;
-export type GroupDetailsJson = WithOptional<Parsed<AnswerOf<typeof getGroup>>, NewerGroupMember | NewerDetail>;
-export type GroupSettingsJson = WithOptional<Parsed<AnswerOf<typeof putGroup>>, 'max_backoff_ms' | 'paused'>;
+export type GroupJson = Parsed<LineOf<typeof listGroups>>;
+export type GroupDetailsJson = Parsed<AnswerOf<typeof getGroup>>;
+export type GroupSettingsJson = Parsed<AnswerOf<typeof putGroup>>;
 export type LetterJson = Parsed<LineOf<typeof listDeadLetters>>;
 export type LetterCount = AnswerOf<typeof replayDeadLetters>;
 export type StreamCount = AnswerOf<typeof retryStream>;
 
-/** Nodes of 0.8.0 do not say how much time they have granted. */
-export type Lease = WithOptional<Parsed<AnswerOf<typeof claimMessages>>, 'lease_ms'>;
+export type Lease = Parsed<AnswerOf<typeof claimMessages>>;
 export type LeasedMessage = Lease['messages'][number];
-export type Renewed = WithOptional<AnswerOf<typeof renewLease>, 'lease_ms'>;
+export type Renewed = AnswerOf<typeof renewLease>;
 
 export type GroupBody = Unchecked<SentBodyOf<typeof putGroup>>;
 export type ClaimBody = SentBodyOf<typeof claimMessages>;

@@ -1,7 +1,7 @@
 /** Shows the errors of handlers. A worker catches them to retry the message, so without this a failed assertion would go unseen. */
 
 import { inspect } from 'node:util';
-import { type GroupWork, InstanceFailed, isRetryLater, isValidResult, reasonOf } from '../client/host.ts';
+import { type GroupWork, InstanceFailed, isValidResult, RetryLater, reasonOf } from '../client/host.ts';
 import type { HandlerError, TestLogOptions } from './types.ts';
 
 /** A handler that always fails is retried for as long as the test advances the clock. */
@@ -57,7 +57,11 @@ export class HandlerErrors {
 
   add(entry: HandlerError): void {
     const { code } = Object(entry.error);
-    if (isRetryLater(entry.error) || entry.error instanceof InstanceFailed || (this.isClosing && code === 'CLOSED'))
+    if (
+      entry.error instanceof RetryLater ||
+      entry.error instanceof InstanceFailed ||
+      (this.isClosing && code === 'CLOSED')
+    )
       return;
     if (this.list.length < maxErrors) this.list.push(entry);
     if (this.#mode !== 'ignore') this.#printOnce(entry);

@@ -37,16 +37,12 @@ export function checkHandlerWait(ms: number | undefined): void {
     throw new TypeError(`handlerWaitMs must be a number of milliseconds, at least 0, not the ${typeof ms} ${ms}`);
 }
 
-/** A queue's worker declares it when it first receives the log format. This wraps that call in place. */
-function untilDeclared(work: { noteFormat?: GroupWork['noteFormat'] }): Promise<unknown> | undefined {
-  const { noteFormat } = work;
-  if (!noteFormat) return undefined;
+/** Resolves when a queue's worker has first found it ready. This wraps the worker's wait in place. */
+function untilDeclared(work: { untilReady?: GroupWork['untilReady'] }): Promise<void> | undefined {
+  const { untilReady } = work;
+  if (!untilReady) return undefined;
   return new Promise((resolve) => {
-    work.noteFormat = (format, workers) => {
-      const declaring = noteFormat(format, workers);
-      resolve(declaring);
-      return declaring;
-    };
+    work.untilReady = (workers) => untilReady(workers).then(resolve);
   });
 }
 

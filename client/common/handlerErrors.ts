@@ -1,14 +1,8 @@
 /** The errors that handlers throw. They are apart from errors.ts, so that a client without workers does not carry them. */
 import { shareClass } from '../copies.ts';
 
-// The errors of copies up to 0.9.0 can be recognized only by their names.
-export const isRetryLater = (error: unknown): error is RetryLater =>
-  error instanceof RetryLater || Object(error).name === 'RetryLater';
-export const isPermanentFailure = (error: unknown): boolean =>
-  error instanceof PermanentFailure || Object(error).name === 'PermanentFailure';
-
 /** Cuts a wait to what nodes accept. */
-export const acceptedWait = (ms: number): number => Math.min(Math.max(Math.ceil(ms), 0), 30 * 86_400_000);
+const acceptedWait = (ms: number): number => Math.min(Math.max(Math.ceil(ms), 0), 30 * 86_400_000);
 
 /** A handler throws this to get its message again after exactly this wait, instead of the back-off. Without `hold`, it uses a try. */
 export class RetryLater extends Error {
@@ -49,6 +43,6 @@ shareClass(InstanceFailed, 'InstanceFailed');
 
 /** What a worker reports if a handler has asked for a longer wait than it gets. */
 export const cutWaitWarning = (thrown: unknown): string | undefined =>
-  isRetryLater(thrown) && ('isCut' in thrown || acceptedWait(thrown.afterMs) < thrown.afterMs)
+  thrown instanceof RetryLater && 'isCut' in thrown
     ? 'has asked for a wait of more than 30 days with RetryLater, but waits for only 30. Use a timer or a delayed job for longer waits'
     : undefined;

@@ -34,8 +34,6 @@ export const maxJsonLength = 1024 * 1024;
 export const maxMessagesInRequest = 10_000;
 /** Appends are joined up to this body size, which nginx's default limit of 1 MiB lets through. */
 export const maxJoinedBytes = 1_000_000;
-/** A client remembers this many streams that it has reported as not kept, so that it does not name them again. */
-export const maxNoticed = 1_000;
 /** Deadlines are checked at least this often, so that a browser tab that was suspended soon notices that they have passed. */
 export const deadlineCheckMs = 5_000;
 
@@ -112,7 +110,7 @@ export const worstPriority = 5;
  * seen the add. Any other must ask the leader, because a node that is behind may show an outcome which a replay has undone.
  */
 export const continuesAddMs = 100;
-/** After a failure, a producer declares its queue again this much later. The cluster may have been upgraded by then. */
+/** After a failure, a producer declares its queue again this much later. */
 export const redeclareAfterMs = 10_000;
 /** After a success, it does so this much later. Somebody may have deleted the queue by then, which would hide the newer jobs. */
 export const declarationLastsMs = 300_000;
@@ -137,24 +135,6 @@ export const pollMs = 20_000;
  * operator has withdrawn does not begin much later.
  */
 export const sliceMs = 1_000;
-/** From this log format on, a crash costs no try unless the message ran alone (R70). */
-export const formatOfSharedLeases = 7;
-/** From this one on, suspects are narrowed down before one runs alone (R87), and a lease can outlast its work (R88). */
-export const formatOfSupervision = 8;
-/** From this one on, the nodes keep the state of each job of a declared queue. */
-export const formatOfQueues = 8;
-/** From this one on, they take the adds and the completions of plain jobs in batches. */
-export const formatOfBatches = 9;
-/** From this one on, a write can take the lease on its own work, and move a group past its own messages (R98, R99). */
-export const formatOfShortcuts = 9;
-/** From this one on, a claim can say how many slots its worker has (R123). */
-export const formatOfClaimSlots = 10;
-/** From this one on, a worker can say that it never began a job that it releases (R124). */
-export const formatOfUnstartedJobs = 10;
-/** From this log format on, a job can store steps. */
-export const formatOfSteps = 10;
-/** From this one on, a stream can have a tenant. */
-export const formatOfTenants = 7;
 /**
  * While a worker of this process has the work that a `result()` waits for, that call reads nothing for this long. So it may learn this
  * much later what another process has done, such as a cancellation.

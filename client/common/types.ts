@@ -21,8 +21,8 @@ export interface Append {
   /** Append only if this offset is the stream's tail, or for `'-1'`, if it has no message. Otherwise fail with OFFSET_CONFLICT. */
   readonly expected?: string | undefined;
   /**
-   * Makes the stream keep its messages when the log is trimmed. Fails with STREAM_CONFLICT if some are gone already. Before log
-   * format 6, an existing stream cannot become kept, which is reported to `notice`. Default: leave the stream as it is.
+   * Makes the stream keep its messages when the log is trimmed. Fails with STREAM_CONFLICT if some are gone already. Default: leave
+   * the stream as it is.
    */
   readonly keep?: boolean | undefined;
   /** If this append creates the stream, it is deleted after this many seconds without a read or a write. Default: never. */
@@ -66,7 +66,7 @@ export interface Envelope<V> {
   readonly stream: string;
   /** The message's position. Offsets increase along the log, and can be compared as strings. */
   readonly offset: string;
-  /** When the leader appended it. Messages from before log format 6 have no time. */
+  /** When the leader appended it. It is missing if the message was stored without a time. */
   readonly time?: Date;
   /** If a schedule appended it, the time for which that run was planned. */
   readonly due?: Date;

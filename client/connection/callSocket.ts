@@ -27,7 +27,7 @@ export class CallSocket {
   /** A long-lived Map with this turnover would keep finished calls alive through garbage collections, so it is often replaced. */
   #calls = new Map<number, SocketRecord>();
   #unsent: SocketRecord[] = [];
-  /** How many writes may share a record. Nodes up to 0.9.0 do not say, and take no joint writes. */
+  /** How many writes may share a record. The node says that in its responses. */
   #maxParts = 1;
   #cancels: string[] = [];
   #lastId = 0;

@@ -38,6 +38,7 @@ import {
 import type { Options } from '../types.ts';
 import type { Attempts } from './attempts.ts';
 import { type Failure, failureOfResponse, failureOfThrow, type LacksRoom, objectIn } from './failure.ts';
+import { FormatCheck } from './formatCheck.ts';
 import type { Call, Reply, Transport } from './request.ts';
 import { SessionPosition } from './sessionPosition.ts';
 import { SickNodes } from './sickNodes.ts';
@@ -62,6 +63,8 @@ export interface RetriedCall<R, Res = Response> {
   readonly firstTryMs?: number | undefined;
   /** The response to a claim holds leases. If there are none, it is a 204 without the Lamport-Time that tells nodes from proxies. */
   readonly isClaim?: boolean;
+  /** The response must name the log format (formatCheck.ts). */
+  readonly needsFormat?: boolean;
   /** Makes this a surplus call, which the caller can do without. If a node has no capacity for it and no other takes it, it is not retried. */
   readonly lacksRoom?: LacksRoom | undefined;
   /** An error code that says nothing about the node, and that the caller handles itself. It is not retried. */
@@ -121,11 +124,10 @@ export class Nodes {
   declare readonly sockets: Sockets | undefined;
   /** Runs the requests that several callers share (R121). A custom `fetch` may need a caller's async context, so it keeps one. */
   declare readonly detached: InContext;
-  /** The cluster's log format, as a node has last said it, or 0 if none has. */
-  format = 0;
   readonly #nodes: readonly Node[];
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #sick: SickNodes;
+  readonly #format: FormatCheck;
   readonly #unreached: UnreachedNodes | undefined;
   readonly #transport: Transport;
   readonly #locate: NonNullable<Reach['locate']>;
@@ -151,6 +153,7 @@ export class Nodes {
     this.urls = [...new Set(urls.map(baseOf))];
     this.#nodes = this.urls.map((url) => ({ url, distanceMs: Infinity, failedAt: [] }));
     this.#sick = new SickNodes(runtime, this.urls);
+    this.#format = new FormatCheck(runtime);
     this.#unreached = newUnreached?.(runtime);
     this.#checkedAt = this.runtime.monotonicNow();
     if (urls.length === 0) throw new TypeError('connect needs the URL of a node');
@@ -174,6 +177,7 @@ export class Nodes {
   ask<R>(question: RetriedCall<R, Reply>, maySocket: boolean): Promise<R>;
   async ask<R>(question: RetriedCall<R, never>, maySocket = false): Promise<R> {
     const { signal, deadline = noDeadline, tries } = question;
+    this.#format.refuseIfFailed(tries);
     const tried = new Set<string>();
     let refusing: Set<string> | undefined;
     let overload: LogError | undefined;
@@ -404,7 +408,7 @@ export class Nodes {
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
       memory.noteResponse(response.headers);
       if (key) memory.wroteAt = key.triedAt;
-      this.format = Number(response.headers.get('log-format')) || this.format;
+      this.#format.check(response.headers, question.needsFormat);
       return { value: await question.read({ url, response: response as never, stop }) };
     } catch (error) {
       end();

@@ -6,6 +6,7 @@
  * Browsers hide the status and target of a redirect, so none is followed there.
  */
 import { LogError } from '../common/errors.ts';
+import { isInBrowser, userAgentHeader } from './userAgent.ts';
 
 const maxRedirects = 5;
 const redirectStatuses = [301, 302, 303, 307, 308];
@@ -52,8 +53,8 @@ const refusingRedirects: SendRequest = async (send, url, { headers, signal, body
 };
 
 const followingRedirects: SendRequest = async (send, firstUrl, outgoing) => {
-  const { Authorization: token, ...withoutToken } = outgoing.headers;
-  let { headers } = outgoing;
+  let headers = isInBrowser() ? outgoing.headers : { ...userAgentHeader, ...outgoing.headers };
+  const { Authorization: token, ...withoutToken } = headers;
   for (let url = firstUrl, count = 0; ; count++) {
     const response = await refusingRedirects(send, url, { ...outgoing, headers });
     const { status } = response;

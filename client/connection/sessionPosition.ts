@@ -5,7 +5,7 @@
 import { LogError } from '../common/errors.ts';
 import type { ReplyHeaders } from './request.ts';
 
-/** A bookmark is `<log id>@<Lamport time>`. The id may be empty, because nodes of release 0.1.0 send no Log-Id. */
+/** A bookmark is `<log id>@<Lamport time>`. The id is empty if no response has named the log. */
 const pattern = /^([!-~]{0,100})@(\d{1,16})$/;
 
 export class SessionPosition {

@@ -11,6 +11,7 @@
 import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { firstLineMs, firstReadTryMs } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
+import { tooOld } from '../connection/formatCheck.ts';
 import type { NodeResponse, Nodes } from '../connection/nodes.ts';
 import type { SessionPosition } from '../connection/sessionPosition.ts';
 import { Watchdog } from '../connection/watchdog.ts';
@@ -33,6 +34,13 @@ export interface Source<T> {
   readonly closing: AbortSignal;
 }
 
+/** Without this header, a list that has been cut off would look complete. */
+function lastIdOf({ headers }: Response): number {
+  const lastId = headers.get('last-id');
+  if (lastId === null) throw tooOld();
+  return Number(lastId);
+}
+
 export class Reader<T> {
   readonly #source: Source<T>;
   readonly #options: ReadOptions;
@@ -41,8 +49,8 @@ export class Reader<T> {
   #at: number | undefined;
   #last: number | undefined;
   #left: number;
-  /** Where `read()` ends, by the headers of its first list. Nodes before 0.8.0 send no Last-Id. */
-  #end: { readonly id: number; readonly lamport: number } | undefined;
+  /** The id at which `read()` ends, by the headers of its first list. */
+  #lastId: number | undefined;
   /** The Lamport time of the last message. */
   #lamport = 0;
   #isLinearizable: boolean;
@@ -86,7 +94,7 @@ export class Reader<T> {
   }
 
   get #isComplete(): boolean {
-    return this.#left <= 0 || (this.#end !== undefined && (this.#at ?? 0) >= this.#end.id);
+    return this.#left <= 0 || (this.#lastId !== undefined && (this.#at ?? 0) >= this.#lastId);
   }
 
   /** The next messages, from whichever node has them; undefined at the end. */
@@ -113,9 +121,8 @@ export class Reader<T> {
           if (taken.length > 0) return taken;
           continue;
         }
-        if (this.#follows) this.#failures++;
-        else if (await this.#wasListComplete(deadline)) this.#left = 0;
-        else throw new Error('the list ended before its last message');
+        if (!this.#follows) throw new Error('the list ended before its last message');
+        this.#failures++;
       } catch (error) {
         if (signal.aborted) return undefined;
         if (error instanceof LogError || this.#lines === undefined) throw error;
@@ -130,15 +137,6 @@ export class Reader<T> {
     }
     this.#lines?.stop(); // The lines may have been opened just as the reader ended.
     return undefined;
-  }
-
-  /**
-   * Decides whether a list without Last-Id was complete. Its Lamport-Time is at least that of its last message, so a reader that
-   * has reached this time has everything. Otherwise the list was complete only if no message follows.
-   */
-  async #wasListComplete(deadline: Deadline): Promise<boolean> {
-    if (this.#end?.id !== Infinity) return false;
-    return this.#lamport >= this.#end.lamport || (await this.#peek(this.#place, deadline)) === undefined;
   }
 
   /** The first message at this place, if there is one. It comes as a JSON array, which does not parse when it is cut off. */
@@ -195,8 +193,8 @@ export class Reader<T> {
       const opened = new Lines(received);
       isHeldBack = isTail && !(await within(this.#source.runtime, firstLineMs, opened.ready, this.#ended.signal));
       // A reader that has no position yet starts over, so it takes the new end too.
-      if (!this.#follows && (this.#end === undefined || this.#at === undefined))
-        this.#end = { id: Number(received.response.headers.get('last-id') || Infinity), lamport: opened.lamport };
+      if (!this.#follows && (this.#lastId === undefined || this.#at === undefined))
+        this.#lastId = lastIdOf(received.response);
       return opened;
     });
     this.#isLinearizable = false; // The session's Lamport time now covers what the first response had to show.

@@ -29,7 +29,6 @@ export async function register(
     return { since: timeOf(offset), isNew: true };
   } catch (error) {
     const { code, message, proxyStatus = 0 } = error as LogError;
-    if (code === 'FORMAT_TOO_OLD') return undefined;
     // A token or a proxy may allow plain messages, but no streams.
     if (!/^(RIGHT_MISSING|TOKEN_|REDIRECTED|STREAM_|OFFSET_)/.test(code) && !(proxyStatus >= 400 && proxyStatus < 500))
       throw withOutcome(error as LogError, 'not_done');

@@ -82,7 +82,7 @@ export function checkedCopy(value: unknown): unknown {
   return JSON.parse(text, /[\d.]{16}/.test(text) ? keepDigits : undefined).value;
 }
 
-/** The name must leave room for that of the group NAME.dead. */
+/** The name must leave room for that of the group NAME.died. */
 export function checkQueueName(name: string): void {
   if (typeof name !== 'string' || !queueNamePattern.test(name))
     throw new TypeError('the name of a queue has 1 to 59 of A-Za-z0-9._@-, and starts with a letter or digit');

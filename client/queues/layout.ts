@@ -22,7 +22,7 @@ export interface JobMessage {
   readonly after_ms?: number | undefined;
 }
 
-/** The timer of a job that is too large for one appends this instead. A worker then copies the job from its record. */
+/** The timer of a job that is too large for one appends this instead. The nodes then take the job from its record. */
 export interface WakeMessage {
   readonly wake: true;
   readonly priority?: number | undefined;
@@ -36,7 +36,6 @@ export type Outcome =
 
 export const isOutcome = (message: unknown): message is Outcome => 'state' in Object(message) && !isJob(message);
 export const isJob = (message: unknown): message is JobMessage => 'value' in Object(message);
-export const isWake = (message: unknown): message is WakeMessage => Object(message).wake === true && !isJob(message);
 
 /** A schedule's timer keeps its stream from expiring, so this counts only once it has been removed. */
 export const scheduleTtlSeconds = 86_400;
@@ -59,6 +58,6 @@ export class Layout {
 }
 
 /** Appends a message that may be the stream's last, and lets the nodes clean the stream up. */
-export function lastAppend({ finish }: Layout, stream: string, message: unknown, expected?: string): Append {
-  return { stream, values: [message], expected, finish };
+export function lastAppend({ finish }: Layout, stream: string, message: unknown): Append {
+  return { stream, values: [message], finish };
 }

@@ -1,5 +1,5 @@
 /**
- * Implements the calls to a queue as a whole: counting, listing, pausing, and acting on many jobs. They need log format 8.
+ * Implements the calls to a queue as a whole: counting, listing, pausing, and acting on many jobs.
  *
  * `retry` and `cancel` send more than 1,000 ids as one call for each 1,000. If too many replays are waiting, `retry` repeats its step,
  * and fails with `LETTER_LIMIT` once that step's timeout has passed.

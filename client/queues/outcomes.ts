@@ -6,9 +6,9 @@ import { onAbort } from '../runtime/waiting.ts';
 import type { CallOptions } from '../types.ts';
 import type { QueueContext } from './context.ts';
 import type { Ending } from './ending.ts';
-import { format7Job } from './format7/index.ts';
+import { JobFromStreams } from './fromStreams/job.ts';
 import { type Consistency, Polls, type Wait } from './polls.ts';
-import { needsLegacyPath } from './requests.ts';
+import { needsStreams } from './requests.ts';
 import { closedBefore } from './responses.ts';
 
 /** The polls of each client, by queue, consistency and log. */
@@ -26,9 +26,9 @@ export async function outcomeOf(
     if (byteLength(stream) <= maxNameBytes && !/\p{Cs}/u.test(id))
       return await polled(context, id, options, consistency);
   } catch (error) {
-    if (!needsLegacyPath(error)) throw error;
+    if (!needsStreams(error)) throw error;
   }
-  return format7Job(context, id).outcome(options);
+  return new JobFromStreams(context, id).outcome(options);
 }
 
 function polled(context: QueueContext, id: string, { signal }: CallOptions, consistency: Consistency): Promise<Ending> {

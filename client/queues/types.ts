@@ -81,7 +81,7 @@ export interface Queue<Value, Result, Delivered = Stored<Value>> {
   schedules(options?: CallOptions): AsyncIterable<ListedSchedule<Value>>;
   /** Returns a handle for the job with this id, without contacting a node. */
   job(id: string): Job<Result>;
-  /** Counts the jobs in each state. Like the next five calls, it needs log format 8. */
+  /** Counts the jobs in each state. */
   counts(options?: CallOptions): Promise<JobCounts>;
   /** Iterates over the jobs that match the filter, by default over all. The timeout applies to each page. */
   jobs(filter?: JobFilter, options?: CallOptions): AsyncIterable<ListedJob<Value, Result>>;
@@ -178,7 +178,7 @@ export type JobStatus<Result = unknown> =
   | { readonly state: 'dead'; readonly failures: number; readonly error: string };
 
 export type DetailedJobStatus<Result = unknown> = JobStatus<Result> & {
-  /** The last five tries that have ended, oldest first. It is not enumerable, so JSON leaves it out. Before log format 8, it is empty. */
+  /** The last five tries that have ended, oldest first. It is not enumerable, so JSON leaves it out. */
   readonly attempts: readonly JobAttempt[];
 };
 

@@ -21,13 +21,10 @@ export interface AsyncHooks {
   readonly AsyncResource: new (type: string) => { runInAsyncScope<R>(callback: () => R): R };
 }
 
-const resourceType = 'distributed-log';
-
 export function contextsOf({ AsyncResource }: AsyncHooks): AsyncContexts {
   const capture = (): InContext => {
-    const captured = new AsyncResource(resourceType);
-    // Up to Node 22, `enterWith` changes the current resource, so each callback gets a copy.
-    return (callback) => captured.runInAsyncScope(() => new AsyncResource(resourceType).runInAsyncScope(callback));
+    const captured = new AsyncResource('distributed-log');
+    return (callback) => captured.runInAsyncScope(callback);
   };
   const detached = capture();
   return { captureContext: isWorker ? () => whileUsable(capture(), detached) : capture, detached };

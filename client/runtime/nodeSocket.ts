@@ -3,6 +3,7 @@
  * would cost more than everything else that the client does with the frame.
  */
 import { type ClientOptions, WebSocket } from 'ws';
+import { userAgentHeader } from '../connection/userAgent.ts';
 import type { OpenSocket } from './webSocket.ts';
 
 /** Flush after this many frames. Otherwise a source that never yields to the event loop would hold back all of them. */
@@ -18,7 +19,7 @@ export const socketOpener =
     const webSocket = new WebSocket(url, {
       ...options,
       ...closing,
-      headers,
+      headers: { ...userAgentHeader, ...headers },
       perMessageDeflate: false,
       handshakeTimeout: 5_000,
     });

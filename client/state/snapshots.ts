@@ -13,7 +13,7 @@ interface Snapshot {
   readonly streamId: string;
   readonly offset: string;
   readonly state: unknown;
-  /** The writer has checked that the state survives saving and loading. Clients of 0.8.0 do not. */
+  /** The writer has checked that the state survives saving and loading. A stored snapshot may lack this. */
   readonly checked?: true;
 }
 
@@ -84,7 +84,7 @@ export class Snapshots<S> {
     const expected = this.#tail;
     const [tail = noOffset] = await appendAll(this.#source, [{ stream, values, expected, ttlSeconds }], {});
     this.#tail = tail;
-    // Only the newest snapshot is ever read. If this fails, as it does before log format 6, the others just wait for retention.
+    // Only the newest snapshot is ever read. If this fails, the others just wait for retention.
     if (expected !== noOffset) await truncateStream(this.#source, stream, { before: tail }).catch(() => {});
   }
 

@@ -8,7 +8,7 @@
 import { streamOf } from '../../actors/database/schema/jobNames.ts';
 import { type EndEntry, orderOfFailure, type Step, type StepKind } from '../../actors/database/schema/stepEntries.ts';
 import type { LogError } from '../common/errors.ts';
-import { isPermanentFailure, isRetryLater, PermanentFailure } from '../common/handlerErrors.ts';
+import { PermanentFailure, RetryLater } from '../common/handlerErrors.ts';
 import { asJobError } from '../queues/failures.ts';
 import type { RunningJob } from '../queues/types.ts';
 import type { RunParts } from '../queues/working/run.ts';
@@ -311,8 +311,8 @@ export class StepRun {
 
   /** The handler sees only a final failure. Any other fails the try (R171). */
   #noteThrow(entry: EndEntry, thrown: unknown, tries: number | undefined): void {
-    const usesTry = !(isRetryLater(thrown) && thrown.hold);
-    if (isPermanentFailure(thrown) || (usesTry && this.#lease.isLastOf(tries)))
+    const usesTry = !(thrown instanceof RetryLater && thrown.hold);
+    if (thrown instanceof PermanentFailure || (usesTry && this.#lease.isLastOf(tries)))
       return this.#noteFinalFailure(entry, thrown);
     if (this.#ending) return;
     if (tries !== undefined && !this.#isInterrupted) this.#lease.replaceTries(tries);
@@ -507,7 +507,7 @@ export class StepRun {
 }
 
 const asPermanent = (error: unknown): unknown =>
-  isPermanentFailure(error) ? error : new PermanentFailure(storedErrorOf(error).message, { cause: error });
+  error instanceof PermanentFailure ? error : new PermanentFailure(storedErrorOf(error).message, { cause: error });
 
 const idTaken = (record: string | undefined): Error =>
   Object.assign(new Error(`${record} exists already, so the child was not added. Give it another id, or none`), {

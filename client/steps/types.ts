@@ -6,7 +6,7 @@ import type { Consumer } from '../workers/types.ts';
 /** A queue whose handlers have steps, as returned by `stepQueue()`. `Events` maps the name of each event to the type of its data. */
 export interface StepQueue<Value, Result = unknown, Events = Record<string, unknown>, Delivered = Stored<Value>>
   extends Omit<Queue<Value, Result, Delivered>, 'work'> {
-  /** Runs jobs until it is stopped. `tries` and `handlerMs` apply to each step. It needs log format 10. */
+  /** Runs jobs until it is stopped. `tries` and `handlerMs` apply to each step. */
   work(handle: StepHandler<Delivered, Result, Events>, options?: QueueWorkerOptions<Delivered, Result>): Consumer;
   /**
    * Stores an event for the job with this id, which keeps it until a wait takes it. Rejects with JOB_NOT_FOUND if the job is unknown,

@@ -30,8 +30,8 @@ export async function fence(
     await send([{ stream: refusal.stream as string, timers: { [key]: null } }]);
   } catch (error) {
     const { code } = error as LogError;
-    // Only an open JSON stream can have timers, and only from log format 6.
-    if (/^(STREAM_|FORMAT_TOO_OLD)/.test(code)) throw refusal;
+    // Only an open JSON stream can have timers.
+    if (code.startsWith('STREAM_')) throw refusal;
     if (code !== 'KEY_REUSED') throw withOutcome(error as LogError, 'unknown');
     // The lost attempt has arrived. If it is committed, a repeat gets its offsets.
     return send().catch(() => Promise.reject(refusal));

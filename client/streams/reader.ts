@@ -11,13 +11,14 @@ import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { firstReadTryMs, longPollMs, maxLast } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { LacksRoom } from '../connection/failure.ts';
+import { tooOld } from '../connection/formatCheck.ts';
 import type { Reply, ReplyHeaders } from '../connection/request.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { iterate } from '../messages/iteration.ts';
 import { deadlineOf, withOneDeadline } from '../runtime/deadline.ts';
 import { isDate } from '../runtime/realms.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
-import { ask, isOffset, pathOf, type StreamSource, tooOld } from './calls.ts';
+import { ask, isOffset, pathOf, type StreamSource } from './calls.ts';
 import { envelopeOf } from './envelope.ts';
 
 export interface Page<V> {

@@ -29,7 +29,7 @@ export class Claim implements LeaseClaim {
     this.taking = taking;
     this.#onSettled = onSettled;
     this.receivedAt = context.runtime.monotonicNow();
-    this.leaseMs = context.calls.leaseMsOf(first);
+    this.leaseMs = first.lease_ms;
     this.#hurriedAt = this.receivedAt;
     const leases = [first, ...(first.more ?? [])];
     for (const lease of leases) this.leases.add(new HeldLease(lease, this, context));

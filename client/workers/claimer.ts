@@ -51,7 +51,6 @@ export class Claimer {
     this.#asked += leases;
     try {
       const first = await calls.claim({ worker, max, leases, slots, knowsSteps: work.knowsSteps });
-      this.#owner.listener.claimed();
       if (!first) return;
       // The response to the write that has added this work may have arrived with it, and its caller goes first.
       await new Promise<void>(runtime.afterTurn);

@@ -3,7 +3,6 @@
  * That is always safe, because a lease can be settled only once.
  */
 import type { LogError } from '../common/errors.ts';
-import { formatOfBatches } from '../common/limits.ts';
 import { Batcher, type Member, refusedForMs } from '../runtime/batcher.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { GroupCalls } from './groupCalls.ts';
@@ -30,8 +29,7 @@ export class Completions {
 
   /** `outcomeJson` is an object, which has a `result` unless the handler has returned nothing. */
   add(receipt: string, outcomeJson: string): Promise<unknown> {
-    const { format, hasLimits } = this.#calls;
-    if (format < formatOfBatches || hasLimits) return this.#sendAlone({ receipt, outcomeJson });
+    if (this.#calls.hasLimits) return this.#sendAlone({ receipt, outcomeJson });
     const json = `{"receipt":"${receipt}"${outcomeJson === '{}' ? '' : ','}${outcomeJson.slice(1)}`;
     return new Promise((resolve, reject) => this.#batcher.add({ json, receipt, outcomeJson, resolve, reject }));
   }

@@ -34,12 +34,12 @@ export interface LeaseContext {
   reserveAfter(held: Held): Reservation | undefined;
   /** Waits before an acknowledgement is repeated. */
   pause(): Promise<void>;
+  /** Only a queue's worker has this. It resolves when the queue is ready. */
+  readonly untilReady: (() => Promise<void>) | undefined;
 }
 
 /** What a scheduler reports to its worker. */
 export interface SchedulerListener {
-  /** A claim has ended without an error, with or without leases. */
-  claimed(): void;
   /** A claim has failed, or this lease could not be settled. */
   failed(error: LogError, lease?: Lease): void;
 }

@@ -1,7 +1,7 @@
 /** Implements `group()`: an operator's calls to a consumer group. Only the full client has them. */
 
 import { InvalidAnswer } from '../common/errors.ts';
-import { confirmed, jsonType, keyFor, type StreamSource, tooOld, write } from '../streams/calls.ts';
+import { confirmed, jsonType, keyFor, type StreamSource, write } from '../streams/calls.ts';
 import { envelopeOf } from '../streams/envelope.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions, DeadLetter, Group, LetterChoice } from '../types.ts';
@@ -58,8 +58,6 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
         const { streams }: StreamCount = Object(await response.json());
         if (!Number.isInteger(streams)) throw new InvalidAnswer();
       },
-    }).catch((error) => {
-      throw /"all" is not a field/.test(error.message) ? tooOld(error.outcome) : error;
     });
   }
 

@@ -26,7 +26,7 @@ import { Starts } from './starts.ts';
 import { moved, type Transitions } from './states.ts';
 import { reportCrashes, reportFailure, subjectOf } from './tryReports.ts';
 
-/** A supervised lease has this number of `crashes` once its message has crashed a worker while it ran alone (R87). */
+/** A lease has this number of `crashes` once its message has crashed a worker while it ran alone (R87). */
 const crashedAlone = 5;
 
 type State =
@@ -214,9 +214,6 @@ export class LeaseRun implements LeaseControl {
     return reservation;
   }
   get provenCrashes(): number {
-    const { supervised, alone } = this.lease;
-    // Without supervision, a message is marked after its second crash, and the lease does not say whether it ran alone (R70).
-    if (!supervised) return alone ? 2 : 0;
     return this.hasCrashedAlone ? crashedAlone : 0;
   }
   get hasCrashedAlone(): boolean {
@@ -262,7 +259,7 @@ export class LeaseRun implements LeaseControl {
     if (stored) Object.assign(this.lease, { failures: 0 });
     return stored;
   }
-  isLastOf(tries = this.#held.context.calls.triesOf(this.lease)): boolean {
+  isLastOf(tries = this.lease.tries ?? 0): boolean {
     return tries > 0 && this.lease.failures + 1 >= tries;
   }
   replaceTries(tries: number): void {

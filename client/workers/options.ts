@@ -19,7 +19,7 @@ export const workerOptions: readonly (keyof WorkerOptions)[] = [
 
 const dayMs = 86_400_000;
 
-/** Released programs may pass further fields, so these are only worth a warning. */
+/** A program may pass an object that has further fields, so these are only worth a warning. */
 export const unknownOptionsIn = (options: object, known: readonly string[]): string[] =>
   Object.keys(options)
     .filter((name) => !known.includes(name))
@@ -52,10 +52,9 @@ export function checkGroupOptions(options: WorkerOptions): void {
     checkFields(name, limit, ['concurrency', 'rate']);
     checkInteger(`${name}.concurrency`, limit.concurrency, 1, 1_000_000);
     if (limit.rate === undefined) continue;
-    // The name that the HTTP API uses works too.
-    checkFields(`${name}.rate`, limit.rate, ['max', 'perMs'], 'per_ms');
+    checkFields(`${name}.rate`, limit.rate, ['max', 'perMs']);
     checkInteger(`${name}.rate.max`, limit.rate.max ?? null, 1, 1_000_000_000);
-    checkInteger(`${name}.rate.perMs`, limit.rate.perMs ?? Object(limit.rate).per_ms ?? null, 10, 31 * dayMs);
+    checkInteger(`${name}.rate.perMs`, limit.rate.perMs ?? null, 10, 31 * dayMs);
   }
 }
 
@@ -64,11 +63,11 @@ function checkInteger(name: string, value: number | null | undefined, min: numbe
   refuse(name, `an integer from ${min} to ${max}`, value);
 }
 
-function checkFields(name: string, value: object, known: readonly string[], alias?: string): void {
+function checkFields(name: string, value: object, known: readonly string[]): void {
   if (Object.prototype.toString.call(value) !== '[object Object]')
     refuse(name, `an object with ${known.join(' and ')}`, value);
   for (const [field, part] of Object.entries(value))
-    if (part !== undefined && !known.includes(field) && field !== alias)
+    if (part !== undefined && !known.includes(field))
       throw invalid(`${JSON.stringify(field)} is not a field of ${name}, which has ${known.join(' and ')}`);
 }
 

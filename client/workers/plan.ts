@@ -38,14 +38,17 @@ export interface LeaseHost {
 export interface GroupWork {
   readonly group: string;
   readonly options: WorkerOptions;
-  /** Each lease has one message. Unlike a worker with `max: 1`, this one claims ahead. It needs log format 7. */
+  /** Each lease has one message. Unlike a worker with `max: 1`, this one claims ahead. */
   readonly isSingle?: boolean;
-  /** The handler knows steps, so it may get jobs that have stored some. It needs log format 10. */
+  /** The handler knows steps, so it may get jobs that have stored some. */
   readonly knowsSteps?: boolean;
   /** Whether two handlers for this stream must not run at once (R88). Default: true. */
   keepsOrder?(stream: string): boolean;
-  /** Receives the log format once the group exists, and again after each claim. The first claim waits for it. It must not reject. */
-  noteFormat?(format: number, workerSet: WorkerSet): Promise<unknown> | undefined;
+  /**
+   * Only a queue has this. It resolves when the queue is ready, and must not reject. The worker waits for it before its first claim, and
+   * after a lease that the nodes have not marked as a job's. So `handle` gets only leases with a `job`.
+   */
+  readonly untilReady?: (workerSet: WorkerSet) => Promise<void>;
   /** The worker is in this set for as long as it claims, so that writes of the same process can take leases for it. */
   readonly takers?: Set<Taker>;
   /** The result is checked, because it may come straight from the application. A valid one is `Handled`, a boolean or nothing. */
@@ -56,8 +59,6 @@ export interface GroupWork {
 export interface WorkerSet {
   /** Aborts when they begin to stop. */
   readonly signal: AbortSignal;
-  /** Starts a further worker, and returns the function that stops only that one. */
-  add(work: GroupWork): () => void;
   warn(text: string): void;
   /** Stops all of them with this error, unless they are stopping already. */
   fail(error: unknown): void;
@@ -103,7 +104,7 @@ export interface LeaseControl {
   readonly job: LeasedJob | undefined;
   /** If the last run crashed its worker and is to blame, the least number of crashes that the message has been through. Otherwise 0. */
   readonly provenCrashes: number;
-  /** Whether the last run crashed its worker while nothing else ran. Before log format 8, that is not known. */
+  /** Whether the last run crashed its worker while nothing else ran. */
   readonly hasCrashedAlone: boolean;
   isFirst(delivery: Delivery<unknown>): boolean;
   /** Call this at once in a handler whose real work starts later. The group's rate counts the start from the call of the result (R84). */
@@ -145,15 +146,10 @@ export interface Observer {
 }
 
 export interface SettlingHooks {
-  /** Whether `refused` is also called for an append with `ifNew` whose stream exists. Otherwise the worker leaves that out itself. */
-  readonly handlesKnownStreams?: true;
   /** Gets the new tail of each stream. By then, the reservations of the results have their leases. */
   written?(offsets: readonly string[]): void;
-  /**
-   * Returns other results, if the node refuses these. So the message does not fail, and the handler need not run again.
-   * Null releases the message.
-   */
-  refused(refusal: LogError): Handled | null;
+  /** Returns other results, if the node refuses these. So the message does not fail, and the handler need not run again. */
+  refused(refusal: LogError): Handled;
 }
 
 /** Results, with what happens when they are written. No other message of the lease may have results. */

@@ -5,7 +5,7 @@
  * If a caller has made the write, the worker gets that lease only after the current turn of the event loop. So the code that awaits the write
  * runs before the handler, however many promises lie in between. Nobody awaits the worker's own writes, so their leases need not wait.
  */
-import { formatOfShortcuts, sliceMs } from '../common/limits.ts';
+import { sliceMs } from '../common/limits.ts';
 import type { Reservation, Taker } from '../streams/shortcuts.ts';
 import type { Lease } from '../wire.ts';
 import type { Held, LeaseContext, LeaseReceiver } from './context.ts';
@@ -58,8 +58,8 @@ export class Reservations implements Taker {
 
   /** With `chainBeganAt`, the lease may be taken out of turn. */
   #reserve(beyond: 0 | 1, chainBeganAt: number | undefined): Reservation | undefined {
-    const { runtime, calls, work, host, stopping } = this.#context;
-    if (calls.format < formatOfShortcuts || stopping.aborted || this.#owner.isHeldUp) return undefined;
+    const { runtime, work, host, stopping } = this.#context;
+    if (stopping.aborted || this.#owner.isHeldUp) return undefined;
     const sentAt = runtime.monotonicNow();
     const { worker = '' } = work.options;
     const noteEnd = host?.expect();

@@ -44,6 +44,7 @@ export class Scheduler implements Neighbour, ClaimerOwner, ReservationsOwner, Tr
   readonly #claims = new TurnoverSet<Claim>();
   #held = 0;
   #isDue = false;
+  #waitsForQueue = false;
   #stopChecking: (() => void) | undefined;
   #ended: (() => void) | undefined;
 
@@ -78,7 +79,13 @@ export class Scheduler implements Neighbour, ClaimerOwner, ReservationsOwner, Tr
     return this.#slots.unfinished;
   }
   get isHeldUp(): boolean {
-    return this.#slots.isReturning || this.#slots.hasPendingHolds || this.#claimer.owesClaims || this.#suspects.isTaken;
+    return (
+      this.#slots.isReturning ||
+      this.#slots.hasPendingHolds ||
+      this.#claimer.owesClaims ||
+      this.#suspects.isTaken ||
+      this.#waitsForQueue
+    );
   }
   leases(): HeldLease[] {
     return [...this.#claims].flatMap(({ leases }) => [...leases]);
@@ -96,14 +103,26 @@ export class Scheduler implements Neighbour, ClaimerOwner, ReservationsOwner, Tr
     const claim = new Claim(first, this.#context, (settled) => this.#claims.delete(settled), taking);
     this.#claims.add(claim);
     this.#held += claim.leases.size;
+    const { untilReady } = this.#context;
     // A stale lease has waited so long to be read that it may have run out.
     const isStale = ageMs > claim.leaseMs / 3;
     this.#context.inContext(() => {
       for (const held of claim.leases) {
         if (isStale) void this.settle(held);
+        else if (untilReady && !held.lease.messages[0]?.job) void this.#waitForQueue(held, untilReady);
         else this.#triage.admit(held);
       }
     });
+  }
+
+  /** Releases a lease that was granted while its queue was not ready, so that it keeps its place. No claim is sent until that changes. */
+  async #waitForQueue(held: HeldLease, untilReady: () => Promise<void>): Promise<void> {
+    void this.settle(held);
+    if (this.#waitsForQueue) return;
+    this.#waitsForQueue = true;
+    await untilReady();
+    this.#waitsForQueue = false;
+    this.advanceSoon();
   }
 
   async settle(held: HeldLease): Promise<void> {
@@ -123,10 +142,6 @@ export class Scheduler implements Neighbour, ClaimerOwner, ReservationsOwner, Tr
 
   // ------------------------------------------------------------------------------------------------------ advancing
 
-  wake(): void {
-    this.#triage.endCooldown();
-    this.advanceSoon();
-  }
   advanceSoon(): void {
     if (!this.#isDue) queueMicrotask(() => this.#context.inContext(this.#advance));
     this.#isDue = true;
@@ -143,7 +158,7 @@ export class Scheduler implements Neighbour, ClaimerOwner, ReservationsOwner, Tr
     const asked = this.#claimer.asked + this.reservations.asked;
     if (isStopping || held === 1) this.#triage.startSuspect();
     this.#claimer.checkBlocking(held);
-    if (mayBegin && this.#triage.allowsClaims && !this.#slots.isReturning)
+    if (mayBegin && this.#triage.allowsClaims && !this.#slots.isReturning && !this.#waitsForQueue)
       this.#claimer.claimFor({ unfinished: this.#slots.unfinished, held, asked });
     this.#keepChecking(held > 0);
     // Open claims go on, and what they bring is released. Aborting one could lose its response, which would count as a crash.

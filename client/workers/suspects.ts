@@ -21,7 +21,7 @@ export interface Neighbour {
   /** Each lease that is running: when it began, and a promise that resolves when its run is over. */
   runs(): Iterable<{ readonly beganAt: number; readonly over: Promise<void> }>;
   /** Called when a hold begins or ends, and when the process can take the next suspect. */
-  wake(): void;
+  advanceSoon(): void;
   /** Called between handlers that block the event loop. */
   hurryRenewals(now: number): void;
 }
@@ -94,6 +94,6 @@ export class Suspects {
     this.#wakeAll();
   }
   #wakeAll(): void {
-    for (const worker of this.workers) worker.wake();
+    for (const worker of this.workers) worker.advanceSoon();
   }
 }

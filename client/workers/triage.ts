@@ -8,10 +8,7 @@ import { needsShare, Shares } from './shares.ts';
 import type { Slots, SlotsOwner } from './slots.ts';
 import { type Neighbour, Suspects } from './suspects.ts';
 
-/** After a worker has left a suspect to others, it cools down for at most this long. Its next claim might bring the same lease. */
-const cooldownMs = 1_000;
-
-export type TriageOwner = Neighbour & Pick<SlotsOwner, 'settle' | 'advanceSoon'>;
+export type TriageOwner = Neighbour & Pick<SlotsOwner, 'settle'>;
 
 export class Triage {
   readonly #owner: TriageOwner;
@@ -25,7 +22,6 @@ export class Triage {
   #nextAlone: HeldLease | undefined;
   /** Then it is here, until it is settled. */
   #alone: HeldLease | undefined;
-  #cancelCooldown: (() => void) | undefined;
 
   constructor(owner: TriageOwner, context: LeaseContext, slots: Slots, concurrency: number) {
     this.#owner = owner;
@@ -36,15 +32,11 @@ export class Triage {
   }
 
   /**
-   * A worker claims nothing while it cools down, or while a suspect is unconfirmed. That suspect's lease may have run out on its way
+   * A worker claims nothing while a suspect is unconfirmed. That suspect's lease may have run out on its way
    * here. If it always does, its share would turn away the next suspect every time.
    */
   get allowsClaims(): boolean {
-    return this.#cancelCooldown === undefined && this.#unconfirmed.size === 0;
-  }
-  endCooldown(): void {
-    this.#cancelCooldown?.();
-    this.#cancelCooldown = undefined;
+    return this.#unconfirmed.size === 0;
   }
 
   admit(held: HeldLease): void {
@@ -96,11 +88,7 @@ export class Triage {
   #leaveToOthers(held: HeldLease): void {
     const { runtime } = this.#context;
     const { lease, claim, settlement } = held;
-    settlement.returnsTo = lease.supervised
-      ? this.#shares.cooldownMsFor(lease, claim.receivedAt, runtime.random())
-      : 'back';
+    settlement.returnsTo = this.#shares.cooldownMsFor(lease, claim.receivedAt, runtime.random());
     void this.#owner.settle(held);
-    // Before log format 8 a stream cannot cool down, so the worker does.
-    if (!lease.supervised) this.#cancelCooldown ??= runtime.setTimer(cooldownMs, () => this.#owner.wake());
   }
 }

@@ -1,6 +1,6 @@
 /** Notifies the application of how a try has gone: in reports (reporter.ts), and through the callbacks of its observer. */
 import { streamOf } from '../../actors/database/schema/jobNames.ts';
-import { cutWaitWarning, isRetryLater } from '../common/handlerErrors.ts';
+import { cutWaitWarning, RetryLater } from '../common/handlerErrors.ts';
 import type { Held } from './context.ts';
 import type { Failure } from './settlement.ts';
 
@@ -14,8 +14,8 @@ export function subjectOf({ lease, stream, context }: Held): string {
 const tryOf = ({ settlement, lease }: Held): number => 1 + (settlement.handled === 0 ? lease.failures : 0);
 
 export function isLastTry(held: Held, { fields }: Failure): boolean {
-  const tries = held.settlement.tries ?? held.context.calls.triesOf(held.lease);
-  return fields.permanent === true || fields.isUnwritable || (!fields.hold && tries > 0 && tryOf(held) >= tries);
+  const tries = held.settlement.tries ?? held.lease.tries ?? 0;
+  return fields.permanent === true || (!fields.hold && tries > 0 && tryOf(held) >= tries);
 }
 
 export function reportCrashes(held: Held): void {
@@ -45,7 +45,7 @@ export function reportFailure(held: Held): void {
   const isLast = isLastTry(held, failure);
   const warning = cutWaitWarning(cause);
   if (warning && !isLast) reporter.warn(warning, stream);
-  const isOnPurpose = isRetryLater(cause) && cause.cause === undefined && !isLast;
+  const isOnPurpose = cause instanceof RetryLater && cause.cause === undefined && !isLast;
   if (isOnPurpose || observer?.failed) return;
   const what = hasRun ? 'was handled, but its results cannot be written. It has failed' : 'has failed';
   const next = isLast ? 'is dead' : 'will be tried again';

@@ -40,8 +40,10 @@ export interface Limit {
  * `PermanentFailure`. The results must fit in one write: just under 4 MiB, 100 streams, and 9,999 values and streams. Results that
  * can never be written make the message a dead letter at once, unless the group has `tries: 0`.
  */
+export type Handler<V> = (message: Delivery<V>) => Promise<HandlerResult> | HandlerResult;
+/** A boolean is ignored, so that a handler can end with a call such as `cancel()`. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a handler without results need not return anything
-export type Handler<V> = (message: Delivery<V>) => Promise<readonly Append[] | void> | readonly Append[] | void;
+type HandlerResult = readonly Append[] | boolean | undefined | void;
 /** A message that a worker is to handle. */
 export interface Delivery<V> extends Envelope<V> {
   /** The number of the lease. Later leases have higher numbers, so other systems can use it as a fencing token. */
@@ -83,11 +85,11 @@ export interface GroupSummary {
   readonly leased: number;
   readonly backing_off: number;
   readonly dead: number;
-  /** Nodes of 0.8.0 do not send these four. `replaying` counts the dead letters that wait to be handled again. */
-  readonly max_backoff_ms?: number;
-  readonly paused?: boolean;
-  readonly replaying?: number;
-  readonly paused_streams?: number;
+  /** `replaying` counts the dead letters that wait to be handled again. */
+  readonly max_backoff_ms: number;
+  readonly paused: boolean;
+  readonly replaying: number;
+  readonly paused_streams: number;
   readonly limit?: LimitStatus;
   readonly tenant_limit?: LimitStatus;
   /** Present if a limit or a hold keeps all ready streams waiting. */
@@ -124,9 +126,9 @@ export interface GroupStall {
 /** A group with the 20 streams that lag most, its 500 oldest leases, the 500 back-offs with the most failures, and 500 pauses. */
 export type GroupStatus = GroupSummary &
   Readonly<Record<'behind' | 'leases' | 'backoffs', readonly GroupPosition[]>> & {
-    readonly pauses?: readonly GroupPosition[];
+    readonly pauses: readonly GroupPosition[];
     /** The number of all streams with lag. */
-    readonly lagging_streams?: number;
+    readonly lagging_streams: number;
     /** The 20 tenants that lag most, if any does. */
     readonly tenants?: readonly TenantStatus[];
   };
@@ -153,7 +155,7 @@ export interface Group {
   pause(options?: CallOptions & { readonly stream?: string }): Promise<void>;
   /** Ends a pause. Resuming the group also ends its holds, but does not resume the streams that were paused one by one. */
   resume(options?: CallOptions & { readonly stream?: string }): Promise<void>;
-  /** Ends a stream's back-off now. Without a stream it ends all back-offs, which nodes up to 0.10.0 cannot do. */
+  /** Ends a stream's back-off now. Without a stream it ends all back-offs. */
   retry(options?: CallOptions & { readonly stream?: string }): Promise<void>;
   /** Iterates over the dead letters that have been neither replayed nor discarded, oldest first. */
   deadLetters<V = unknown>(options?: Omit<LetterChoice, 'letter'>): AsyncIterable<DeadLetter<V>>;

@@ -21,23 +21,18 @@ export function startWorkerSet(
     stopping.abort();
     for (const worker of workers.values()) worker.drain();
   };
-  const add = (work: GroupWork): (() => void) => {
-    if (stopping.signal.aborted) return () => {};
+  const add = (work: GroupWork): void => {
+    if (stopping.signal.aborted) return;
     const name = work.options.worker ?? nameOf();
     // The nodes refuse a name that is no string.
     const options = { ...work.options, worker: plan.host && typeof name === 'string' ? plan.host.nameOf(name) : name };
     const worker = new Worker(source, { ...work, options }, reporter, workerSet, plan);
-    const unsubscribe = onAbort(worker.stopping, drain);
+    onAbort(worker.stopping, drain);
     workers.set(work.group, worker);
     worker.idle.catch(drain);
-    return () => {
-      unsubscribe();
-      worker.drain();
-    };
   };
   const workerSet: WorkerSet = {
     signal: stopping.signal,
-    add,
     warn: (text) => reporter.warn(text),
     fail: (error) => {
       if (stopping.signal.aborted) return;
@@ -51,7 +46,6 @@ export function startWorkerSet(
   if (reloadWarning) reporter.warn(reloadWarning);
 
   const done = (async (): Promise<void> => {
-    // This loop also visits the workers that are added while it waits.
     for (const { idle } of workers.values()) await idle.catch((error) => (failure ??= error));
     const error = failure && explained(reporter.reworded(failure), plan, [...workers.keys()]);
     reporter.end(error);
@@ -73,6 +67,6 @@ function explained(error: LogError, { title, isPlainGroup }: WorkPlan, groups: r
   const names = groups.map((group) => `the group ${JSON.stringify(group)}`).join(' and ');
   return new LogError(error.code, `${error.message}, so the name of the ${title} clashes with another`, {
     ...error,
-    hint: `It needs ${names}. A workflow NAME also uses NAME.tasks, and a queue NAME.dead. Rename one of the two.`,
+    hint: `It needs ${names}. A workflow NAME also uses NAME.tasks, and a queue with onDead NAME.died. Rename one of the two.`,
   });
 }

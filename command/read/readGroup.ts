@@ -58,7 +58,7 @@ async function read(name: string, limit: number, follows: boolean, context: Comm
     const lease = await throughOutages(() => group.claim({ worker, max: Math.min(leaseMessages, limit - count) }));
     if (lease === undefined && !follows) return sayWhatIsLeft(await calls.describeGroup(name), before, context);
     if (lease === undefined) continue;
-    const printed = await holding(group, lease, before.lease_ms, (lost) => print(lease, lost, context));
+    const printed = await holding(group, lease, (lost) => print(lease, lost, context));
     count += printed;
     try {
       await throughOutages(() => group.settle((lease.messages[printed - 1] ?? lease).receipt, []));
@@ -73,15 +73,10 @@ async function read(name: string, limit: number, follows: boolean, context: Comm
 }
 
 /** Renews the lease while `work` runs. Its signal aborts if a renewal is refused. */
-function holding<R>(
-  group: GroupCalls,
-  lease: Lease,
-  leaseMs: number,
-  work: (lost: AbortSignal) => Promise<R>,
-): Promise<R> {
+function holding<R>(group: GroupCalls, lease: Lease, work: (lost: AbortSignal) => Promise<R>): Promise<R> {
   const [lost, ended] = [new AbortController(), new AbortController()];
-  sleep(runtime, group.leaseMsOf(lease, leaseMs) / 3, ended.signal)
-    .then(() => group.keepRenewing(lease, ended.signal, leaseMs))
+  sleep(runtime, lease.lease_ms / 3, ended.signal)
+    .then(() => group.keepRenewing(lease, ended.signal))
     .catch((error) => lost.abort(error));
   return work(lost.signal).finally(() => ended.abort());
 }

@@ -47,6 +47,10 @@ from urllib.parse import quote, urlencode, urlsplit
 
 logger = logging.getLogger("distributed_log")
 
+# The release that this file belongs to, and the log format that it needs.
+VERSION = "0.14.0"
+REQUIRED_FORMAT = 10
+
 MAX_REQUEST_BYTES = 4 * 1024 * 1024
 MAX_BATCH_BYTES = 1024 * 1024
 MAX_BATCH_JOBS = 1000
@@ -250,12 +254,7 @@ class Queue:
     def _add_batch(self, jobs: list[dict]) -> list[Added]:
         if len(jobs) < 2:
             return [self._add_alone(job) for job in jobs]
-        try:
-            answer = self._nodes.write("/add-many", {"jobs": jobs})
-        except QueueError as error:
-            if error.code != "FORMAT_TOO_OLD":  # The cluster has yet to be upgraded.
-                raise
-            return [self._add_alone(job) for job in jobs]
+        answer = self._nodes.write("/add-many", {"jobs": jobs})
         known = set(answer["known"])
         added = [Added(job["id"], place not in known) for place, job in enumerate(jobs)]
         for place in answer["left_out"]:
@@ -402,7 +401,6 @@ class _Worker:
         self.grace_is_over = threading.Event()
         self.error: Exception | None = None
         self.loop = _EventLoop()
-        self.has_old_node_until = -math.inf
         # The id of the log in which the worker has declared its queue.
         self.log_id: str | None = None
 
@@ -485,17 +483,8 @@ class _Worker:
 
     def _claim(self) -> Any:
         """Fails if the queue has been deleted, instead of creating it again."""
-        body: dict = {"worker": self.name}
-        if time.monotonic() >= self.has_old_node_until:
-            body["declare"] = False
-        try:
-            return self._ask("POST", "/claim", body, wait=CLAIM_SECONDS)
-        except QueueError as error:
-            if error.code != "PARAMETER_INVALID" or "declare" not in body:
-                raise
-        # Nodes up to 0.12.0 refuse `declare`, and asking each time would double the claims.
-        self.has_old_node_until = time.monotonic() + CLAIM_SECONDS
-        return None
+        body = {"worker": self.name, "declare": False}
+        return self._ask("POST", "/claim", body, wait=CLAIM_SECONDS)
 
     def _ask(self, method: str, route: str, body: dict, wait: float | None = None) -> Any:
         """Repeats a call through any outage. Returns None if the worker stops first."""
@@ -530,7 +519,8 @@ class _Try:
     def run(self) -> None:
         try:
             if self.worker.stop.is_set():
-                return self._release_unstarted()
+                self._send("/release", {"unstarted": True})  # The job regains its unique key.
+                return
             if self.unreadable:
                 return self._fail(PermanentFailure(self.unreadable[0].message))
             self._run_handler()
@@ -539,15 +529,6 @@ class _Try:
         finally:
             self.is_over = True
             self._drop_progress("its try is over")
-
-    def _release_unstarted(self) -> None:
-        """The job regains its unique key, unless the cluster has yet to be upgraded."""
-        try:
-            self._send("/release", {"unstarted": True})
-        except QueueError as error:
-            if error.code not in ("PARAMETER_INVALID", "FORMAT_TOO_OLD"):
-                raise
-            self._send("/release", {})
 
     def _run_handler(self) -> None:
         _start(self._call_handler)
@@ -759,7 +740,7 @@ def _wait_until(is_reached: Callable[[], bool], seconds: float = math.inf) -> bo
 
 
 class StepQueue(Queue):
-    """A queue whose handlers get a StepJob. It needs nodes of 0.13.0 or later.
+    """A queue whose handlers get a StepJob.
 
     Whenever a job goes on, its handler runs from the start, and each stored step returns its result
     at once. So use each name once in a job, and keep side effects, clocks and chance inside steps.
@@ -868,13 +849,7 @@ class _StepWorker(_Worker):
 
     def _claim(self) -> Any:
         body = {"worker": self.name, "declare": False, "steps": True}
-        try:
-            return self._ask("POST", "/claim", body, wait=CLAIM_SECONDS)
-        except QueueError as error:
-            if error.code != "PARAMETER_INVALID" or "unknown field" not in error.message:
-                raise
-            reason = "steps need nodes of 0.13.0 or later. Upgrade all nodes of the cluster"
-            raise QueueError("FORMAT_TOO_OLD", reason) from error
+        return self._ask("POST", "/claim", body, wait=CLAIM_SECONDS)
 
 
 class _RunEnded(BaseException):
@@ -1247,7 +1222,7 @@ class _Nodes:
         self.last_write = ("0", -math.inf)
         self.log_id: str | None = None
         self.warned_at = -math.inf
-        self.headers = {"Content-Type": "application/json"}
+        self.headers = {"Content-Type": "application/json", "User-Agent": f"distributed-log/{VERSION}"}
         if token:
             self.headers["Authorization"] = f"Bearer {token}"
 
@@ -1332,6 +1307,7 @@ class _Nodes:
                 self.warned_at = time.monotonic()
                 logger.warning("%s: %s", self.path, warning)
             if response.status < 300:
+                _check_format(response.getheader("Log-Format"))
                 if "Idempotency-Key" in headers and (since := response.getheader("Lamport-Time")):
                     self.last_write = (since, sent_at)
                 return None if response.status == 204 else _decode(text.decode(errors="replace"))
@@ -1343,6 +1319,16 @@ class _Nodes:
         if at > self.left_at[url] + 10:  # An outage is reported only once.
             logger.warning("%s: %s; trying the other nodes first", url, reason)
         self.left_at[url] = max(self.left_at[url], at)
+
+
+def _check_format(log_format: str | None) -> None:
+    """A node names its log format when a worker declares its queue, which is before any claim."""
+    if log_format is not None and int(log_format) < REQUIRED_FORMAT:
+        raise QueueError(
+            "FORMAT_TOO_OLD",
+            f"the cluster is too old for this file, which needs log format {REQUIRED_FORMAT}. "
+            'Update all nodes, and run "distributed-log upgrade" first',
+        )
 
 
 def _error_of(status: int, text: bytes, token: str) -> QueueError:

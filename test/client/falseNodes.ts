@@ -15,7 +15,8 @@ export const says = (status: number, body: unknown, headers: Record<string, stri
     headers: { 'Log-Id': 'log-1', 'Lamport-Time': '7', ...headers },
   });
 
-export const hasNoStreams = (): Response => says(404, { code: 'NOT_FOUND', error: 'Not found' });
+/** The refusal of a token that may append only plain messages. */
+export const forbidsStreams = (): Response => says(403, { code: 'RIGHT_MISSING', error: 'Right missing' });
 
 export const refuses = (): never => {
   throw new TypeError('fetch failed', { cause: Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }) });

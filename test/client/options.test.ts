@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect as connectInBrowser } from '../../client/browser.ts';
 import { connect, json } from '../../client/node.ts';
-import { fakeNodes, hasNoStreams, refuses, says, takes } from './falseNodes.ts';
+import { fakeNodes, forbidsStreams, refuses, says, takes } from './falseNodes.ts';
 
 const Options = suite("a client's options");
 const url = 'http://127.0.0.1:1';
@@ -50,7 +50,7 @@ Options("a delayed job's options can be getters of private fields", async () => 
     }
   }
   const offsets = ['0000000000000001_0000000000000001'];
-  const { fetch } = fakeNodes(({ path }) => (path === '/v1/append' ? says(200, { offsets }) : hasNoStreams()));
+  const { fetch } = fakeNodes(({ path }) => (path === '/v1/append' ? says(200, { offsets }) : forbidsStreams()));
   const log = connect(url, { fetch });
   const adding = log.queue('q').add(1, new Reminder());
   assert.is((await adding.finally(() => log.close())).id, 'ann');

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { release } from '../../client/copies.ts';
 
 const folder = fileURLToPath(new URL('../../../examples/', import.meta.url));
 const names = readdirSync(folder).filter((name) => name !== 'README.md' && name !== 'python');
@@ -27,6 +28,10 @@ Examples('import this project only by its public names', () => {
     for (const [, path = ''] of sourceOf(name).matchAll(/\b(?:from|import) ?\(?'([^']+)'/g))
       assert.match(path, /^(?:distributed-log\/(?:client|steps|testing|xstate)|xstate|node:.+|\.\/\w+\.ts)$/, name);
   }
+});
+
+Examples('the Python file names the current release', () => {
+  assert.match(readFileSync(join(folder, 'python', 'distributed_log.py'), 'utf8'), `VERSION = "${release}"`);
 });
 
 Examples.run();

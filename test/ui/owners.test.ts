@@ -6,6 +6,7 @@ import { itemsNamed, ownerOf, pageOf, rowsOf, streamsFor, type WatchedGroup } fr
 
 const aGroup = (group: string, streams: string, parts: Partial<WatchedGroup> = {}): WatchedGroup => ({
   ...{ group, streams, lease_ms: 1000, backoff_ms: 1000, tries: 10, lag: 0, leased: 0, backing_off: 0, dead: 0 },
+  ...{ max_backoff_ms: 600_000, paused: false, replaying: 0, paused_streams: 0 },
   history: { per_second: 0, step_ms: 2000, lags: [0] },
   ...parts,
 });

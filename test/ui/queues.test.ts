@@ -10,7 +10,19 @@ import { lastRunOf, ownerOf, runBodyOf, type Schedule, schedulesIn } from '../..
 
 const Jobs = suite('a job');
 
-const counts = { lease_ms: 30_000, backoff_ms: 1, tries: 3, lag: 1, leased: 0, backing_off: 0, dead: 0 };
+const counts = {
+  lease_ms: 30_000,
+  backoff_ms: 1,
+  tries: 3,
+  lag: 1,
+  leased: 0,
+  backing_off: 0,
+  dead: 0,
+  max_backoff_ms: 600_000,
+  paused: false,
+  replaying: 0,
+  paused_streams: 0,
+};
 function kindOf(group: Partial<Standing>, position: Partial<Standing['position']> = {}, earlier?: string): string {
   const own = { stream: 'jobs/q/1', lag: 1, worker: null, failures: 0, ...position };
   const standing = { group: 'q', streams: 'jobs/q/*', ...counts, ...group, position: own };

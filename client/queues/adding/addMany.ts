@@ -7,7 +7,6 @@ import { refusedForMs } from '../../runtime/batcher.ts';
 import { ask, jsonType, keyFor, type StreamSource, tracked } from '../../streams/calls.ts';
 import type { CallOptions } from '../../types.ts';
 import type { OutgoingJob } from './outgoingJob.ts';
-import type { Cluster } from './routes.ts';
 
 /** The response does not say why a job was left out. An append of it finds the reason. */
 export type Verdict = 'added' | 'known' | 'left out';
@@ -20,9 +19,9 @@ export class AddMany {
     this.#nodes = nodes;
   }
 
-  get cluster(): Cluster {
-    const { format, runtime } = this.#nodes;
-    return { format, refusesAddMany: this.#refusedUntil > 0 && runtime.monotonicNow() < this.#refusedUntil };
+  /** It is false for a while after the route has been refused. */
+  get isAvailable(): boolean {
+    return this.#refusedUntil === 0 || this.#nodes.runtime.monotonicNow() >= this.#refusedUntil;
   }
 
   /**

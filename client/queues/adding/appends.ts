@@ -60,7 +60,7 @@ function uniqueOf({ id, unique: key, replace = false }: JobOptions): Pick<Append
 }
 
 /** Appends the copy of a job that a worker gets. */
-export function copyOf(layout: Layout, id: string, job: JobMessage, { tenant, priority }: JobSettings): Append {
+function copyOf(layout: Layout, id: string, job: JobMessage, { tenant, priority }: JobSettings): Append {
   const stream = job.sequence ? layout.streamOf(job.sequence, 'sequences') : layout.streamOf(id);
   return { stream, values: [job], keep: true, tenant, priority };
 }

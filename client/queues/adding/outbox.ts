@@ -11,7 +11,7 @@
  * To keep the order of the calls, only one write is in flight for each sequence or replaced key. A job that waits takes about 2 KB of
  * memory besides its value.
  */
-import { maxStreamsInWrite, shortestTryMs } from '../../common/limits.ts';
+import { shortestTryMs } from '../../common/limits.ts';
 import type { SessionPosition } from '../../connection/sessionPosition.ts';
 import type { Busy } from '../../messages/writer.ts';
 import { Deadline } from '../../runtime/deadline.ts';
@@ -23,10 +23,8 @@ import { type Sender, SharedWrite } from './sharedWrite.ts';
 /** What a job and a request cost the nodes besides their text, in characters. */
 const jobWeight = 512;
 const requestWeight = 4_096;
-/** The most weight in flight. That is 4 MiB of large jobs, about 7,000 small ones, or about 900 requests. */
-const fullWindow = 4 * 1024 * 1024;
-/** Until a response has said the log format, one joint append fills the window. The other jobs may then take a cheaper route. */
-const firstWindow = maxStreamsInWrite * jobWeight;
+/** The size of the window. That is 4 MiB of large jobs, about 7,000 small ones, or about 900 requests. */
+const maxWeightInFlight = 4 * 1024 * 1024;
 
 /** The share of the window that this many jobs or appends take, if they have `length` characters in all. */
 export const weightOf = (count: number, length: number): number => count * jobWeight + length;
@@ -62,11 +60,6 @@ export class Outbox implements Busy, Sender {
   constructor({ nodes, runtime, timeoutMs, busy }: StreamSource) {
     this.#client = { nodes, runtime, timeoutMs, busy };
     this.addMany = new AddMany(nodes);
-  }
-
-  /** Whether a node has responded, so that a format of 0 means an old cluster. */
-  get hasMetCluster(): boolean {
-    return this.#succeededAt > -Infinity || this.#client.nodes.format > 0;
   }
 
   /** `close()` waits for the call from now on. One that cannot share a request has nothing to wait for, and leaves at once if it can. */
@@ -195,20 +188,19 @@ export class Outbox implements Busy, Sender {
   #send(): void {
     if (this.#isSending) return;
     this.#isSending = true;
-    const window = this.hasMetCluster ? fullWindow : firstWindow;
     // Filling each gap at once would make the batches ever smaller.
-    if (this.#weightInFlight <= window / 2) this.#fill(window);
+    if (this.#weightInFlight <= maxWeightInFlight / 2) this.#fill();
     this.#isSending = false;
     this.#setTimer();
   }
 
-  #fill(window: number): void {
+  #fill(): void {
     const open = new Map<string, SharedWrite>();
     const sendOpen = (): void => {
       for (const write of open.values()) this.#launch(write);
       open.clear();
     };
-    for (let call = this.#first; call && this.#weightInFlight < window; call = this.#first) {
+    for (let call = this.#first; call && this.#weightInFlight < maxWeightInFlight; call = this.#first) {
       this.#leave(call);
       const { shareable, source, options, weight } = call.submission;
       if (!this.#hasTime(call)) this.#release(call);
@@ -231,7 +223,7 @@ export class Outbox implements Busy, Sender {
     let write = open;
     if (!write?.accepts(first)) {
       if (write) this.#launch(write);
-      write = new SharedWrite(this, this.addMany.cluster);
+      write = new SharedWrite(this, this.addMany.isAvailable);
       this.#weightInFlight += requestWeight;
     }
     for (let call: PendingCall | undefined = first; call; call = this.#takeFollower(call, write)) {

@@ -1,5 +1,5 @@
 /** Chooses the request that carries a list of jobs, and decides which calls of `add` may share one (R125). Pure. */
-import { formatOfBatches, maxJoinedBytes, maxStreamsInWrite } from '../../common/limits.ts';
+import { maxJoinedBytes, maxStreamsInWrite } from '../../common/limits.ts';
 import { byteLength } from '../../messages/write.ts';
 import { maxBatchLength, maxBatchMembers } from '../../runtime/batcher.ts';
 import type { OutgoingJob } from './outgoingJob.ts';
@@ -19,17 +19,8 @@ export interface Load {
   readonly isAtomic?: boolean;
 }
 
-/** What a client knows about its cluster. */
-export interface Cluster {
-  /** The log format, or 0 if no node has said it. */
-  readonly format: number;
-  readonly refusesAddMany: boolean;
-}
-
-export function chooseRoute({ count, arePlain, isAtomic }: Load, { format, refusesAddMany }: Cluster): Route {
+export function chooseRoute({ count, arePlain, isAtomic }: Load, hasAddMany: boolean): Route {
   if (count === 1) return 'alone';
-  // Just trying the route would be unsafe. After a lost attempt, a refusal does not prove that nothing was written.
-  const hasAddMany = format >= formatOfBatches && !refusesAddMany;
   return hasAddMany && arePlain && !isAtomic ? 'add-many' : 'joint';
 }
 
@@ -55,7 +46,7 @@ const appendOverhead = 60;
 export class Batch implements Load {
   count = 0;
   arePlain = true;
-  readonly #cluster: Cluster;
+  readonly #hasAddMany: boolean;
   #length = 0;
   #jointLength = 0;
   #streams = 0;
@@ -66,17 +57,17 @@ export class Batch implements Load {
   /** The tenant of each sequence, by its stream. */
   #tenants: Map<string, string | undefined> | undefined;
 
-  constructor(cluster: Cluster) {
-    this.#cluster = cluster;
+  constructor(hasAddMany: boolean) {
+    this.#hasAddMany = hasAddMany;
   }
 
   get route(): Route {
-    return chooseRoute(this, this.#cluster);
+    return chooseRoute(this, this.#hasAddMany);
   }
 
   accepts(job: OutgoingJob): boolean {
     const load = { count: this.count + 1, arePlain: this.arePlain && job.item !== undefined };
-    if (chooseRoute(load, this.#cluster) === 'add-many')
+    if (chooseRoute(load, this.#hasAddMany) === 'add-many')
       return load.count <= maxBatchMembers && this.#length + job.length <= maxBatchLength;
     const fits =
       this.#streams + streamsOf(job) <= maxStreamsInWrite && this.#jointLength + jointLengthOf(job) <= maxBatchLength;

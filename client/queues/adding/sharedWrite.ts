@@ -14,7 +14,7 @@ import type { CallOptions } from '../../types.ts';
 import type { AddMany, Verdict } from './addMany.ts';
 import { newOrder } from './order.ts';
 import type { PendingCall, Shareable } from './pendingCall.ts';
-import { Batch, type Cluster } from './routes.ts';
+import { Batch } from './routes.ts';
 
 /** What a write needs from the outbox. */
 export interface Sender {
@@ -41,9 +41,9 @@ export class SharedWrite {
   readonly #sender: Sender;
   readonly #batch: Batch;
 
-  constructor(sender: Sender, cluster: Cluster) {
+  constructor(sender: Sender, hasAddMany: boolean) {
     this.#sender = sender;
-    this.#batch = new Batch(cluster);
+    this.#batch = new Batch(hasAddMany);
   }
 
   get #first(): PendingCall {
@@ -139,7 +139,7 @@ export class SharedWrite {
   #regroup(calls: readonly PendingCall[]): Promise<unknown> {
     const writes: SharedWrite[] = [];
     for (const call of calls) {
-      if (!writes.at(-1)?.accepts(call)) writes.push(new SharedWrite(this.#sender, this.#sender.addMany.cluster));
+      if (!writes.at(-1)?.accepts(call)) writes.push(new SharedWrite(this.#sender, this.#sender.addMany.isAvailable));
       writes.at(-1)?.add(call);
     }
     return Promise.all(writes.map((write) => write.send()));

@@ -3,7 +3,7 @@
  * them in order, and holds back what the nodes should not get yet (outbox.ts). One function chooses each request's route (routes.ts):
  *
  *   one job                                        an append, which can take the lease for a worker of the same handle (R98)
- *   plain jobs, if the cluster has the route       `add-many`
+ *   plain jobs, unless a proxy refuses the route   `add-many`
  *   other jobs, or an `addAll` of one append       a joint append
  *   jobs that `add-many` has left out              appends, which find the reason
  *   calls whose joint append has been refused      an append each
@@ -107,10 +107,8 @@ class List {
     const isAtomic = jobs.length <= maxStreamsInWrite && splitIntoAppends(jobs).length <= 1;
     try {
       for (let done = 0; done < jobs.length;) {
-        const route = chooseRoute({ count: jobs.length - done, arePlain, isAtomic }, this.#outbox.addMany.cluster);
-        // The response to a new client's first write may show it a cheaper route for the rest.
-        const end = arePlain && !this.#outbox.hasMetCluster ? done + maxStreamsInWrite : jobs.length;
-        const part = route === 'add-many' ? nextPart(jobs, done) : jobs.slice(done, end);
+        const route = chooseRoute({ count: jobs.length - done, arePlain, isAtomic }, this.#outbox.addMany.isAvailable);
+        const part = route === 'add-many' ? nextPart(jobs, done) : jobs.slice(done);
         await (route === 'add-many' ? this.#addMany(part) : this.#append(part)).catch(this.#call.context.rethrow);
         done += part.length;
       }

@@ -7,7 +7,7 @@ import type { JobJson } from '../../wire.ts';
 import type { LeaseControl } from '../../workers/plan.ts';
 import type { QueueContext } from '../context.ts';
 import { JobHandle } from '../job.ts';
-import { askQueue, needsLegacyPath } from '../requests.ts';
+import { askQueue, needsStreams } from '../requests.ts';
 
 interface Try {
   readonly recordId: string;
@@ -43,6 +43,6 @@ async function isNewest(context: QueueContext, { recordId: id, lease, failures }
     context,
     request,
     {},
-  ).catch((error) => (needsLegacyPath(error) ? new JobHandle(context, id).status() : Promise.reject(error)));
+  ).catch((error) => (needsStreams(error) ? new JobHandle(context, id).status() : Promise.reject(error)));
   return ['retrying', 'waiting', 'dead'].includes(job.state) && job.failures === failures + 1;
 }

@@ -21,7 +21,7 @@ import { crashError } from './crashes.ts';
 const maxCalls = 10;
 
 interface Letter extends DeadLetter<JobMessage & { readonly replay_of?: string }> {
-  /** A letter from before log format 8 lacks this. */
+  /** A letter lacks this if its job died before the queue was ready. */
   readonly job?: {
     readonly id: string;
     readonly tenant?: string;

@@ -28,11 +28,11 @@ export interface JobFacts {
   readonly id: string;
   /** It differs from `id` in the replay of a job whose id a newer job has taken. */
   readonly recordId: string;
-  /** Only a message from before log format 6 has no time. */
+  /** It is missing if the job's message was stored without a time. */
   readonly addedAt: Date | undefined;
   readonly due: Date | undefined;
-  /** Resolves with true once the job is cancelled. It is missing if the job has no record. */
-  readonly watch: ((signal: AbortSignal) => Promise<boolean>) | undefined;
+  /** Resolves with true once the job is cancelled. */
+  readonly watch: (signal: AbortSignal) => Promise<boolean>;
 }
 
 /** A handler with this property knows steps (../../steps/). It may come from another copy of the library. */
@@ -116,7 +116,7 @@ export class Run {
       throw new TypeError('attach was called after the handler had returned; await the work that calls it');
     if (!appends.every((append) => typeof append?.stream === 'string'))
       throw new TypeError("attach takes appends, such as what a queue's prepare returns");
-    const others = appends.filter(({ stream, ifNew }) => !(ifNew && this.#facts.watch && stream === this.#record));
+    const others = appends.filter(({ stream, ifNew }) => !(ifNew && stream === this.#record));
     if (others.length < appends.length) this.#lease.warn(ownIdWarning);
     this.#attachedStreams = streamsAfterAttaching(this.#attachedStreams, others);
     this.attached.push(...others);
@@ -162,7 +162,7 @@ export class Run {
     const abort = new AbortController();
     const { signal } = this.#delivery;
     this.#abort = abort;
-    if (this.#facts.watch && !this.#isOver)
+    if (!this.#isOver)
       this.#stopWatching = this.#runtime.setTimer(watchAfterMs, () => {
         // If this fails, the result is still refused.
         this.#watch(abort).catch((error) => isDeletion(error) && this.#noteDeletion(error));
@@ -180,7 +180,7 @@ export class Run {
     const watching = new AbortController();
     this.#stopWatching = () => watching.abort();
     whenAborted(abort.signal, this.#stopWatching);
-    if (!(await this.#facts.watch?.(watching.signal))) return;
+    if (!(await this.#facts.watch(watching.signal))) return;
     this.isCancelled = true;
     abort.abort(jobCancelled(this.#record));
   }

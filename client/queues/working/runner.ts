@@ -13,23 +13,9 @@ import { type JobFacts, Run } from './run.ts';
 
 type Message = Delivery<unknown>;
 
-/** A message that is being handled. */
-export interface Turn {
-  readonly message: Message;
-  readonly lease: LeaseControl;
-  /** Call it when the job's handler has been called. */
-  readonly noteStart: () => void;
-}
-
 /** The application's code. */
 interface Application extends Pick<QueueWorkerOptions<never, never>, 'onDone' | 'onFailed'> {
   readonly handle: JobHandler<never, unknown>;
-}
-
-/** Call it as soon as a message is delivered. What the library does before the handler counts neither as its start nor as its time. */
-export function turnOf(message: Message, lease: LeaseControl): Turn {
-  lease.clearDeadline();
-  return { message, lease, noteStart: lease.delayStart() };
 }
 
 export function jobIn({ value }: Message): JobMessage {
@@ -49,7 +35,9 @@ export class Runner {
   }
 
   /** Calls the handler. Resolves with undefined if the job was cancelled meanwhile. */
-  async run({ message, lease, noteStart }: Turn, facts: JobFacts): Promise<Completion | undefined> {
+  async run(message: Message, lease: LeaseControl, facts: JobFacts): Promise<Completion | undefined> {
+    // The schema may take its time, and a rate counts from the call of the handler.
+    const noteStart = lease.delayStart();
     const { schema } = this.#context;
     const { stored } = facts;
     const run = new Run(this.#context, message, lease, facts);
@@ -57,7 +45,6 @@ export class Runner {
     const { handle, onDone, onFailed } = this.#application;
     const failed = onFailed && ((error: unknown, isLast: boolean) => onFailed(job, asError(error), { isLast }));
     if (failed) lease.observe({ failed });
-    lease.restartDeadline();
     let slot: Slot | undefined;
     try {
       if (schema) Object.assign(job, { value: await permanentIfInvalid(async () => validated(schema, stored.value)) });

@@ -1,22 +1,21 @@
 /** Implements a queue's `work()`, as a worker of the group NAME on `jobs/NAME/*`. Only the full client has it. */
 
 import { folderOf } from '../../../actors/database/schema/jobNames.ts';
-import type { Consumer } from '../../types.ts';
+import type { Consumer, Delivery } from '../../types.ts';
 import { workerOptions } from '../../workers/options.ts';
-import type { Completion, LeasedJob } from '../../workers/plan.ts';
+import type { Completion, LeaseControl, LeasedJob } from '../../workers/plan.ts';
 import { OwnJobs } from '../adding/ownJobs.ts';
 import type { QueueContext } from '../context.ts';
 import { asJobError } from '../failures.ts';
-import { format7Worker } from '../format7/worker.ts';
 import { checkWithHints } from '../optionHints.ts';
 import { outcomeOf } from '../outcomes.ts';
 import type { Work } from '../queue.ts';
 import { jobNotFound } from '../responses.ts';
 import { Deadlocks } from './deadlocks.ts';
-import { Handover } from './handover.ts';
 import { deathsWork } from './onDead.ts';
+import { Readiness } from './readiness.ts';
 import { knowsStepsKey } from './run.ts';
-import { jobIn, Runner, type Turn, turnOf } from './runner.ts';
+import { jobIn, Runner } from './runner.ts';
 
 const defaultConcurrency = 10;
 const callbacks = ['onDone', 'onFailed', 'onDead'] as const;
@@ -35,8 +34,7 @@ export function workOnQueue(...[context, handle, options]: Parameters<Work>): Co
   const slots = Math.min(concurrency, limit?.concurrency ?? Infinity, tenantLimit?.concurrency ?? Infinity);
   const deadlocks = new Deadlocks(context, slots);
   const runner = new Runner(context, { handle, onDone, onFailed }, deadlocks);
-  const format7 = format7Worker(context, runner, settings, () => handover.isDone);
-  const handover: Handover = new Handover(context, format7.deaths);
+  const readiness = new Readiness(context, settings.leaseMs);
   context.ownJobs ??= new OwnJobs();
   const consumer = source().startWorkers({
     title: `queue ${name}`,
@@ -50,13 +48,8 @@ export function workOnQueue(...[context, handle, options]: Parameters<Work>): Co
         takers: context.ownJobs.takers,
         // Any other job is the only one in its stream.
         keepsOrder: (stream) => folderOf(stream) !== undefined,
-        noteFormat: (format, workerSet) => handover.noteFormat(format, workerSet),
-        handle: (message, lease) => {
-          const { job } = lease;
-          if (!job) return format7.handle(message, lease);
-          const running = runJob(context, runner, turnOf(message, lease), job);
-          return handover.pending ? running.finally(() => handover.pending) : running;
-        },
+        untilReady: (workerSet) => readiness.wait(workerSet),
+        handle: (message, lease) => runJob(context, runner, message, lease),
       },
       ...(onDead ? [deathsWork(context, onDead, settings)] : []),
     ],
@@ -66,11 +59,15 @@ export function workOnQueue(...[context, handle, options]: Parameters<Work>): Co
   return consumer;
 }
 
-/** Handles a message that the nodes have marked as a job. They refuse its result if it has been cancelled, so nothing is read. */
-function runJob(context: QueueContext, runner: Runner, turn: Turn, job: LeasedJob): Promise<Completion | undefined> {
-  const { id, record: recordId = id, added_at: addedAt, due } = job;
-  const { message } = turn;
-  return runner.run(turn, {
+/** The nodes refuse the job's result if it has been cancelled, so nothing is read before it runs. */
+function runJob(
+  context: QueueContext,
+  runner: Runner,
+  message: Delivery<unknown>,
+  lease: LeaseControl,
+): Promise<Completion | undefined> {
+  const { id, record: recordId = id, added_at: addedAt, due } = lease.job as LeasedJob;
+  return runner.run(message, lease, {
     stored: jobIn(message),
     id,
     recordId,

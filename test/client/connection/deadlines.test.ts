@@ -7,7 +7,7 @@ import { type Runtime, standardRuntime } from '../../../client/runtime/runtime.t
 import type { OpenSocket } from '../../../client/runtime/webSocket.ts';
 import { connectIn } from '../../../client/session/full.ts';
 import { aSocket, connectWith } from '../connectWith.ts';
-import { fakeNodes, hasNoStreams, never, raw, says, takes } from '../falseNodes.ts';
+import { fakeNodes, forbidsStreams, never, raw, says, takes } from '../falseNodes.ts';
 import { failureOf } from '../outcomes.ts';
 
 const Ends = suite('client: calls that end early');
@@ -103,7 +103,7 @@ Ends('after a sleep only if they have a timeout of their own or no key, or have 
 Ends('in the middle of a list', async () => {
   const stuck = (): Response => {
     const body = new ReadableStream<Uint8Array>({ start: (to) => to.enqueue(new TextEncoder().encode(raw(1))) });
-    return new Response(body, { headers: { 'Lamport-Time': '7', 'Log-Id': 'log-1' } });
+    return new Response(body, { headers: { 'Lamport-Time': '7', 'Log-Id': 'log-1', 'Last-Id': '2' } });
   };
   const log = connect(a, { fetch: fakeNodes(stuck).fetch });
   const seen: number[] = [];
@@ -128,7 +128,7 @@ const socketThatAnswers =
   };
 
 Ends('during a stream: the outcome of unacknowledged frames is unknown', async () => {
-  const log = connectWith(socketThatAnswers(2))(a, { fetch: fakeNodes(hasNoStreams).fetch });
+  const log = connectWith(socketThatAnswers(2))(a, { fetch: fakeNodes(forbidsStreams).fetch });
   assert.is(await endOf(log.appendFrom(['1', '2', '3'], { session: 's', timeoutMs: 50 })), 'TIMEOUT unknown');
   const stop = new AbortController();
   const progress = (): void => void setImmediate(() => stop.abort());
@@ -139,7 +139,7 @@ Ends('during a stream: the outcome of unacknowledged frames is unknown', async (
 });
 
 Ends('during a stream whose source has not yielded anything yet', async () => {
-  const log = connectWith(socketThatAnswers(1))(a, { fetch: fakeNodes(hasNoStreams).fetch });
+  const log = connectWith(socketThatAnswers(1))(a, { fetch: fakeNodes(forbidsStreams).fetch });
   const stop = new AbortController();
   const silent = { [Symbol.asyncIterator]: () => ({ next: never }) };
   const streaming = endOf(log.appendFrom(silent, { session: 's', signal: stop.signal }));
@@ -150,7 +150,7 @@ Ends('during a stream whose source has not yielded anything yet', async () => {
 
 Ends('when the client closes: it waits for a stream, but not forever', async () => {
   const client = (answers: number) =>
-    connectWith(socketThatAnswers(answers))(a, { fetch: fakeNodes(hasNoStreams).fetch });
+    connectWith(socketThatAnswers(answers))(a, { fetch: fakeNodes(forbidsStreams).fetch });
   const [log, other] = [client(2), client(1)];
   let written = 0;
   const progress = ({ count }: Tally): void => {

@@ -1,8 +1,10 @@
 /** The client's socket: what shares it, when calls go over HTTP instead, and what happens when it breaks. */
+import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Sockets as SocketPool } from '../../../client/connection/sockets.ts';
+import { release } from '../../../client/copies.ts';
 import { connect } from '../../../client/node.ts';
 import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
 import type { TestCluster } from '../../../testing/cluster.ts';
@@ -138,5 +140,18 @@ slow(test)(
   },
   { nodes: 1 },
 );
+
+test('sockets and requests name the release of the library', async ({ cluster, client }) => {
+  const agents = { upgrade: new Set<unknown>(), request: new Set<unknown>() };
+  for (const { parts } of cluster.nodes)
+    for (const event of ['upgrade', 'request'] as const)
+      parts.http.server.prependListener(event, ({ headers }: IncomingMessage) =>
+        agents[event].add(headers['user-agent']),
+      );
+  const { log } = client();
+  await log.stream('notes').append([1]);
+  await all(log.read());
+  assert.equal([...agents.upgrade, ...agents.request], [`distributed-log/${release}`, `distributed-log/${release}`]);
+});
 
 Sockets.run();

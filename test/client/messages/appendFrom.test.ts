@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { tokensFor } from '../../support/nodeCalls.ts';
 import { aSocket, connectWith } from '../connectWith.ts';
-import { fakeNodes, hasNoStreams } from '../falseNodes.ts';
+import { fakeNodes, forbidsStreams } from '../falseNodes.ts';
 import { all, failureOf } from '../outcomes.ts';
 import { clientTests } from '../world.ts';
 
@@ -25,7 +25,7 @@ Streams('ignore an acknowledgement that arrives after its connection has ended',
       end();
     });
   });
-  const log = connect(['http://a.test', 'http://b.test'], { fetch: fakeNodes(hasNoStreams).fetch });
+  const log = connect(['http://a.test', 'http://b.test'], { fetch: fakeNodes(forbidsStreams).fetch });
   assert.equal(await log.appendFrom(['1', '2', '3'], { session: 's' }), { count: 3, next: 4 });
   assert.equal(opened, ['?session=s&from=1', '?session=s&from=1']);
 });

@@ -18,71 +18,65 @@ const cuts: Readonly<Record<string, (body: string) => string>> = {
   'before the first byte': () => '',
 };
 
-for (const hasLastId of [true, false]) {
-  const nodes = hasLastId ? 'with Last-Id' : 'without Last-Id, as before 0.8.0';
-  /** Cuts the first `times` responses. */
-  const cutting = (cut: (body: string) => string, times: number): Rewrite => {
-    let count = 0;
-    return (body, headers) => {
-      if (!hasLastId) headers.delete('last-id');
-      return count++ < times ? cut(body) : body;
-    };
-  };
+/** Cuts the first `times` responses. */
+const cutting = (cut: (body: string) => string, times: number): Rewrite => {
+  let count = 0;
+  return (body) => (count++ < times ? cut(body) : body);
+};
 
-  for (const [where, cut] of someOf(Object.entries(cuts))) {
-    Lists(`are continued after a cut ${where} (${nodes})`, async (world) => {
-      fill(world, 3_000);
-      const cases = [
-        [{}, upTo(3_000)],
-        [{ after: 2_990 }, upTo(3_000, 2_991)],
-        [{ last: 10 }, upTo(3_000, 2_991)],
-        [{ after: 5, limit: 10 }, upTo(15, 6)],
-      ] as const;
-      for (const [options, expected] of cases) {
-        await withProxy(world.url, cutting(cut, 2), async (url) => {
-          // This session has seen the newest message, so the Lamport-Time of the response tells it nothing new.
-          const log = connect(url, { bookmark: `${world.node.logId()}@${world.timeOf(3000)}` });
-          assert.equal(await idsOf(log.read(options)), expected, JSON.stringify(options));
-        });
-      }
-    });
-  }
-
-  Lists(`end although writes go on and every answer is cut (${nodes})`, async (world) => {
-    fill(world, 6);
-    const cutAndWrite = (body: string): string => {
-      fill(world, 5);
-      return firstLines(body, 2);
-    };
-    await withProxy(world.url, cutting(cutAndWrite, Number.POSITIVE_INFINITY), async (url) => {
-      assert.equal(await idsOf(connect(url).read()), upTo(6));
-    });
-  });
-
-  Lists(`fail when the rest never comes (${nodes})`, async (world) => {
-    fill(world, 6);
-    const rewrite = cutting((body) => body.slice(0, 20), Number.POSITIVE_INFINITY);
-    await withProxy(world.url, rewrite, async (url) => {
-      const error = await failureOf(idsOf(connect(url).read({ timeoutMs: 300 })));
-      assert.is(error.name, 'LogError');
-    });
-  });
-
-  Lists(`are not suspected when they are empty, or end before a gap (${nodes})`, async (world) => {
-    await withProxy(world.url, cutting(String, 0), async (url) => {
-      const notices: string[] = [];
-      const log = connect(url, { notice: (text) => notices.push(text) });
-      assert.equal(await idsOf(log.read()), []);
-      await log.appendBatch(['1', '2', '3']);
-      for (const options of [{ after: 3 }, { after: 9 }, { last: 0 }, { limit: 0 }])
-        assert.equal(await idsOf(log.read(options)), []);
-      await world.node.change({ next_id: 2_000_000 });
-      assert.equal(await idsOf(log.read()), [1, 2, 3]);
-      await world.expireAll();
-      assert.equal(await idsOf(log.read()), []);
-      assert.equal(notices, []);
-    });
+for (const [where, cut] of someOf(Object.entries(cuts))) {
+  Lists(`are continued after a cut ${where}`, async (world) => {
+    fill(world, 3_000);
+    const cases = [
+      [{}, upTo(3_000)],
+      [{ after: 2_990 }, upTo(3_000, 2_991)],
+      [{ last: 10 }, upTo(3_000, 2_991)],
+      [{ after: 5, limit: 10 }, upTo(15, 6)],
+    ] as const;
+    for (const [options, expected] of cases) {
+      await withProxy(world.url, cutting(cut, 2), async (url) => {
+        // This session has seen the newest message, so the Lamport-Time of the response tells it nothing new.
+        const log = connect(url, { bookmark: `${world.node.logId()}@${world.timeOf(3000)}` });
+        assert.equal(await idsOf(log.read(options)), expected, JSON.stringify(options));
+      });
+    }
   });
 }
+
+Lists('end although writes go on and every answer is cut', async (world) => {
+  fill(world, 6);
+  const cutAndWrite = (body: string): string => {
+    fill(world, 5);
+    return firstLines(body, 2);
+  };
+  await withProxy(world.url, cutting(cutAndWrite, Number.POSITIVE_INFINITY), async (url) => {
+    assert.equal(await idsOf(connect(url).read()), upTo(6));
+  });
+});
+
+Lists('fail when the rest never comes', async (world) => {
+  fill(world, 6);
+  const rewrite = cutting((body) => body.slice(0, 20), Number.POSITIVE_INFINITY);
+  await withProxy(world.url, rewrite, async (url) => {
+    const error = await failureOf(idsOf(connect(url).read({ timeoutMs: 300 })));
+    assert.is(error.name, 'LogError');
+  });
+});
+
+Lists('are not suspected when they are empty, or end before a gap', async (world) => {
+  await withProxy(world.url, cutting(String, 0), async (url) => {
+    const notices: string[] = [];
+    const log = connect(url, { notice: (text) => notices.push(text) });
+    assert.equal(await idsOf(log.read()), []);
+    await log.appendBatch(['1', '2', '3']);
+    for (const options of [{ after: 3 }, { after: 9 }, { last: 0 }, { limit: 0 }])
+      assert.equal(await idsOf(log.read(options)), []);
+    await world.node.change({ next_id: 2_000_000 });
+    assert.equal(await idsOf(log.read()), [1, 2, 3]);
+    await world.expireAll();
+    assert.equal(await idsOf(log.read()), []);
+    assert.equal(notices, []);
+  });
+});
 
 Lists.run();

@@ -12,11 +12,19 @@ const urls = ['http://a.test', 'http://b.test'];
 const list =
   (...ids: readonly number[]): Reply =>
   () =>
-    says(200, ids.map((id) => raw(id)).join(''));
+    says(200, ids.map((id) => raw(id)).join(''), { 'Last-Id': `${ids.at(-1) ?? 0}` });
 const tail =
   (...parts: readonly string[]): Reply =>
   () =>
     says(200, `retry: 1000\n\n${parts.join('')}`);
+/** Makes the response say that its list ends with this id. */
+const endingAt =
+  (lastId: number, reply: Reply): Reply =>
+  async (asked) => {
+    const response = await reply(asked);
+    response.headers.set('Last-Id', `${lastId}`);
+    return response;
+  };
 const streamed = (pieces: readonly Uint8Array[], end: (to: ReadableStreamDefaultController) => void): Response => {
   const left = [...pieces];
   const body = new ReadableStream<Uint8Array>({
@@ -49,7 +57,12 @@ const reading = (options: ReadOptions, ...replies: readonly Reply[]) => {
 };
 
 Readers('resume after the last message, at another node', async () => {
-  const { ids, asked } = reading({ limit: 5 }, cut(raw(1) + raw(2) + raw(3).slice(0, 20)), breaks, list(3, 4, 5));
+  const { ids, asked } = reading(
+    { limit: 5 },
+    endingAt(5, cut(raw(1) + raw(2) + raw(3).slice(0, 20))),
+    breaks,
+    list(3, 4, 5),
+  );
   assert.equal(await ids, [1, 2, 3, 4, 5]);
   assert.equal(
     asked.map(({ query }) => [query.get('after'), query.get('limit')]),
@@ -71,7 +84,10 @@ Readers('miss nothing when a line is corrupt or a character is split across chun
     [false, `${one}{"id":2,"con\n`, one + two],
     [true, `${event(1)}data: {"id":2,"con\n\n`, `id: 1\ndata: ${one}\nid: 2\ndata: ${two}\n`],
   ] as const) {
-    const { fetch, asked } = fakeNodes(() => says(200, spoilt), slow(whole));
+    const { fetch, asked } = fakeNodes(
+      endingAt(2, () => says(200, spoilt)),
+      endingAt(2, slow(whole)),
+    );
     const log = connect(urls, { fetch });
     const found: string[] = [];
     for await (const { text } of follows ? log.follow({ limit: 2 }) : log.read()) found.push(text);
@@ -80,7 +96,7 @@ Readers('miss nothing when a line is corrupt or a character is split across chun
 });
 
 Readers('that start with `last` resume by id once they have a message', async () => {
-  const { ids, asked } = reading({ last: 3 }, cut(raw(8)), list(9, 10));
+  const { ids, asked } = reading({ last: 3 }, endingAt(10, cut(raw(8))), list(9, 10));
   assert.equal(await ids, [8, 9, 10]);
   assert.equal(
     asked.map(({ query }) => [query.get('last'), query.get('after')]),
@@ -151,7 +167,9 @@ Readers('end when the loop breaks, the signal aborts or the client closes', asyn
 });
 
 Readers('decode a message on access, so a malformed one throws in the loop and the loop can continue', async () => {
-  const { fetch } = fakeNodes(() => says(200, raw(1, '{"n":1}') + raw(2, 'no JSON') + raw(3, '{"n":3}')));
+  const { fetch } = fakeNodes(() =>
+    says(200, raw(1, '{"n":1}') + raw(2, 'no JSON') + raw(3, '{"n":3}'), { 'Last-Id': '3' }),
+  );
   const values: unknown[] = [];
   for await (const message of connect(urls, { fetch, codec: json<{ n: number }>() }).read()) {
     try {

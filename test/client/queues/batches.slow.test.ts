@@ -47,10 +47,10 @@ test('the adds of all sessions are one request, which stores what single adds wo
     assert.equal(await valuesOf(kit, 'jobs/q/a%2Fb'), [{ value: { n: 1 }, headers: { trace: 't' } }]);
   }));
 
-test("a new client's first write tells it the log format, and the rest of its burst is one request", (kit) =>
+test("a new client's first burst is one request", (kit) =>
   withRequests(kit, async (log, requests) => {
     await Promise.all(numbers(200).map((n) => log.queue('q').add(n)));
-    assert.equal(routesOf(requests), ['q', 'append', 'add-many']);
+    assert.equal(routesOf(requests), ['q', 'add-many']);
   }));
 
 test('an invalid job fails as it would alone, and its neighbours are added', (kit) =>

@@ -44,7 +44,7 @@ async function deleteWhileWorking(log: TestLog, user: Log<string>): Promise<void
   const waiting = failureOf((await queue.add('delayed', { afterMs: hourMs })).result());
 
   const { jobs, deadLetters, schedules, groups } = await deleteQueue(log, 'q');
-  assert.equal([jobs, deadLetters, schedules, groups], [4, 1, 1, 3]);
+  assert.equal([jobs, deadLetters, schedules, groups], [4, 1, 1, 2]);
   assert.match((await failureOf(worker.done)).message, /the queue "?q"? (has been|is being) deleted/);
   assert.match((await waiting).code, /^(JOB_NOT_FOUND|QUEUE_DELETING)$/);
   await assertNothingLeft(log);

@@ -1,9 +1,7 @@
 /** Runs tests of queues against the test kit's node, whose clock they can move. */
 import type { Test } from 'uvu';
-import * as assert from 'uvu/assert';
 import { connect, type JobCounts, type Log } from '../../../client/node.ts';
 import { type TestLog, testLog } from '../../../testing/index.ts';
-import { all, failureOf } from '../outcomes.ts';
 
 export const queueTests =
   (suite: Test) =>
@@ -53,27 +51,3 @@ export async function withRequests(
 
 export const refusal = (status: number, code: string): Response =>
   Response.json({ code, error: code, outcome: 'not_done' }, { status });
-
-/** Asserts that a queue runs jobs, and that all which needs log format 8 is refused. */
-export async function assertTooOld(log: Log<string>): Promise<void> {
-  const queue = log.queue('q');
-  queue.work(() => Promise.reject(new Error('no use')), { tries: 1, onFailed: () => {} });
-  const job = await queue.add(1);
-  assert.is((await failureOf(job.result())).code, 'JOB_DEAD');
-  const { state, attempts } = await job.status();
-  assert.equal([state, attempts, await job.cancel()], ['dead', [], false]);
-  const calls = [
-    queue.counts(),
-    all(queue.jobs()),
-    queue.retry({ state: 'dead' }),
-    queue.cancel({ state: 'dead' }),
-    queue.pause(),
-    queue.resume(),
-    queue.add(1, { unique: 'k' }),
-    log.appendAll([queue.prepare(1, { unique: 'k', replace: true })]),
-  ];
-  assert.equal(
-    (await Promise.all(calls.map(failureOf))).map(({ code }) => code),
-    calls.map(() => 'FORMAT_TOO_OLD'),
-  );
-}

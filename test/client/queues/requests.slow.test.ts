@@ -51,7 +51,7 @@ test('a worker reads nothing for its jobs, their deaths and their replays, and c
     await Promise.all(jobs.map((job) => job.result()));
     // A worker also looks for crashes now and then.
     const others = linesOf(requests).filter((line) => !/groups\/q\/(claim|ack|fail|dead)$/.test(line));
-    assert.equal(others, ['PUT /v1/groups/q', 'PUT /v1/queues/q', 'PUT /v1/groups/q.dead']);
+    assert.equal(others, ['PUT /v1/groups/q', 'PUT /v1/queues/q']);
   }));
 
 test('the waits of all sessions share a few polls, and each session then sees what it has waited for', (kit) =>

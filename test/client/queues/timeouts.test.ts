@@ -6,7 +6,7 @@ import { type Runtime, standardRuntime } from '../../../client/runtime/runtime.t
 import { connectIn } from '../../../client/session/full.ts';
 import type { Options } from '../../../client/types.ts';
 import { VirtualClock } from '../../../testing/virtualClock.ts';
-import { fakeNodes, hasNoStreams, never, says } from '../falseNodes.ts';
+import { fakeNodes, forbidsStreams, never, says } from '../falseNodes.ts';
 import { failureOf } from '../outcomes.ts';
 import { numbers } from '../workers/workers.ts';
 
@@ -26,7 +26,7 @@ function slowQueue(delayMs: number, options: Options = { timeoutMs }) {
     },
   };
   const { fetch } = fakeNodes(async ({ path, body }) => {
-    if (path !== '/v1/append') return hasNoStreams();
+    if (path !== '/v1/append') return forbidsStreams();
     await (delayMs === Infinity ? never() : new Promise<void>((resolve) => runtime.setTimer(delayMs, resolve)));
     return says(200, { offsets: JSON.parse(body).appends.map(() => '0000000000000001_0000000000000001') });
   });

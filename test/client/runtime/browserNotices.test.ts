@@ -14,15 +14,6 @@ function aClient(reply: Reply) {
   return { log, notices };
 }
 
-Notices('a stream that was created without keep is named once', async () => {
-  const { log, notices } = aClient(() => says(200, { offsets, not_kept: ['orders'] }));
-  for (const value of [1, 2]) await log.stream('orders', { keep: true }).append([value]);
-  await log.close();
-  assert.equal(notices, [
-    'orders was created without keep, so retention can remove its messages; copy them to a kept stream',
-  ]);
-});
-
 for (const [code, notice] of [
   ['GROUP_DIFFERS', 'no worker can run the jobs of the queue mail: Refused'],
   ['GROUP_LIMIT', 'the jobs of the queue mail must wait: Refused. Delete a group.'],

@@ -153,7 +153,7 @@ test('saves no snapshot of a machine whose context would not survive it', async 
   assert.is((await log.state('seats', fromMachine(machine, '1'))).state.context.seats.size, 10);
 });
 
-test('uses an unchecked snapshot of 0.8.0 if the events are gone', async (log, _, cluster) => {
+test('uses a stored snapshot that nobody has checked if the events are gone', async (log, _, cluster) => {
   const offset = await log.stream('old').append([1, 2]);
   await trimAll(cluster.leader);
   const { headers } = await fetch(`${cluster.urls[0]}/v1/stream/old`, { method: 'HEAD' });

@@ -84,7 +84,7 @@ test('a name that clashes is named', async ({ log, prints }) => {
   log.queue('mails').work(() => {});
   log.consume('audit', { streams: 'orders' }, () => {});
   const names = async () => (await log.listGroups()).map(({ group }) => group).sort();
-  await untilTrue('the groups', async () => `${await names()}` === 'audit,mails,mails.dead');
+  await untilTrue('the groups', async () => `${await names()}` === 'audit,mails');
   await log.queue('audit').add(1);
   log.queue('audit').work(() => {});
   workflows(log, 'mails', createMachine({}), { version: '1' }).work();

@@ -163,17 +163,13 @@ export interface Report {
 export interface Story extends Setting {
   /** How long the node is sick. Clients remember a failure for a minute. */
   readonly forMs: number;
-  /** The paths that need not move. */
-  readonly except?: readonly string[];
 }
 
 const medianOf = (times: readonly number[] = []): number => times[times.length >> 1] ?? Number.POSITIVE_INFINITY;
 
 /** From 15 s on, every path is at most twice as slow as before, and no call takes as long as a write to the sick disk. */
 export async function sickDisk(story: Story, writeMs: number): Promise<Report> {
-  const { victim, forMs, library, except = [] } = story;
-  // A released library tries the node again once a minute.
-  const slowCallsAllowed = library ? Math.floor(forMs / 60_000) : 0;
+  const { victim, forMs } = story;
   const wrong: string[] = [];
   let notices: readonly string[] = [];
   await play(async (scenario) => {
@@ -188,8 +184,7 @@ export async function sickDisk(story: Story, writeMs: number): Promise<Report> {
     for (const [path, times] of application.times(since + aimMs, journal.now - everyMs)) {
       const usualMs = medianOf(healthy.get(path));
       const longestMs = times.at(-1) ?? 0;
-      const slowCalls = times.filter((ms) => ms >= 200).length;
-      if (except.includes(path) || (medianOf(times) <= 2 * usualMs && slowCalls <= slowCallsAllowed)) continue;
+      if (medianOf(times) <= 2 * usualMs && longestMs < 200) continue;
       const [median, longest, usual] = [medianOf(times), longestMs, usualMs].map(Math.round);
       wrong.push(`${path} takes ${median} ms, and up to ${longest}, instead of ${usual}`);
     }

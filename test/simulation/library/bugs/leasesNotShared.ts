@@ -1,4 +1,10 @@
 /** A worker does not say that it holds many leases. So a crash costs each of them a try, even those that had not begun. */
-export * from '../../../../client/common/limits.ts';
+import * as real from '../../../../client/workers/groupCalls.ts';
 
-export const formatOfSharedLeases = Number.POSITIVE_INFINITY;
+export * from '../../../../client/workers/groupCalls.ts';
+
+export class GroupCalls extends real.GroupCalls {
+  override claim({ worker, max }: real.ClaimOptions): ReturnType<real.GroupCalls['claim']> {
+    return super.claim({ worker, max });
+  }
+}

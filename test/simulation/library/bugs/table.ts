@@ -117,7 +117,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a crash costs bystanders a try',
     file: 'leasesNotShared',
-    replaces: 'client/common/limits',
+    replaces: 'client/workers/groupCalls',
     breaks: 'L3',
     measured: 1,
     plan: { faults: ['crashingJobs'], arrivals: ['burst'] },
@@ -148,15 +148,6 @@ export const libraryBugs: readonly LibraryBug[] = [
     breaks: 'L15',
     measured: 1,
     plan: { faults: ['nodeKill'], arrivals: [], hasJointWrites: true, faultyMs: 3000 },
-    settings: {},
-  },
-  {
-    name: "a job's outcome ignores the one before it",
-    file: 'blindOutcome',
-    replaces: 'client/queues/layout',
-    breaks: 'L20',
-    measured: 1,
-    plan: { faults: [], hasQueue: true },
     settings: {},
   },
   {

@@ -1,4 +1,7 @@
-/** Answers the calls to one job from its record, its group and its dead letters. */
+/**
+ * Answers the calls to one job from its record, its group and its dead letters. The nodes cannot answer them while the queue is not
+ * declared or not ready, and a token for one job cannot declare it. Other code imports only this file of the folder.
+ */
 
 import { isMissing } from '../../streams/calls.ts';
 import { readPages } from '../../streams/reader.ts';
@@ -11,7 +14,7 @@ import { cancel } from './cancelling.ts';
 import { JobLookup } from './lookup.ts';
 import { type JobRecord, messagesOf, readRecord } from './records.ts';
 
-export class JoinedJob {
+export class JobFromStreams {
   readonly #context: QueueContext;
   readonly #lookup: JobLookup;
 
