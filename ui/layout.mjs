@@ -7,24 +7,17 @@
  *
  * This is plain JavaScript because it is not part of the build.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import Elk from 'elkjs';
-import { transform } from 'esbuild';
+import { arranged, placements } from './actors/arranging.ts';
 
 const here = dirname(fileURLToPath(import.meta.url));
 /** The space for a chart in a window of 1280 by 720 pixels. */
 const room = { small: { width: 760, height: 400 }, whole: { width: 1180, height: 640 } };
 
-/** Node 20 cannot import TypeScript, and the build bundles this module. It imports only types. */
-async function importArranging() {
-  const { code } = await transform(readFileSync(join(here, 'actors', 'arranging.ts'), 'utf8'), { loader: 'ts' });
-  return import(`data:text/javascript,${encodeURIComponent(code)}`);
-}
-
 export async function layoutsOf(charts) {
-  const { arranged, placements } = await importArranging();
   const elk = new Elk();
   const layouts = {};
   for (const chart of charts) {

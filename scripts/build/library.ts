@@ -36,12 +36,10 @@ export const ownUrlInCommonJs = {
 };
 
 /**
- * Stands in for a built-in module that `ws` requires. Importing it instead would run all its getters, and on Node 22 those of `http`
- * load the whole of `fetch`. `Reflect.get` hides the call from applications' bundlers, which would rewrite it.
+ * Stands in for a built-in module that `ws` requires. Importing it instead would run all its getters, and those of `http` load the
+ * whole of `fetch`, which delays a program's start by about 30 ms.
  */
-const builtinModule = (name: string): string => `
-  import Module from 'node:module';
-  module.exports = Reflect.get(Module, 'createRequire')(process.execPath)('node:${name}');`;
+const builtinModule = (name: string): string => `module.exports = process.getBuiltinModule('node:${name}');`;
 
 /** Leaves all other packages outside, and leaves no call of `require` in an ES module. */
 const dependencies: Plugin = {
@@ -68,13 +66,6 @@ async function commonJsOf(code: string): Promise<string> {
   return converted.code;
 }
 
-/**
- * From Node 20.19, `require` loads an entry point's ES module. A tracer that runs on Node 20 does not know that, and would deploy
- * only the CommonJS file. So that file names the ES module, in a function that nothing calls.
- */
-const hintForTracers = (path: string): string =>
-  `function fileForTracers() {\n  return __dirname + "/${basename(path)}";\n}\n`;
-
 async function writeCode(): Promise<string[]> {
   const { outputFiles, metafile } = await build({
     entryPoints: Object.entries(entries).map(([out, module]) => ({ in: join(dist, `${module}.js`), out })),
@@ -93,9 +84,7 @@ async function writeCode(): Promise<string[]> {
   });
   for (const { path, text } of outputFiles) {
     await writeFile(path, text);
-    const name = basename(path, '.mjs');
-    const hint = name in entries && name !== 'portable' ? hintForTracers(path) : '';
-    await writeFile(join(library, `${name}.cjs`), (await commonJsOf(text)) + hint);
+    await writeFile(join(library, `${basename(path, '.mjs')}.cjs`), await commonJsOf(text));
   }
   return Object.keys(metafile.inputs);
 }
