@@ -9,7 +9,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { identityName } from '../../actors/protocol/formats/fileNames.ts';
 import { LogError } from '../../client/node.ts';
 import { type Access, isReady, readAccess } from '../../server/embedded/access.ts';
-import { type Owner, ownerOf, silentOwner } from '../../server/embedded/owner.ts';
+import { silentOwner } from '../../server/embedded/obstacles.ts';
+import { type Owner, ownerOf } from '../../server/embedded/owner.ts';
 import { folderAt, SharedNode } from '../../server/embedded/sharedNode.ts';
 import { writeVisibly } from '../../server/program/visible.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
@@ -76,6 +77,8 @@ async function refusalFor(dir: string, error: LogError): Promise<ExitError> {
   const owner = await ownerOf(dir);
   // If the lock looks free, the holder uses another mount, and the error says so.
   if (!owner) return new ExitError('failed', error.message);
+  if (owner.obstacle)
+    return new ExitError('failed', `Another process holds ${dir}: ${owner.obstacle.message}. ${owner.obstacle.hint}`);
   if (owner.id !== undefined) return new ExitError('noLeader', silentHolder(dir));
   const { message, hint } = silentOwner(dir, owner.who);
   return new ExitError('noLeader', `Another process holds ${dir}: ${message}. ${hint}`);
@@ -86,16 +89,18 @@ const silentHolder = (dir: string): string =>
   'If it is a node that `start` or `node` has started, give its address with --urls instead.';
 
 async function liveAccessTo(dir: string): Promise<Access | undefined> {
-  let access: Owner['access'];
+  let owner: Owner | undefined;
   try {
     // The file is read first, because its error says best why another user gets no access.
-    access = readAccess(dir) && (await ownerOf(dir))?.access;
+    owner = readAccess(dir) && (await ownerOf(dir));
   } catch (cause) {
     if (cause instanceof FolderLocked) throw new ExitError('failed', cause.message);
     const error = cause as NodeJS.ErrnoException;
     const reason = error.code === 'EACCES' ? 'Run the command as the user who owns it.' : explainDiskError(error, dir);
     throw new ExitError('failed', `Cannot read the folder ${dir}. ${reason}`);
   }
+  if (!owner || owner.obstacle) return undefined;
+  const { access } = owner;
   return isReady(access) && (await askNode(access.url)).log_id === access.logId ? access : undefined;
 }
 

@@ -11,17 +11,19 @@ import { giveToFolderOwner } from '../../storage/folderOwner.ts';
 /** Whom the node lets in: the threads of its process, or all processes that say `shared`. These wait for the end of a command. */
 export type Sharing = 'threads' | 'processes' | 'command';
 
-/** A node that is still reading its log has said only this much. Release 0.11.0 writes only `host`. */
+/** A node that is still reading its log has said only this much. */
 export interface Starting {
   /** The `thisProcess` of the node's host. */
   readonly host: string;
-  readonly sharing?: Sharing;
-  /** The option of `openLog`. A command that opens the folder later follows it. Releases before 0.13.0 do not write it. */
-  readonly compaction?: boolean;
+  /** The host's release. The file of an earlier one may lack this (outdatedOwner.ts). */
+  readonly release?: string;
+  readonly sharing: Sharing;
+  /** The option of `openLog`. A command that opens the folder later follows it. */
+  readonly compaction: boolean;
   /** The id of the embedded instance that runs the node (presence.ts). */
-  readonly opening?: string;
+  readonly opening: string;
   /** The `folderIdOf` the folder. */
-  readonly folder?: string;
+  readonly folder: string;
 }
 
 export interface Access extends Starting {

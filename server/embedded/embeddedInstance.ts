@@ -17,7 +17,8 @@ import { type Access, pidOf } from './access.ts';
 import { HeldLeases, type LeaseReport } from './heldLeases.ts';
 import { type InstanceWatcher, LeaseKeeper } from './leaseKeeper.ts';
 import type { Place } from './nodeConfig.ts';
-import { admissionBy, folderGone, folderIdOf, type Obstacle, ownerOf, silentOwner, unreachableOwner } from './owner.ts';
+import { type Obstacle, silentOwner, unreachableOwner } from './obstacles.ts';
+import { admissionBy, folderGone, folderIdOf, ownerOf } from './owner.ts';
 import { type OwnNode, obstacleOf, startOwnNode } from './ownNode.ts';
 import { Presence } from './presence.ts';
 import { livesOn, wasStopping, withdrawStop } from './stopNotes.ts';
@@ -143,7 +144,7 @@ export class EmbeddedInstance {
     const access = admissionBy(owner, last ? { ...this.#place, port: undefined } : this.#place);
     if ('code' in access) return access;
     if (last?.logId && access.logId !== last.logId) throw new Error(folderGone);
-    const outcome = await visit(presence, access, {
+    const outcome = await visit(presence, access.opening, {
       silent: () => {
         const { message, hint } = silentOwner(dir, pidOf(access));
         this.#listener.tell({ kind: 'waiting', reason: `${message}. ${hint}`, isNotable: true });

@@ -22,7 +22,7 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
   // Jest's fake timers hold back these callbacks too, so no call would ever end.
   if ('clock' in queueMicrotask)
     throw new TypeError('openLog does not work under fake timers. Use testLog from distributed-log/testing instead');
-  const { dir, shared = false, port, compaction = true, keep, retention = keep, ...clientOptions } = options;
+  const { dir, shared = false, port, compaction = true, retention, ...clientOptions } = options;
   const member: Member = { notice: options.notice && bindContext(nodeRuntime, options.notice) };
   const sharing = shared ? 'processes' : 'threads';
   const node = await SharedNode.join({ dir: folderAt(dir), port, sharing, compaction }, member);
@@ -67,7 +67,7 @@ function checkAgreement(access: Access, { dir, shared = false, port, compaction 
   if (shared !== (access.sharing === 'processes')) refuse('`shared`', `${shared ? 'not ' : ''}with \`shared: true\``);
   if (port !== undefined && !servesPort(access, port)) refuse('port', `not with port ${port}`);
   // Processes may differ for a while, so that they can change the option one after another.
-  if (access.host === thisProcess && compaction !== undefined && compaction !== (access.compaction ?? true))
+  if (access.host === thisProcess && compaction !== undefined && compaction !== access.compaction)
     refuse('`compaction`', `not with \`compaction: ${compaction}\``);
 }
 

@@ -27,8 +27,6 @@ export interface OpenLogOptions extends Omit<Options, 'auth' | 'fetch'> {
    * timers, workflows or other kept streams. Without this option, the stored limits stay, and a new log has none.
    */
   readonly retention?: Retention | undefined;
-  /** Another name for `retention`. Giving both is an error. */
-  readonly keep?: Retention | undefined;
   /** With false, deleted data stays on the disk until retention removes it. Give it in every process that shares the folder. Default: true. */
   readonly compaction?: boolean | undefined;
 }
@@ -38,7 +36,6 @@ const names = [
   'shared',
   'port',
   'retention',
-  'keep',
   'compaction',
   'codec',
   'bookmark',
@@ -55,17 +52,15 @@ const isObject = (value: unknown): value is object => typeof value === 'object' 
 /** Throws a TypeError that names the first mistake. */
 export function checkOptions(options: OpenLogOptions): void {
   if (!isObject(options)) throw new TypeError("openLog takes its options as an object, such as { dir: 'data' }");
+  if ('keep' in options) throw new TypeError('openLog has no option "keep". Give these limits as `retention`');
   checkNames('openLog', options, names);
-  const { dir, shared, port, retention, keep, compaction } = options;
+  const { dir, shared, port, retention, compaction } = options;
   if (typeof dir !== 'string' || dir.trim() === '')
     throw new TypeError(`dir must be the path of a folder, but it is ${shown(dir)}`);
   checkBoolean('shared', shared);
   checkBoolean('compaction', compaction);
   if (port !== undefined) checkPort(port);
-  if (retention !== undefined && keep !== undefined)
-    throw new TypeError('retention and keep are two names for the same option of openLog. Give only retention');
-  if (retention !== undefined) checkRetention('retention', retention);
-  if (keep !== undefined) checkRetention('keep', keep);
+  if (retention !== undefined) checkRetention(retention);
 }
 
 function checkNames(owner: string, options: object, known: readonly string[]): void {
@@ -86,16 +81,15 @@ function checkPort(port: number): void {
   if (warning !== undefined) throw new TypeError(warning);
 }
 
-/** `option` is the name under which the caller has given the limits. */
-function checkRetention(option: string, limits: Retention): void {
+function checkRetention(limits: Retention): void {
   if (!isObject(limits) || Array.isArray(limits))
-    throw new TypeError(`${option} must be an object such as { days: 30, gb: 10 }, but it is ${shown(limits)}`);
-  checkNames(option, limits, Object.keys(ranges));
+    throw new TypeError(`retention must be an object such as { days: 30, gb: 10 }, but it is ${shown(limits)}`);
+  checkNames('retention', limits, Object.keys(ranges));
   for (const name of ['days', 'gb'] as const) {
     const value = limits[name];
     const [min, max] = ranges[name];
     if (value !== undefined && !(typeof value === 'number' && value >= min && value <= max))
-      throw new TypeError(`${option}.${name} must be a number from ${min} to ${max}, but it is ${shown(value)}`);
+      throw new TypeError(`retention.${name} must be a number from ${min} to ${max}, but it is ${shown(value)}`);
   }
 }
 

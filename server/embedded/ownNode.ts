@@ -2,17 +2,17 @@
 
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { formatOfTrims } from '../../actors/protocol/formats/logFormats.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { FolderLocked, thisProcess } from '../../storage/lock/lock.ts';
 import { messageOf } from '../messageOf.ts';
 import { type StartedNode, startNode } from '../node/startNode.ts';
-import { untilLeading, untilWritable } from '../writable.ts';
+import { release } from '../release.ts';
+import { untilWritable } from '../writable.ts';
 import { type Access, accessFileIn, type Starting, writeAccess } from './access.ts';
-import { endLeasesOfOldHost } from './hostWorkers.ts';
 import type { LeaseKeeper } from './leaseKeeper.ts';
+import { endLeasesOfOldHost } from './migration/hostWorkers.ts';
 import { configOf, type Place } from './nodeConfig.ts';
-import type { Obstacle } from './owner.ts';
+import type { Obstacle } from './obstacles.ts';
 import { stoppingIn, withdrawStop } from './stopNotes.ts';
 import { warnIfDiskIsSmall, warningsOf } from './warnings.ts';
 
@@ -31,13 +31,13 @@ const briefDraining = { leaveMs: 150, stopGraceMs: 100 };
 /** `failed` is called if the node cannot go on, and must end the thread. If it rejects, `obstacleOf` explains the error. */
 export async function startOwnNode(
   place: Place,
-  ids: Required<Pick<Starting, 'opening' | 'folder'>>,
+  ids: Pick<Starting, 'opening' | 'folder'>,
   keeper: LeaseKeeper,
   failed: (reason: string) => void,
 ): Promise<OwnNode> {
   const { dir, port, sharing, compaction } = place;
   const token = port === undefined ? randomBytes(24).toString('base64url') : undefined;
-  const starting = { host: thisProcess, sharing, compaction, ...ids };
+  const starting = { host: thisProcess, release, sharing, compaction, ...ids };
   let announced: Access | Starting = starting;
   const options = {
     hasPeerPort: false,
@@ -50,7 +50,7 @@ export async function startOwnNode(
   try {
     warnIfDiskIsSmall(dir, config.segmentBytes);
     await prepare(node, place);
-    await endLeasesOfOldHost(dir, thisProcess, node.facade.streams);
+    await endLeasesOfOldHost(dir, node.facade.streams);
     const stopping = stoppingIn(dir);
     const holders = await keeper.start(node.facade.streams);
     for (const instance of stopping) if (!holders.has(instance)) withdrawStop(dir, instance);
@@ -68,12 +68,7 @@ class PartOfCluster extends Error {}
 class Damaged extends Error {}
 
 async function prepare({ facade }: StartedNode, { dir, sharing }: Place): Promise<void> {
-  const ending = await untilLeading(facade);
-  // An earlier release may have left an empty log without a format for jobs, which would wait for an operator's `upgrade` (R40).
-  const { format } = facade.cluster();
-  if (!ending && format.agreed < formatOfTrims && facade.status().lastId === 0)
-    await facade.order({ revision: null, change: { format: format.known } });
-  const outcome = ending ?? (await untilWritable(facade, () => false));
+  const outcome = await untilWritable(facade, () => false);
   if (outcome === 'hasPeers') throw new PartOfCluster('it is the folder of a node that has peers');
   if (outcome === 'late') throw new Error('the node did not become writable in time. Check the disk');
   // A program would take what is left for the whole log. A command can still save that.

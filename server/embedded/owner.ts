@@ -4,6 +4,8 @@ import { askHolder } from '../../storage/lock/folderLock.ts';
 import { type LockHolder, thisProcess } from '../../storage/lock/lock.ts';
 import { type Access, isReady, pidOf, readAccess, type Sharing, type Starting, servesPort } from './access.ts';
 import type { Place } from './nodeConfig.ts';
+import { inUse, type Obstacle, silentOwner } from './obstacles.ts';
+import { checkOwnersRelease } from './outdatedOwner.ts';
 
 /** It is the same by every path and in every container, and differs in a copy. */
 export function folderIdOf(dir: string): string {
@@ -16,6 +18,8 @@ export const folderGone = 'its folder has been deleted or moved while it was ope
 export interface Owner extends LockHolder {
   /** What the owner has written into the folder. It is missing until then, and if the owner is no embedded node. */
   readonly access: Access | Starting | undefined;
+  /** Why this release must not use the owner's node. */
+  readonly obstacle?: Obstacle | undefined;
 }
 
 /** Resolves with undefined if the folder is free. */
@@ -23,66 +27,34 @@ export async function ownerOf(dir: string): Promise<Owner | undefined> {
   const holder = await askHolder(dir);
   if (!holder) return undefined;
   const written = readAccess(dir);
-  const folder = folderIdOf(dir);
-  const isOfFolder = written !== undefined && (written.folder ?? folder) === folder;
+  const isOfFolder = written?.folder === folderIdOf(dir);
   // A stopped process cannot introduce itself, but it is probably the one that has written the file last.
   if (holder.id === undefined)
     return { who: isOfFolder ? pidOf(written) : holder.who, id: undefined, access: undefined };
-  return { ...holder, access: isOfFolder && written.host === holder.id ? written : undefined };
-}
-
-/** Why a thread can neither run the node nor use it for now. */
-export interface Obstacle {
-  readonly code: 'FOLDER_IN_USE' | 'PORT_IN_USE' | 'NODE_FAILED';
-  readonly message: string;
-  readonly hint?: string;
-  /** How long `openLog` waits for it to pass. Default: 0. */
-  readonly patienceMs?: number;
-  /** Whether it passes by itself, so that nobody needs to be notified. */
-  readonly isRoutine?: boolean;
+  if (written?.host !== holder.id) return { ...holder, access: undefined };
+  const obstacle = await checkOwnersRelease(dir, holder.who, written);
+  return { ...holder, access: isOfFolder ? written : undefined, obstacle };
 }
 
 /** An embedded node writes its access file just after it has taken the lock. */
 const announcingMs = 5_000;
 /** A process that only asks who has a file lock holds it for a moment, and gives no name. */
 const probingMs = 200;
-const silenceMs = 30_000;
 /** An owner without the port that a program needs is probably a script, and soon ends. */
 const scriptMs = 30_000;
-/** An owner that is just ending refuses connections too, but it then releases the lock. */
-const unreachableMs = 3_000;
-
-const inUse = (message: string, rest: Omit<Obstacle, 'code' | 'message'>): Obstacle => ({
-  code: 'FOLDER_IN_USE',
-  message,
-  ...rest,
-});
-
-export const silentOwner = (dir: string, who: string): Obstacle =>
-  inUse(
-    `the process that has the log in ${dir} (${who}) does not answer, because it is stopped, hangs or gets no CPU time`,
-    {
-      hint: 'If the machine is overloaded, try again later. Otherwise resume that process, or end it so that another one takes over.',
-      patienceMs: silenceMs,
-    },
-  );
-
-export const unreachableOwner = (dir: string, who: string): Obstacle =>
-  inUse(
-    `the process that has the log in ${dir} (${who}) cannot be reached at 127.0.0.1, so it is probably in another container`,
-    {
-      hint: 'Containers can share a folder only if they also share their network, as those of one pod do. Otherwise run a node with `distributed-log node`, and connect() to it.',
-      patienceMs: unreachableMs,
-    },
-  );
 
 /** Returns the access to the owner's node, if a thread with these options may use it now. Pure. */
-export function admissionBy({ who, id, access }: Owner, { dir, sharing, port }: Place): Access | Obstacle {
+export function admissionBy({ who, id, access, obstacle }: Owner, { dir, sharing, port }: Place): Access | Obstacle {
   const isOwn = id === thisProcess;
   const taken = `${dir} is in use by another process (${who})`;
   if (!isOwn && sharing !== 'processes')
     return inUse(taken, { hint: sharingHint(access?.sharing), patienceMs: id === undefined ? probingMs : 0 });
   if (id === undefined) return silentOwner(dir, who);
+  if (!isOwn && access?.sharing === 'command')
+    return inUse(`a command (${who}) has opened ${dir}, so this program waits until it has ended`, {
+      patienceMs: Infinity,
+    });
+  if (obstacle) return obstacle;
   if (!access) {
     const node = isOwn
       ? 'this process has started with serve()'
@@ -92,10 +64,6 @@ export function admissionBy({ who, id, access }: Owner, { dir, sharing, port }: 
       patienceMs: announcingMs,
     });
   }
-  if (!isOwn && access.sharing === 'command')
-    return inUse(`a command (${who}) has opened ${dir}, so this program waits until it has ended`, {
-      patienceMs: Infinity,
-    });
   if (!isOwn && access.sharing !== 'processes')
     return inUse(`${taken}, which does not share it`, {
       hint: 'Give openLog() the option `shared: true` in that process too, and restart it.',

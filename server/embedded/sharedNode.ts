@@ -101,7 +101,7 @@ export class SharedNode {
   async checkFolder(): Promise<void> {
     if (!this.#access || this.#ending) return;
     const { dir } = this.#place;
-    const isReplaced = this.#access.folder !== undefined && this.#access.folder !== folderIdOf(dir);
+    const isReplaced = this.#access.folder !== folderIdOf(dir);
     if (isReplaced || !existsSync(join(dir, identityName))) return this.#fail(new Error(folderGone));
     // The call fails only if the node has ended meanwhile.
     const loss = await this.#thread.call('findLoss').catch(() => undefined);
@@ -131,9 +131,9 @@ export class SharedNode {
     });
   }
 
-  /** Call this when a worker starts. A node of release 0.11.0 knows nothing of embedded instances. */
+  /** Call this when a worker starts. */
   leaseHost(): LeaseHost | undefined {
-    if (this.#reports || this.#ending || this.access.opening === undefined) return this.#reports;
+    if (this.#reports || this.#ending) return this.#reports;
     const isClosing = (): boolean => [...this.#members].some((member) => member.isClosing);
     this.#stopListening = nodeRuntime.detached(() => noteStopSignals(this.#place.dir, this.#id, isClosing));
     this.#reports = new LeaseReports(this.#id, nodeRuntime, (report) => this.#thread.tell('report', report));
@@ -158,7 +158,7 @@ export class SharedNode {
     const { opening: owner } = news.access;
     this.#absence = undefined;
     this.#access = news.access;
-    if (last === undefined || owner === undefined || owner === last.opening) return;
+    if (last === undefined || owner === last.opening) return;
     this.#reports?.noteMove(owner);
     if (port !== undefined && !servesPort(news.access, port))
       this.#warn(

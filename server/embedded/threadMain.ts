@@ -7,7 +7,7 @@ import { EmbeddedInstance } from './embeddedInstance.ts';
 import type { LeaseReport } from './heldLeases.ts';
 import { Loopback } from './loopback.ts';
 import type { Place } from './nodeConfig.ts';
-import type { Obstacle } from './owner.ts';
+import type { Obstacle } from './obstacles.ts';
 
 /** A stuck disk must not block `close()`. */
 const stopDeadlineMs = 10_000;

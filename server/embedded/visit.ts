@@ -1,6 +1,4 @@
 /** A guest's connection to the embedded instance that runs the node. It reports when that one has ended, and when it has fallen silent. */
-import { connect } from 'node:net';
-import type { Access } from './access.ts';
 import { beatMs, type Presence } from './presence.ts';
 
 /** It is notified only if the owner has greeted the guest. */
@@ -16,13 +14,12 @@ const silenceMs = 2 * beatMs;
 /** This process may have been stopped itself, as all are while a laptop sleeps. So it listens for a moment more before it complains. */
 const confirmMs = 1_000;
 
+/** `owner` is the id of the embedded instance that runs the node. */
 export function visit(
   presence: Presence,
-  access: Access,
+  owner: string,
   listener: VisitListener,
 ): Promise<'greeted' | 'silent' | 'absent'> {
-  const { opening: owner } = access;
-  if (owner === undefined) return visitOldOwner(access, listener);
   return new Promise((resolve) => {
     let state: 'calling' | 'answered' | 'silent' = 'calling';
     let timer = setTimeout(() => {
@@ -47,19 +44,5 @@ export function visit(
         else listener.gone();
       },
     });
-  });
-}
-
-/**
- * The owner is a copy of release 0.11.0 in this process. An idle connection to its node ends when that stops. The node also closes it
- * from time to time, which only costs us another look.
- */
-function visitOldOwner({ url }: Access, { gone }: VisitListener): Promise<'greeted' | 'absent'> {
-  return new Promise((resolve) => {
-    const socket = connect(Number(new URL(url).port), '127.0.0.1', () => {
-      socket.on('close', gone);
-      resolve('greeted');
-    });
-    socket.on('error', () => resolve('absent')).resume();
   });
 }

@@ -7,7 +7,7 @@ import { workflows } from '../../../client/xstate.ts';
 import { openLog } from '../../../server/index.ts';
 import { failureOf } from '../../client/outcomes.ts';
 import { hearsAll, succeeds, urlsOf } from '../../support/operator.ts';
-import { withCluster, withRunningCluster } from '../../support/realCluster.ts';
+import { withCluster } from '../../support/realCluster.ts';
 
 const order = createMachine({
   initial: 'unpaid',
@@ -58,20 +58,6 @@ Growing('becomes a cluster of three with its jobs and workflows, which outlives 
 
       const refusal = await failureOf(openLog({ dir }));
       assert.match(`${refusal.message} ${refusal.hint}`, /has peers.*connect\(\)/);
-    } finally {
-      await log.close();
-    }
-  }),
-);
-
-// An empty folder of the first release is in the same state as one whose node was killed before it had agreed on its format.
-Growing('takes jobs although its first start has left it on the first log format', () =>
-  withRunningCluster({ nodes: 1, release: '0.1.0' }, async (cluster) => {
-    await cluster.kill(1);
-    const log = await openLog({ dir: cluster.node(1).dataDir });
-    try {
-      await log.queue('q').add(1);
-      assert.is((await log.queue('q').counts()).waiting, 1);
     } finally {
       await log.close();
     }

@@ -49,7 +49,7 @@ test('keeps its data, and lets in only those who can read its token', async ({ o
 });
 
 test('its folder takes at most 2 MiB after ten jobs', async ({ open, dir }) => {
-  const log = await open({ keep: { days: 1 } });
+  const log = await open({ retention: { days: 1 } });
   const queue = log.queue('q');
   queue.work(({ value }) => value);
   for (let i = 0; i < 10; i++) await (await queue.add(`job ${i}`)).result();
@@ -102,7 +102,7 @@ heavy(test)('another thread shares the node, and takes it over when the first cl
   }
 });
 
-test('`port` opens the API and the dashboard, and `retention` or `keep` sets the limits', async ({ open, parent }) => {
+test('`port` opens the API and the dashboard, and `retention` sets the limits', async ({ open, parent }) => {
   const port = await freePort();
   const keepNow = async () => Object(await (await fetch(`http://127.0.0.1:${port}/cluster`)).json()).keep;
   const log = await open({ port, retention: { days: 7, gb: 0.5 } });
@@ -112,7 +112,7 @@ test('`port` opens the API and the dashboard, and `retention` or `keep` sets the
   assert.match(await (await fetch(`http://127.0.0.1:${port}/dashboard`)).text(), '<html');
   await open();
   assert.equal(await keepNow(), { bytes: 5e8, seconds: 604_800 });
-  await open({ keep: { days: 1 }, retention: undefined });
+  await open({ retention: { days: 1 } });
   assert.equal(await keepNow(), { bytes: 0, seconds: 86_400 });
   await open({ retention: {} });
   assert.equal(await keepNow(), { bytes: 0, seconds: 0 });
@@ -133,10 +133,10 @@ test('bad options are named, and nothing is created', async ({ dir, parent }) =>
     [{ dir, port: '8080' }, /port must be an integer .* "8080"/],
     [{ dir, port: 6000 }, /refuse port 6000/],
     [{ dir, retention: { days: 0 } }, /retention.days must be a number from 1/],
-    [{ dir, retention: { days: 7 }, keep: { gb: 1 } }, /two names for the same option/],
-    [{ dir, keep: 7 }, /keep must be an object/],
-    [{ dir, keep: { day: 7 } }, /keep has no option "day"/],
-    [{ dir, keep: { gb: Number.NaN } }, /keep.gb must be a number from 0.27/],
+    [{ dir, keep: { gb: 1 } }, /no option "keep".*`retention`/],
+    [{ dir, retention: 7 }, /retention must be an object/],
+    [{ dir, retention: { day: 7 } }, /retention has no option "day"/],
+    [{ dir, retention: { gb: Number.NaN } }, /retention.gb must be a number from 0.27/],
   ];
   for (const [options, words] of cases) assert.match((await failureOf(openLog(options as never))).message, words);
   assert.not.ok(existsSync(dir));

@@ -5,6 +5,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { allowed, lacking } from '../../support/needs.ts';
+import { lastRelease } from '../../support/releases.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { byDepth, isSoak } from '../../support/seeds.ts';
 import { pause, untilTrue } from '../../support/waiting.ts';
@@ -18,8 +19,6 @@ const population = 3;
 interface Field {
   readonly name: string;
   readonly kinds: readonly Kind[];
-  /** With an earlier release, only a lock that stays in place is safe. */
-  readonly keepsLock?: true;
   readonly reasonAgainst?: () => string | undefined;
 }
 
@@ -30,14 +29,14 @@ const fields: readonly Field[] = [
   { name: 'containers and Windows', kinds: [container, { platform: 'win32' }], reasonAgainst: reasonAgainstOverlays },
   { name: 'a mount with a cache', kinds: [{ view: 'fuse' }, {}], reasonAgainst: () => lacking('bindfs') },
   { name: 'one mount', kinds: [{}] },
-  { name: 'two releases', kinds: [{ isOld: true }, {}], keepsLock: true },
+  { name: 'two releases', kinds: [{ release: lastRelease }, {}] },
 ];
 
 /** A program may be refused, or lose the folder. Any other end is a fault. */
 const expectedEnds =
   /^failed (?:FOLDER_IN_USE: |CLOSED: |NODE_FAILED: .*(?:has taken over the folder|has been deleted or replaced while it was open))/;
 
-async function compete({ kinds, keepsLock }: Field, rivals: Rivals): Promise<void> {
+async function compete({ kinds }: Field, rivals: Rivals): Promise<void> {
   const dice = new SeededRandom(seed);
   const pick = <T>(choices: readonly T[]): T => choices[Math.floor(dice.next() * choices.length)] as T;
   const paused = new Set<Rival>();
@@ -74,7 +73,7 @@ async function compete({ kinds, keepsLock }: Field, rivals: Rivals): Promise<voi
     await pause(ms);
   };
   const deleteLock = (): void => {
-    if (!keepsLock) rivals.deleteLock(pick([() => true, () => dice.next() < 0.5]));
+    rivals.deleteLock(pick([() => true, () => dice.next() < 0.5]));
   };
   const faults: readonly ((victim: Rival) => unknown)[] = [
     // This pause outlasts a takeover, and the others may end in the middle of one.
@@ -114,7 +113,6 @@ if (process.platform === 'linux')
     (allowed(field.reasonAgainst?.()) ? Contest : Contest.skip)(`${field.name}: no write is lost (SEED=${seed})`, () =>
       withRivals(async (rivals) => {
         if (field.kinds.some(({ view }) => view === 'fuse')) await rivals.mountFuse();
-        if (field.kinds.some(({ isOld }) => isOld)) await rivals.beginInOldFormat();
         await compete(field, rivals);
       }),
     );

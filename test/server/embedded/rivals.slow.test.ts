@@ -19,7 +19,7 @@ import { openLog } from '../../../server/index.ts';
 import { run } from '../../command/running.ts';
 import { allowed } from '../../support/needs.ts';
 import { heavy } from '../../support/seeds.ts';
-import { type Rivals, reasonAgainstOverlays, withRivals } from './rivals.ts';
+import { type Kind, type Rivals, reasonAgainstOverlays, withRivals } from './rivals.ts';
 
 const Two = suite('two programs and one folder');
 const testIf =
@@ -89,21 +89,23 @@ heavy(overlayTest)('Windows refuses to take a folder whose files a paused contai
 });
 
 overlayTest('a program of 0.12.0 that another mount hides loses the folder, and fails', async (rivals) => {
-  const old = rivals.start({ view: 'overlay', isOld: true });
+  const old = rivals.start({ view: 'overlay', release: '0.12.0' });
   await old.append();
   assert.match(await rivals.start().append(), /^ack 2 /);
   assert.match(await old.append(), /^failed NODE_FAILED/);
   await rivals.checkLog();
 });
 
-overlayTest('a program gives way to one of 0.12.0 that cannot see its lock', async (rivals) => {
-  await rivals.beginInOldFormat();
-  const owner = rivals.start({ view: 'overlay' });
-  await owner.append();
-  assert.match(await rivals.start({ isOld: true }).append(), /^ack 3 /);
-  assert.match(await owner.append(), takenOver);
-  await rivals.checkLog();
-});
+overlayTest(
+  'a program of 0.12.0 that cannot see the lock fails at the log format, and loses nothing',
+  async (rivals) => {
+    const owner = rivals.start({ view: 'overlay' });
+    await owner.append();
+    assert.match(await rivals.start({ release: '0.12.0' }).append(), /^failed NODE_FAILED: .*newer/);
+    await owner.append();
+    await rivals.checkLog();
+  },
+);
 
 test('a second program still shares a folder whose lock and `access` were deleted', async (rivals) => {
   const shared = { env: { SHARED: '1' } };
@@ -165,14 +167,14 @@ overlayTest('without room for the copies, only the folder of an earlier release 
     launcher: ['unshare', '--mount', '--map-root-user', 'sh', '-c', copy, 'sh'],
     env: { FOLDER: small },
   };
-  const crash = async (isOld: boolean): Promise<void> => {
-    const owner = start({ isOld });
+  const crash = async (kind: Kind): Promise<void> => {
+    const owner = start(kind);
     await owner.append();
     await owner.end('SIGKILL');
   };
-  await crash(true);
+  await crash({ release: '0.12.0' });
   await start(onFullDisk).says(/^open$/m);
-  await crash(false);
+  await crash({});
   assert.match(await start(onFullDisk).append(), /NODE_FAILED: .*must be copied, but the disk is full/);
 });
 

@@ -14,14 +14,13 @@ export interface Kind {
   /** An overlay mount and a FUSE mount show the same files as the folder itself, but other sockets. */
   readonly view?: 'overlay' | 'fuse';
   readonly platform?: 'darwin' | 'win32';
-  /** Whether it runs the last release that had no fence. */
-  readonly isOld?: boolean;
+  /** A kept release. Default: the current build. */
+  readonly release?: string;
   /** A command that runs the program. */
   readonly launcher?: readonly string[];
   readonly env?: NodeJS.ProcessEnv;
 }
 
-const oldRelease = '0.12.0';
 const script = fileURLToPath(new URL('rival.js', import.meta.url));
 const fake = new URL('../../platforms/fake.js', import.meta.url).href;
 
@@ -59,7 +58,8 @@ export class Rivals {
   readonly parent = realpathSync(mkdtempSync(join(tmpdir(), 'rivals-')));
   readonly dir = join(this.parent, 'data');
   readonly all: Rival[] = [];
-  #oldPackage: string | undefined;
+  /** The URLs of the releases that have been unpacked. */
+  readonly #packages = new Map<string, string>();
   #fuse: ScriptProcess | undefined;
 
   constructor() {
@@ -75,17 +75,16 @@ export class Rivals {
     await untilTrue('the FUSE mount', () => spawnSync('mountpoint', ['-q', mount]).status === 0);
   };
 
-  start = ({ view, platform, isOld, launcher = [], env }: Kind = {}): Rival => {
+  start = ({ view, platform, release, launcher = [], env }: Kind = {}): Rival => {
     const name = `p${this.all.length}`;
     const place = join(this.parent, name);
     const node = [...launcher, process.execPath, ...(platform ? ['--import', `${fake}?${platform}`] : []), script];
     const [command = '', ...args] = view === 'overlay' ? inOverlay(this.dir, place, node) : node;
     const folders = { overlay: join(place, 'mount'), fuse: join(this.parent, 'fuse') };
-    if (isOld) this.#oldPackage ??= unpackEmbedded(oldRelease, this.parent).href;
     const settings = {
       FOLDER: view ? folders[view] : this.dir,
       NAME: name,
-      ...(isOld && { PACKAGE: this.#oldPackage }),
+      ...(release && { PACKAGE: this.#packageOf(release) }),
     };
     const started = captureOutput(spawn(command, args, { env: { ...process.env, ...settings, ...env } }));
     started.child.stdin?.on('error', () => {});
@@ -108,12 +107,9 @@ export class Rivals {
     return rival;
   };
 
-  /** Lets the earlier release create the log, which then has a format that both releases know. */
-  beginInOldFormat = async (): Promise<void> => {
-    const founder = this.start({ isOld: true });
-    assert.match(await founder.append(), /^ack 1 /);
-    await founder.end('SIGTERM');
-  };
+  #packageOf(release: string): string {
+    return this.#packages.getOrInsertComputed(release, () => unpackEmbedded(release, this.parent).href);
+  }
 
   /** Deletes those files of the lock that `isChosen` picks. */
   deleteLock = (isChosen: (name: string) => boolean = () => true): void => {

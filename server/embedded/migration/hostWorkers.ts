@@ -4,16 +4,16 @@
  */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { StreamsFacade } from '../../actors/facade.ts';
-import { endLeases } from './goneLeases.ts';
+import type { StreamsFacade } from '../../../actors/facade.ts';
+import { endLeases } from '../goneLeases.ts';
 
-type Note = { readonly host: string } & ({ readonly worker: string } | { readonly isStopping: true });
+type Note = { readonly worker: string } | { readonly isStopping: true };
 
 const fileIn = (dir: string): string => join(dir, 'host-workers');
 
-/** A process other than `ownHost` is gone, because it did not share the folder, and the caller holds the lock. */
-export async function endLeasesOfOldHost(dir: string, ownHost: string, streams: StreamsFacade): Promise<void> {
-  const notes = notesIn(dir).filter(({ host }) => host !== ownHost);
+/** The caller must hold the folder's lock. That proves that the workers are gone, because 0.11.0 did not share its folder. */
+export async function endLeasesOfOldHost(dir: string, streams: StreamsFacade): Promise<void> {
+  const notes = notesIn(dir);
   const last = notes.at(-1);
   if (!last) return;
   const names = new Set(notes.flatMap((note) => ('worker' in note ? [note.worker] : [])));
