@@ -19,7 +19,7 @@ import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { fileError } from '../shared/inputs.ts';
 import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing } from '../shared/missing.ts';
-import { askNodes, awaitsUpgrade, hasLeader } from '../shared/nodes.ts';
+import { askNodes, hasLeader } from '../shared/nodes.ts';
 import { bookmarkPathOf, fingerprintOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
 import { BackupFile } from './backupFile.ts';
 import { checksumsOf, hasChangedMessage } from './checksums.ts';
@@ -195,8 +195,6 @@ async function connectToFullestNode({ target, signal }: CommandContext): Promise
 
 async function suggestStale({ target, warn }: CommandContext): Promise<void> {
   const nodes = await askNodes(target);
-  const command = `${called} backup --stale FILE`;
-  if (nodes.some(awaitsUpgrade)) warn(`To save what the nodes have before you upgrade the log: ${command}\n`);
-  else if (!hasLeader(nodes) && nodes.some(({ health }) => health !== undefined))
-    warn(`A backup needs a majority. To save what the remaining nodes have: ${command}\n`);
+  if (hasLeader(nodes) || nodes.every(({ health }) => health === undefined)) return;
+  warn(`A backup needs a majority. To save what the remaining nodes have: ${called} backup --stale FILE\n`);
 }

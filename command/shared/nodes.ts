@@ -57,8 +57,7 @@ export const reports = ({ health }: NodeAnswer, code: string): boolean =>
 
 const isLeftBehind = (node: NodeAnswer): boolean => reports(node, 'LEFT_BEHIND');
 
-/** Such a node takes no writes and no linearizable reads, although it knows a leader. */
-export const awaitsUpgrade = (node: NodeAnswer): boolean => reports(node, 'OLD_LOG_FORMAT');
+const awaitsUpgrade = (node: NodeAnswer): boolean => reports(node, 'OLD_LOG_FORMAT');
 
 const isStarting = (health: Health): boolean => health.status === 'unhealthy' && health.role === 'starting';
 

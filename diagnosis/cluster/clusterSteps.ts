@@ -39,7 +39,7 @@ export function stepsFor(view: ClusterView, shrinksToFit = false): readonly Step
   const less = needsNoLimit ? null : keepLess(view, view.keep);
   const limits = less === null ? [] : [less];
   if (replacement !== null) return [replacement, ...limits];
-  const knows = (node: MemberView): boolean => (node.format ?? 1) >= format.known;
+  const knows = (node: MemberView): boolean => node.format !== null && node.format >= format.known;
   // A new cluster gets its format from its first leader.
   const isLed = nodes.some(({ is_leader }) => is_leader);
   const canUpgrade = isLed && format.agreed < format.known && down.length === 0 && voters.every(knows);

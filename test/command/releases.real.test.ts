@@ -1,5 +1,5 @@
 /** The command against nodes of the last release, of a release that is too old, and against new nodes below the floor format. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -114,8 +114,9 @@ Releases('a new node under a leader of 0.13.0 is not ready until the upgrade, an
       ['OLD_LOG_FORMAT: [node 1]'],
     );
 
-    assert.match((await exits(1, [fresh], 'backup', file, '--timeout', '1')).err, /--stale.*log upgrade/s);
-    await exits(0, [fresh], 'backup', file, '--stale');
+    const held = await run(urlsOf([fresh]), ['group', 'g', '--streams', 's', '--timeout', '1']);
+    assert.match(`${held.code} ${held.err}`, /^[14] .*OLD_LOG_FORMAT: .*log upgrade/s);
+    await exits(0, [fresh], 'backup', file);
     await exits(0, [fresh], 'upgrade', '--yes');
     await until('the new node to be ready', async () => (await readinessOf(fresh)) === 'ready' || undefined);
     assert.not.match((await exits(0, nodes, 'status')).err, 'upgrade');
@@ -136,6 +137,24 @@ Releases('a new node among older ones says why it refuses them, and backup saves
     assert.not.match((await exits(3, [alone], 'status')).err, 'upgrade');
     await exits(0, [alone], 'backup', file, '--stale');
     await restoresWhole(file);
+  }),
+);
+
+Releases('backup saves what a damaged log below the floor still has, and says that the rest is missing', () =>
+  withFormat9(1, async (cluster, file) => {
+    const node = cluster.node(1);
+    await node.kill('SIGTERM');
+    const segment = join(node.dataDir, readdirSync(node.dataDir).find((name) => name.startsWith('segment-')) ?? '');
+    const bytes = readFileSync(segment);
+    bytes.write('X', bytes.indexOf('delayed-in-line'));
+    writeFileSync(segment, bytes);
+    await restart(cluster, [undefined]);
+    await reported(node, 'DAMAGED');
+    assert.not.match((await exits(3, [node], 'status')).err, 'upgrade');
+    assert.match((await exits(3, [node], 'backup', file, '--timeout', '1')).err, 'backup --stale');
+    const { err } = await exits(0, [node], 'backup', file, '--stale');
+    assert.match(err, /messages after id 1 may be missing.*Writes to streams after the offset \w+ may be missing/s);
+    assert.match(readFileSync(`${file}.streams`, 'utf8'), '"stream":"jobs/q/video"');
   }),
 );
 

@@ -114,25 +114,28 @@ Success('Ctrl-D at the prompt means no', async ({ url, node }) => {
   assertExit(await run([url], ['trim', '9'], { isTTY: true, input: 'y\n' }), 0, 'begins with message 9');
 });
 
-Success('keep says which limit it removes, and status shows the limits and the first id', async ({ url, node }) => {
-  node.orderOutcome = { kind: 'done', revision: 7 };
-  node.clusterPatch = { firstId: 42, keep: { bytes: 1e9, seconds: 30 * 86_400 } };
-  assertExit(await run([url], ['status']), 0, '\nfirst id 42, age limit 30 days, size limit 1 GB\n');
-  const byAge = await run([url], keepWeek);
-  assertExit(byAge, 0, /The size limit of 1 GB will be removed\. To keep it: .* retention --days 7 --gb 1\n/);
-  assert.is(byAge.out, 'Retention is set: age limit 7 days, no size limit.\n');
-  assertExit(
-    await run([url], ['retention', '--gb', '2', '--yes']),
-    0,
-    /age limit of 30 days will be removed.* --days 30 --gb 2\n/,
-  );
-  assertExit(
-    await run([url], ['retention', '--all', '--yes']),
-    0,
-    /30 days will be removed\.\nThe size limit of 1 GB will be removed\.\n/,
-  );
-  assert.not.match((await run([url], ['retention', '--days', '7', '--gb', '1', '--yes'])).err, 'will be removed');
-});
+Success(
+  'retention says which limit it removes, and status shows the limits and the first id',
+  async ({ url, node }) => {
+    node.orderOutcome = { kind: 'done', revision: 7 };
+    node.clusterPatch = { firstId: 42, keep: { bytes: 1e9, seconds: 30 * 86_400 } };
+    assertExit(await run([url], ['status']), 0, '\nfirst id 42, age limit 30 days, size limit 1 GB\n');
+    const byAge = await run([url], keepWeek);
+    assertExit(byAge, 0, /The size limit of 1 GB will be removed\. To keep it: .* retention --days 7 --gb 1\n/);
+    assert.is(byAge.out, 'Retention is set: age limit 7 days, no size limit.\n');
+    assertExit(
+      await run([url], ['retention', '--gb', '2', '--yes']),
+      0,
+      /age limit of 30 days will be removed.* --days 30 --gb 2\n/,
+    );
+    assertExit(
+      await run([url], ['retention', '--all', '--yes']),
+      0,
+      /30 days will be removed\.\nThe size limit of 1 GB will be removed\.\n/,
+    );
+    assert.not.match((await run([url], ['retention', '--days', '7', '--gb', '1', '--yes'])).err, 'will be removed');
+  },
+);
 
 Success('bench does not count failed round trips', async (world) => {
   let asked = 0;

@@ -62,7 +62,7 @@ function* sizesIn(table: Table): Iterable<readonly [name: string, bytes: number]
   }
 }
 
-/** Only the name counts, because before log format 8 a queue has no group until its first worker starts. */
+/** Only the name counts, because a queue has no group until it is declared. */
 function queueOf(name: string): string | undefined {
   const queue = queueNameOf(name);
   return queue && queueNamePattern.test(queue) ? queue : undefined;

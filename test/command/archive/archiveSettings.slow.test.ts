@@ -24,7 +24,7 @@ Commands.before(async () => {
 });
 Commands.after(() => world.stop());
 
-Commands('trim and keep say that the data stays in the bucket, and status shows both starts', async () => {
+Commands('trim and retention say that the data stays in the bucket, and status shows both starts', async () => {
   await says(
     'trim 7 --yes',
     0,
@@ -38,8 +38,8 @@ Commands('trim and keep say that the data stays in the bucket, and status shows 
   await says('status', 0, /first id 7 on disk, .*\narchive \S+: first id 1, no age limit, (up to date|\d+ s behind)\n/);
 });
 
-Commands('archive keep asks first, and sets or lifts the limit', async () => {
-  await says('archive keep', 2, /--days or --all/);
+Commands('archive retention asks first, and sets or lifts the limit', async () => {
+  await says('archive retention', 2, /--days or --all/);
   await says('archive retention --days 30', 2, /permanently deleted from the archive 30 days after.*\n.*add --yes/);
   assert.is((await world.cluster()).archive?.seconds, 0);
   await says('archive retention --days 30 --yes', 0, /age limit 30 days/);

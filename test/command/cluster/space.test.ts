@@ -9,7 +9,7 @@ const Space = httpSuite('commands and disk space');
 const write = (url: string, stream: string, keep: boolean): Promise<Response> =>
   fetch(`${url}/v1/append`, asJson({ appends: [{ stream, keep, values: ['x'.repeat(100_000)] }] }));
 
-Space('keep waits on full disks until writes are accepted again', async ({ url, node }) => {
+Space('retention waits on full disks until writes are accepted again', async ({ url, node }) => {
   node.statusPatch = { diskFull: true };
   const call = new Call([url], ['retention', '--gb', '0.3', '--yes']);
   await call.says(/Waiting for retention/);
@@ -19,7 +19,7 @@ Space('keep waits on full disks until writes are accepted again', async ({ url, 
   assert.match(err, /Writes are accepted again\.\n$/);
 });
 
-Space('keep fails if the disks stay full, and says that the limit is set', async ({ url, node }) => {
+Space('retention fails if the disks stay full, and says that the limit is set', async ({ url, node }) => {
   const nodes = node.cluster().nodes.map((each) => ({ ...each, space: { log: 2e9, free: 0 } }));
   node.statusPatch = { diskFull: true };
   node.clusterPatch = { nodes };
@@ -28,7 +28,7 @@ Space('keep fails if the disks stay full, and says that the limit is set', async
   assert.match(err, /The limit stays set, but writes are still refused.*do not remove enough.* retention --gb 1\.6\n/s);
 });
 
-Space('keep and status name kept data that is over half of the limit, and succeed', async ({ url, node }) => {
+Space('retention and status name kept data that is over half of the limit, and succeed', async ({ url, node }) => {
   await write(url, 'ledger', true);
   node.clusterPatch = { keep: { bytes: 150_000, seconds: 0 } };
   for (const words of [['status'], ['retention', '--gb', '0.00015']]) {

@@ -38,66 +38,69 @@ Groups('status speaks of jobs if a queue makes no progress', async (user) => {
   );
 });
 
-Groups('group creates, changes and deletes a group, and groups, keep and the metrics show its lag', async (user) => {
-  assert.match(
-    (await user.exits(1, 'group billing --tries 2')).err,
-    /There is no group billing. To create it, add --streams/,
-  );
-  await user.node.call('PUT', '/v1/stream/orders/old', [1]);
-  await user.exits(0, 'group billing --streams orders/* --from now --lease-ms 600000 --tries 2');
-  const changed = await user.exits(0, 'group billing --backoff-ms 0 --from start --json');
-  assert.equal(JSON.parse(changed.out), {
-    group: 'billing',
-    streams: 'orders/*',
-    lease_ms: 600_000,
-    backoff_ms: 0,
-    tries: 2,
-    max_backoff_ms: 600_000,
-    paused: false,
-  });
-  assert.match(changed.err, /--from does not move it/);
-  assert.match((await user.exits(1, 'group billing --streams other')).err, /reads other streams/);
-
-  await user.node.call('PUT', '/v1/stream/orders/1', [1, 2, 3]);
-  const claim = () => user.node.json<Lease>('POST', '/v1/groups/billing/claim', { worker: 'w1' });
-  for (let i = 0; i < 3; i++)
-    await user.node.call('POST', '/v1/groups/billing/fail', {
-      receipt: (await claim()).messages[0]?.receipt,
-      error: 'no\x1bgood',
+Groups(
+  'group creates, changes and deletes a group, and groups, retention and the metrics show its lag',
+  async (user) => {
+    assert.match(
+      (await user.exits(1, 'group billing --tries 2')).err,
+      /There is no group billing. To create it, add --streams/,
+    );
+    await user.node.call('PUT', '/v1/stream/orders/old', [1]);
+    await user.exits(0, 'group billing --streams orders/* --from now --lease-ms 600000 --tries 2');
+    const changed = await user.exits(0, 'group billing --backoff-ms 0 --from start --json');
+    assert.equal(JSON.parse(changed.out), {
+      group: 'billing',
+      streams: 'orders/*',
+      lease_ms: 600_000,
+      backoff_ms: 0,
+      tries: 2,
+      max_backoff_ms: 600_000,
+      paused: false,
     });
-  await claim();
-  const table =
-    'group    streams   lag  leased  backing off  dead\nbilling  orders/*    2       1            0     1\n';
-  assert.is((await user.exits(0, 'groups')).out, table);
-  assert.is(
-    (await user.exits(0, 'groups billing')).out,
-    `${table}
+    assert.match(changed.err, /--from does not move it/);
+    assert.match((await user.exits(1, 'group billing --streams other')).err, /reads other streams/);
+
+    await user.node.call('PUT', '/v1/stream/orders/1', [1, 2, 3]);
+    const claim = () => user.node.json<Lease>('POST', '/v1/groups/billing/claim', { worker: 'w1' });
+    for (let i = 0; i < 3; i++)
+      await user.node.call('POST', '/v1/groups/billing/fail', {
+        receipt: (await claim()).messages[0]?.receipt,
+        error: 'no\x1bgood',
+      });
+    await claim();
+    const table =
+      'group    streams   lag  leased  backing off  dead\nbilling  orders/*    2       1            0     1\n';
+    assert.is((await user.exits(0, 'groups')).out, table);
+    assert.is(
+      (await user.exits(0, 'groups billing')).out,
+      `${table}
 A lease lasts 600000 ms, and the first back-off 0 ms. After 2 failures, a message goes to dead/billing.
 
 stream    lag  failures  worker  last error
 orders/1    2         1  w1      no\\x1bgood
 `,
-  );
-  assert.equal(String(await user.call('GET', '/metrics', { Accept: 'text/plain' })).match(/^dlog_group_.*/gm), [
-    'dlog_group_handled_total{group="billing"} 1',
-    'dlog_group_stalled_age_seconds{group="billing"} 0',
-    'dlog_group_lag{group="billing"} 2',
-    'dlog_group_leases{group="billing"} 1',
-    'dlog_group_dead_letters{group="billing"} 1',
-    ...['replaying', 'backoffs', 'stuck_streams', 'paused', 'paused_streams', 'limited', 'rate_used', 'tenants'].map(
-      (name) => `dlog_group_${name}{group="billing"} 0`,
-    ),
-  ]);
-  // A node's response to a claim that finds nothing has no Lamport-Time, which the client must accept.
-  const idle = await user.exits(0, 'read --group billing');
-  assert.is(idle.out, '');
-  assert.match(idle.err, /More messages wait for a lease or a back-off to end/);
-  assert.match((await user.exits(2, 'retention --days 7')).err, /have not handled them: billing \(lag 2\)\n/);
+    );
+    assert.equal(String(await user.call('GET', '/metrics', { Accept: 'text/plain' })).match(/^dlog_group_.*/gm), [
+      'dlog_group_handled_total{group="billing"} 1',
+      'dlog_group_stalled_age_seconds{group="billing"} 0',
+      'dlog_group_lag{group="billing"} 2',
+      'dlog_group_leases{group="billing"} 1',
+      'dlog_group_dead_letters{group="billing"} 1',
+      ...['replaying', 'backoffs', 'stuck_streams', 'paused', 'paused_streams', 'limited', 'rate_used', 'tenants'].map(
+        (name) => `dlog_group_${name}{group="billing"} 0`,
+      ),
+    ]);
+    // A node's response to a claim that finds nothing has no Lamport-Time, which the client must accept.
+    const idle = await user.exits(0, 'read --group billing');
+    assert.is(idle.out, '');
+    assert.match(idle.err, /More messages wait for a lease or a back-off to end/);
+    assert.match((await user.exits(2, 'retention --days 7')).err, /have not handled them: billing \(lag 2\)\n/);
 
-  assert.is((await user.exits(0, 'group billing --delete')).out, 'The group billing is deleted.\n');
-  assert.is((await user.exits(0, 'group billing --delete')).out, 'There is no group billing.\n');
-  assert.match((await user.exits(1, 'read --group billing')).err, /There is no group billing. To create it/);
-});
+    assert.is((await user.exits(0, 'group billing --delete')).out, 'The group billing is deleted.\n');
+    assert.is((await user.exits(0, 'group billing --delete')).out, 'There is no group billing.\n');
+    assert.match((await user.exits(1, 'read --group billing')).err, /There is no group billing. To create it/);
+  },
+);
 
 Groups('group pauses, ends a back-off, and replays or discards the letters that groups --dead lists', async (user) => {
   const outOf = async (line: string) => (await user.succeeds(line)).out;

@@ -1,7 +1,5 @@
 /** `streams --erase` exits with 0 only if no dead letter can give the stream's data to a worker or a reader any more. */
 import * as assert from 'uvu/assert';
-import { behindProxy } from '../proxy.ts';
-import { run } from '../running.ts';
 import { json, runWith, type User, userSuite } from '../user.ts';
 
 const Erase = userSuite('erasure of dead letters');
@@ -171,18 +169,6 @@ Erase('fails while a fork shares the letters', async (user) => {
   await user.succeeds('streams --change dead/mail --keep no');
   await user.call('PUT', 'copy', { 'Stream-Forked-From': '/v1/stream/dead/mail' });
   await user.fails('streams --erase c/ann', /dead\/mail still has dead letters of c\/ann, because it has forks/);
-});
-
-Erase('only discards, and fails, if the node cannot list the letters that wait for their replay', async (user) => {
-  await groupWithLetters(user, 'ann');
-  const refusal = JSON.stringify({ code: 'UNKNOWN_PARAMETER', error: 'unknown parameter' });
-  const { code, out, err } = await behindProxy(
-    user.node.url,
-    ({ url }, res) => url?.includes('replaying=') && res.writeHead(400, json).end(refusal),
-    (url) => run([url], ['streams', '--erase', 'c/ann']),
-  );
-  assert.equal([code, out], [1, 'Deleted c/ann.\nDiscarded 1 dead letter.\n']);
-  assert.match(err, 'Restart all nodes with the new release.');
 });
 
 Erase("removes a job's progress too, but not another stream that only has such a name", async (user) => {

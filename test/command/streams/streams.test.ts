@@ -59,7 +59,7 @@ Streams('append and read use a stream with --stream', async (user) => {
     assert.is((await user.run(words)).code, 2);
 });
 
-Streams('keep and trim count the streams that are not kept, and backup saves what a trim leaves', async (user) => {
+Streams('retention and trim count the streams that are not kept, and backup saves what a trim leaves', async (user) => {
   await user.call('PUT', 'trim/kept', { ...json, 'Stream-Keep': 'true' }, '"old"');
   for (const name of ['trim/plain', 'trim/other']) await user.call('PUT', name, json, '"old"');
   await user.succeeds(['append'], 'a\n');
@@ -122,11 +122,13 @@ slow(Streams)(
     const saved = readFileSync(`${file}.streams`, 'utf8');
     assert.match(saved, /^.*\n.*"quiet".*\n.*"same"}\n.*"to".*\n.*"to 1"}\n.*"from 1"}\n{"streams":2,"messages":3}\n$/);
 
-    await user.call('PUT', 'from');
+    // A listing cannot bring the messages of a new fork along, so each draft has to read it.
+    const fork = () => user.call('PUT', 'from', { 'Stream-Forked-From': '/v1/stream/to' });
+    await fork();
     const replace = async (path: string): Promise<void> => {
       if (!/^\/v1\/stream(?!\/quiet|\/to)/.test(path)) return;
       await user.call('DELETE', 'from');
-      await user.call('PUT', 'from', json, '1');
+      await fork();
     };
     const { code, err } = await runWith(user, replace, ['backup', file]);
     assert.match(`${code} ${err}`, /^1 Streams were deleted or truncated before they could be saved, 10 times/);
