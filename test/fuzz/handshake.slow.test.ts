@@ -163,13 +163,13 @@ Dialler(
 );
 
 async function play(socket: WebSocket, trick: Trick, heard: readonly Buffer[]): Promise<void> {
-  const challenge = encodeChallenge({ version: 1, listener: 1, nonce });
+  const challenge = encodeChallenge({ version: peerVersion, listener: 1, nonce });
   if (socket.readyState !== socket.OPEN) return;
   switch (trick.kind) {
     case 'challenge':
       return socket.send(challenge);
     case 'otherId':
-      return socket.send(encodeChallenge({ version: 1, listener: 3, nonce }));
+      return socket.send(encodeChallenge({ version: peerVersion, listener: 3, nonce }));
     case 'otherVersion':
       return socket.send(encodeChallenge({ version: peerVersion + 1, listener: 1, nonce }));
     case 'reflect': {
@@ -177,7 +177,7 @@ async function play(socket: WebSocket, trick: Trick, heard: readonly Buffer[]): 
       return socket.send(answer === 'malformed' ? 'text' : encodeWelcome(answer));
     }
     case 'guess': {
-      const greeting = { version: 1, dialler: 2, listener: 1, diallerNonce: nonce, listenerNonce: nonce };
+      const greeting = { version: peerVersion, dialler: 2, listener: 1, diallerNonce: nonce, listenerNonce: nonce };
       return socket.send(encodeWelcome({ proof: proofOf('guess', 'listener', greeting) }));
     }
     case 'changed':

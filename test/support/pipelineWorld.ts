@@ -9,9 +9,10 @@ import type { Epoch, NodeId, Position } from '../../actors/protocol/epoch.ts';
 import { ownerOf, start } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Ack, Append, Ping } from '../../actors/protocol/formats/frames.ts';
-import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
+import { floorFormat, newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import type { EncodedWrite } from '../../actors/protocol/formats/write.ts';
 import { type EpochRun, logStart } from '../../actors/protocol/logicalLog.ts';
+import { Configuration, formedWith } from '../../actors/protocol/membership/configuration.ts';
 import { Pipeline } from '../../actors/replication/pipeline.ts';
 import { AgreedClock } from '../../actors/runtime/agreedClock.ts';
 import type { PipelineEvent, WriterEvent } from '../../actors/runtime/events.ts';
@@ -98,6 +99,9 @@ export class PipelineWorld {
       boot: 1,
       damaged: options.damaged ?? false,
     };
+    // The log is in the floor format from before its first entry, so a leader has nothing to raise.
+    const configuration = new Configuration({ ...formedWith(identity.roster), format: floorFormat });
+    const configurations = [{ type: 'config', baseIndex: 0, configuration } as Batch];
     this.pipeline = new Pipeline(
       {
         self: this.self,
@@ -111,7 +115,7 @@ export class PipelineWorld {
         compacts: true,
         recovered: {
           identity,
-          log: { runs: runsOf(batches), floor: logStart, messageLamport: 0, tail: batches, commit, configurations: [] },
+          log: { runs: runsOf(batches), floor: logStart, messageLamport: 0, tail: batches, commit, configurations },
           keys,
           streams: new CommittedStreams(),
           violations: [],
@@ -254,11 +258,8 @@ export function anElected(options: PipelineOptions = {}, epoch = e1): PipelineWo
 /** A leader whose barrier is committed and stored on all nodes. */
 export function aLeader(options: PipelineOptions = {}, epoch = e1): PipelineWorld {
   const world = anElected(options, epoch);
-  // A single node also upgrades the log format by itself, which takes two more entries.
-  for (let i = 0; i < 3; i++) {
-    world.persist();
-    for (const peer of world.others) world.ack(peer, epoch, world.log.last.index);
-  }
+  world.persist();
+  for (const peer of world.others) world.ack(peer, epoch, world.log.last.index);
   assert.is(world.log.commit, world.log.last.index);
   world.forget();
   return world;

@@ -13,6 +13,7 @@ import {
   encodeAnswer,
   encodeChallenge,
   encodeWelcome,
+  peerVersion,
 } from '../../transport/handshake.ts';
 import type { RefusedHandshake } from '../../transport/refusals.ts';
 import { type PeerAddress, WebSocketLinks } from '../../transport/webSocketLinks.ts';
@@ -53,7 +54,7 @@ it('reports a wrong secret on both sides, rate-limited at the listener, until th
 
 it('does not fall for a listener that does not know the secret', async (town) => {
   await town.impostor((socket) => {
-    socket.send(encodeChallenge({ version: 1, listener: 1, nonce }));
+    socket.send(encodeChallenge({ version: peerVersion, listener: 1, nonce }));
     socket.on('message', () => socket.send(encodeWelcome({ proof: Buffer.alloc(32) })));
   });
   const two = await town.node(2);
@@ -64,7 +65,7 @@ it('does not fall for a listener that does not know the secret', async (town) =>
 
 it("does not fall for its own proof reflected as the listener's", async (town) => {
   await town.impostor((socket) => {
-    socket.send(encodeChallenge({ version: 1, listener: 1, nonce }));
+    socket.send(encodeChallenge({ version: peerVersion, listener: 1, nonce }));
     socket.on('message', (bytes) => {
       const answer = decodeAnswer(bytes as Buffer);
       if (answer !== 'malformed') socket.send(encodeWelcome(answer));
@@ -105,7 +106,7 @@ it('refuses its own id, a different version and garbage, each with a readable re
   assert.is(await refusal(as(2)), 'two nodes have the id 2');
   assert.is(await refusal(() => Buffer.from('hello')), 'malformed answer');
   const newer = encodeAnswer({ version: 7, dialler: 3, listener: 2, nonce, proof: Buffer.alloc(32) });
-  assert.match((await refusal(() => newer)) ?? '', /version 7, this node speaks 1/);
+  assert.match((await refusal(() => newer)) ?? '', /version 7, this node speaks 6/);
   assert.equal(two.connections, []);
 });
 

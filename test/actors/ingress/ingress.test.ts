@@ -3,7 +3,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, RequestError } from '../../../actors/facade.ts';
 import { lamportGuard } from '../../../actors/protocol/epoch.ts';
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { ByteReader } from '../../../actors/protocol/formats/bytes.ts';
+import { floorFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { readWrite } from '../../../actors/protocol/formats/write.ts';
 import { e } from '../../support/actorWorld.ts';
 import { anIngressWorld, e1, IngressWorld } from '../../support/ingressWorld.ts';
@@ -147,6 +149,18 @@ Waiting('a write whose only send was refused with certainty is not done', () => 
   desk.no(1, true);
   desk.advance(10);
   assert.is(asked.outcome, 'LEADER_UNREACHABLE not_done');
+});
+
+Waiting('writes are held while the log is below the floor format, and say so at their deadline (R40)', () => {
+  const desk = anIngressWorld(floorFormat - 1);
+  const [soon, late] = [desk.ask({ timeoutMs: 100 }), desk.ask({ timeoutMs: 500 })];
+  desk.advance(120);
+  assert.equal([desk.sends, soon.outcome, late.outcome], [[], 'STARTING not_done', 'waits']);
+  assert.match((soon.answers[0] as RequestError).detail, 'distributed-log upgrade');
+  const raise = { type: 'config', format: floorFormat } as Batch;
+  desk.receive({ type: 'commit.advanced', commit: 1, lamport: 1, lastId: 0, batches: [raise] });
+  desk.advance(0);
+  assert.equal(desk.sends, [1]);
 });
 
 Waiting('each write has its own deadline', () => {

@@ -29,18 +29,6 @@ Runs('a run is one send, and reserves the send numbers after its own', () => {
   assert.equal([said, desk.ingress.waiting], [[10], 1]);
 });
 
-Runs('in an older log format, the messages of a run are sent one by one with their keys', () => {
-  const desk = anIngressWorld(3);
-  const said = askRun(desk, 9, 'ab');
-  const writes = desk.ear.framesOf('forward').flatMap((frame) => frame.writes);
-  assert.equal(
-    writes.map(({ write }) => write.key?.key),
-    ['s:9', 's:10'],
-  );
-  desk.commit(e1, [{ n: 1 }, { n: 2 }]);
-  assert.equal(said, [1, 2]);
-});
-
 Runs('if the leader splits a run, each message gets its own outcome', () => {
   const desk = anIngressWorld();
   const said = askRun(desk, 1, 'abcd');
