@@ -68,8 +68,8 @@ export interface StatusView {
   readonly diskUsed: number | null;
   /** The problem that keeps the node from voting, or null. */
   readonly trouble: string | null;
-  /** The log's id, or null while it has no committed entry. Older releases omit it. */
-  readonly log?: string | null;
+  /** The log's id, or null while it has no committed entry. */
+  readonly log: string | null;
   /** Only a node with `ARCHIVE_URL` has this. */
   readonly archive?: ArchiveProgress;
   /** Only a leader that has given up a trim has this. */
@@ -86,8 +86,8 @@ export interface LinkView {
   readonly rttMs: number | null;
   /** How many entries the peer is behind this node. Only a leader knows this. */
   readonly lag: number | null;
-  /** How long the peer has been behind. Older releases omit it. */
-  readonly lagMs?: number | null;
+  /** How long the peer has been behind. */
+  readonly lagMs: number | null;
   /** Present only if the peer is sick or recovering. */
   readonly fitness?: Fitness;
   /** Why the connection last failed, or null. */
@@ -98,8 +98,8 @@ export interface MetricsView extends TrafficView {
   readonly elections: number;
   readonly averageMs: number;
   readonly p95Ms: number;
-  /** The messages of named streams. The view's own counts are of plain messages. Nodes before 0.9.0 omit this. */
-  readonly streams?: TrafficView;
+  /** The messages of named streams. The view's own counts are of plain messages. */
+  readonly streams: TrafficView;
 }
 export interface TrafficView {
   readonly sent: number;
@@ -154,7 +154,7 @@ export interface EventView {
   readonly words: string;
   readonly epoch: Epoch;
   readonly leader: NodeId | null;
-  /** Set on `leads` events. Older releases omit it. */
+  /** Set on `leads` events. */
   readonly election?: ElectionView;
 }
 export interface MessageView {

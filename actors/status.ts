@@ -82,9 +82,9 @@ export interface ArchiveStatus {
 export interface ArchiveProgress {
   /** What was committed longer ago than this is in the bucket. Null if this node does not lead. */
   readonly lagSeconds: number | null;
-  /** Why the last upload failed. `format` means that the cluster must be upgraded first. */
+  /** Why the last upload failed. */
   readonly error: {
-    readonly kind: 'unavailable' | 'missing' | 'corrupt' | 'conflict' | 'format';
+    readonly kind: 'unavailable' | 'missing' | 'corrupt' | 'conflict';
     readonly message: string;
   } | null;
 }
@@ -101,7 +101,7 @@ export interface ClusterNode {
   readonly disk: string;
   readonly role: 'votes' | 'joins' | 'leaves' | 'copies';
   readonly isLeader: boolean;
-  /** Null if we have not heard from the node since we started, or if it runs release 0.1.0. */
+  /** Null if we have not heard from the node since we started. */
   readonly release: string | null;
   /** The newest log format that the node supports, or null if we have not heard from it. */
   readonly format: number | null;
@@ -109,7 +109,7 @@ export interface ClusterNode {
   readonly isUp: boolean;
   /** How many entries the node is behind the longest log that we know of, or null if we have not heard from it. */
   readonly missing: number | null;
-  /** The node's disk space. Null if we have not heard from it, or if it runs release 0.1.0. */
+  /** The node's disk space. Null if we have not heard from it. */
   readonly space: DiskSpace | null;
 }
 

@@ -122,7 +122,7 @@ export class LiveState {
       if (before !== undefined && !isNewer(view, before.view)) continue;
       nodes.set(view.node, seenAfter(before, view, nowMs - ageMs));
       this.#addEvents(view.node, view.story);
-      if (view.node === this.hello.value?.node) this.#belongTo(view.status.log ?? null);
+      if (view.node === this.hello.value?.node) this.#belongTo(view.status.log);
       this.#show(unpackedMessages(view.messages.shown));
     }
     this.nodes.value = nodes;

@@ -7,7 +7,7 @@
  *   the disks is lost, there is no leader to ask, and the cluster stays down until an operator rescues it.
  * - The node's own log may be out of date, so it first completes a linearizable read.
  * - The leader refuses the request if it would bring back a disk that an operator has removed, be it this node's or another's.
- * - A process that has voted never asks again. Before log format 8, only this keeps a removed node out.
+ * - A process that has voted never asks again.
  */
 import { assign, setup } from 'xstate-pinned';
 import type { OrderOutcome } from '../facade.ts';

@@ -61,6 +61,7 @@ const noMetrics: MetricsView = {
   averageMs: 0,
   p95Ms: 0,
   perSecond: 0,
+  streams: { sent: 0, received: 0, perSecond: 0 },
 };
 
 interface PeerWatcher {

@@ -151,13 +151,13 @@ export class LogicalLog {
     return this.configurations.idsAfter(id, this.commit, this.#lowestId);
   }
   /**
-   * Whether the files begin after the committed start, and the entry of that trim is still to be copied (R34). Release 0.7.1 did
-   * not move the start when it rescued such a log, and then the entry never comes.
+   * Whether the files begin after the committed start, and the entry of that trim is still to be copied (R34).
    */
   get awaitsTrim(): boolean {
     const { configurations, commit } = this;
     return (
-      this.#beginning.index + 1 > configurations.committedAt(commit).start.index && !configurations.hasOldRescue(commit)
+      this.#beginning.index + 1 > configurations.committedAt(commit).start.index &&
+      !configurations.hasRescueThatKeptStart(commit)
     );
   }
   /**

@@ -60,7 +60,7 @@ export class ClusterRoom {
     const { space, writtenBytes } = report;
     const { segmentBytes } = this;
     if (!space || segmentBytes === 0) return Number.POSITIVE_INFINITY;
-    // An older release reports a full disk when half a segment is left.
+    // A node that keeps its log in memory has no gauge, and reports a full disk when half a segment is left.
     const reported = space.room?.bytes ?? (Math.floor(space.free / segmentBytes) + 1 / 3) * segmentBytes;
     return Math.max(0, reported - (this.writtenBytes - writtenBytes));
   }

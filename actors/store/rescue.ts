@@ -2,8 +2,8 @@
 
 import type { Disk, LogLines, RandomSource } from '../ports.ts';
 import type { Position } from '../protocol/epoch.ts';
+import { compactionVersion } from '../protocol/formats/encodingVersions.ts';
 import { drawId, type Identity } from '../protocol/formats/identityRecord.ts';
-import { formatOfCompaction } from '../protocol/formats/logFormats.ts';
 import { Configurations } from '../protocol/membership/configurations.ts';
 import { entryOfRescue, rescued } from '../protocol/membership/rescue.ts';
 import type { Task } from '../protocol/task.ts';
@@ -94,7 +94,7 @@ export function* objectionToQuarantine(
   why: string,
   isForRescue = false,
 ): Task<string | null> {
-  if ((identity.format ?? 1) < formatOfCompaction) return null;
+  if ((identity.format ?? 1) < compactionVersion) return null;
   const isAlone = isForRescue || (yield* isOnlyVoter(disk, identity));
   return isAlone && (yield* readCompactedLog(disk, identity)) ? needsRescue(why) : null;
 }

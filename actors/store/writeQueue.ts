@@ -12,8 +12,8 @@
 
 import type { DiskError } from '../ports.ts';
 import type { Epoch, Index } from '../protocol/epoch.ts';
+import { extentVersion } from '../protocol/formats/encodingVersions.ts';
 import type { Extent, Identity } from '../protocol/formats/identityRecord.ts';
-import { formatOfTrims } from '../protocol/formats/logFormats.ts';
 import { frameBytes } from '../protocol/formats/record.ts';
 import { invariant } from '../protocol/logicalLog.ts';
 import type { Founding, Incarnation, Roster } from '../protocol/membership/configuration.ts';
@@ -74,8 +74,8 @@ export class WriteQueue implements ExtentKeeper {
 
   addBatch(ticket: number, epoch: Epoch, item: LogItem): void {
     invariant(epoch >= this.#promised, 'R3', `a batch of epoch ${epoch} after a promise to ${this.#promised}`);
-    // Releases before that format would take a log without its first segment for a damaged one.
-    const format = item.begins ? Math.max(formatOfTrims, item.batch.format) : item.batch.format;
+    // A release that does not know this version would take a log without its first segment for a damaged one.
+    const format = item.begins ? Math.max(extentVersion, item.batch.format) : item.batch.format;
     if (format > this.#format) {
       this.#format = format;
       this.#queue.push({ kind: 'format', format });

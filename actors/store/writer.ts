@@ -25,7 +25,7 @@ import type { TableSize } from '../database/table/space.ts';
 import type { Clock, Failpoints, LogLines } from '../ports.ts';
 import type { Index, Lamport } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
-import { formatOfCompaction, formatOfTrims } from '../protocol/formats/logFormats.ts';
+import { extentVersion } from '../protocol/formats/encodingVersions.ts';
 import type { ReadReply, TableReport, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
@@ -255,9 +255,8 @@ export class Writer {
   }
 
   #noteBatch(batch: Batch): void {
-    const { quietClosing, queue, clock } = this.#input;
-    const compacts = (queue.identity.format ?? 1) >= formatOfCompaction;
-    if (compacts && quietClosing?.note(batch, this.bytes, clock.now())) this.#opening = batch;
+    const { quietClosing, clock } = this.#input;
+    if (quietClosing?.note(batch, this.bytes, clock.now())) this.#opening = batch;
   }
 
   /** Notifies the store when the disk becomes full or has space again. Keeps retrying while it is full. */
@@ -394,7 +393,7 @@ export class Writer {
       if (commit === markedCommit) return drop();
       segments.mark(commit, (outcome) => (outcome.kind === 'written' ? drop() : finish(outcome)));
     };
-    if (!queue.agreeOn(formatOfTrims)) return mark();
+    if (!queue.agreeOn(extentVersion)) return mark();
     queue.identityFile.save(queue.identity, (outcome) =>
       outcome.kind === 'saved' ? mark() : this.#fail(outcome.error.message),
     );

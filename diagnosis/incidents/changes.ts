@@ -5,6 +5,7 @@
  * happen again after a restart. The node that received the call also records its line of the audit log. A change and its call
  * have the same revision.
  */
+import { firstFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { unknown } from './causes.ts';
 import type { Incident, IncidentDetails, NodePast, PastEvent } from './view.ts';
 
@@ -61,8 +62,9 @@ const isOld = ({ at, revision = Infinity }: Sighting, all: readonly Sighting[]):
 export function changesIn(heard: readonly NodePast[]): readonly Incident[] {
   const all = heard.flatMap((node) => node.events.map((event) => ({ ...event, node }))).sort((a, b) => a.at - b.at);
   const committed = committedIn(all).filter(({ first: { at, format }, seenBy }, i, changes) => {
-    // Format 2 is the first of two steps of an upgrade.
-    const isStep = format === 2 && changes.slice(i + 1).some(({ first }) => first.format && first.at - at <= spreadMs);
+    // Leaving the first format takes two steps, of which only the second is a change worth listing.
+    const isStep =
+      format === firstFormat + 1 && changes.slice(i + 1).some(({ first }) => first.format && first.at - at <= spreadMs);
     // What few nodes saw is what they found when they caught up.
     return !isStep && 2 * seenBy.size >= heard.length;
   });

@@ -125,10 +125,7 @@ export class Reader {
     return value ?? byDefault ?? ranges[name].min;
   }
 
-  /**
-   * Releases up to 0.12.0 ignore this variable, so it may have been set for another program, and no value is an error. An unknown one
-   * turns compaction off, which loses nothing, and which `status` reports.
-   */
+  /** The name may have been set for another program, so no value is an error. An unknown one turns compaction off, which loses nothing. */
   compaction(): boolean {
     return wordsForOn.includes(this.text('COMPACTION')?.toLowerCase() ?? 'on');
   }

@@ -40,10 +40,7 @@ import { HistoryInFolder } from './historyFile.ts';
 import { roomForClients } from './openFiles.ts';
 import { noFailpoints, noLinks, realClock, realRandom, realWallClock } from './realPorts.ts';
 
-/**
- * The log of a node without peers starts this small. A node with peers may have to go back to an older release, which cannot go on from
- * a first segment that is too small for the first batch that it is sent.
- */
+/** The log of a node without peers, such as an embedded one, starts this small. */
 const firstSegmentBytes = 512 * 1024;
 
 export interface Serving {

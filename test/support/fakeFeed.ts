@@ -305,6 +305,7 @@ export function aView(node: NodeId, parts: ViewParts = {}): LiveView {
       diskFull: false,
       diskUsed: 0.31,
       trouble: null,
+      log: null,
       ...parts.status,
     },
     links: voters
@@ -315,10 +316,12 @@ export function aView(node: NodeId, parts: ViewParts = {}): LiveView {
         up: true,
         rttMs: 0.3 + i * 0.21 + (node % 10) * 0.07,
         lag: isLeader ? i * 3 : null,
+        lagMs: null,
         error: null,
         ...parts.links?.find((link) => link.peer === peer),
       })),
     metrics: {
+      streams: { sent: 0, received: 0, perSecond: 0 },
       sent: 30_112 + node,
       received: 60_096,
       violations: 0,

@@ -17,7 +17,7 @@ export { Work } from './work.tsx';
 export function StreamMessages() {
   const w = words.value;
   // Among many plain messages this is a long scan, so it is repeated often only while streams are being written to.
-  const isBusy = !!own.value?.view?.metrics.streams?.perSecond;
+  const isBusy = !!own.value?.view?.metrics.streams.perSecond;
   const hasGroups = state.application.value.groups > 0;
   const workers = useWorkers(hasGroups);
   // Many messages of a workflow or a queue are in its helper streams, which are hidden.

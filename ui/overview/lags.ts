@@ -14,7 +14,7 @@ export function lagOf(node: NodeId): Lag | null {
   const leading = members.value.find((member) => member.node === leader.value && isHeard(member));
   if (leading?.node === node) return { entries: 0, ms: null };
   const link = leading?.view?.links.find(({ peer }) => peer === node);
-  return link === undefined || link.lag === null ? null : { entries: link.lag, ms: link.lagMs ?? null };
+  return link === undefined || link.lag === null ? null : { entries: link.lag, ms: link.lagMs };
 }
 
 export const lagHistory = signal<ReadonlyMap<NodeId, readonly (number | null)[]>>(new Map());

@@ -5,7 +5,7 @@
  * have a floor of their own, which is in the configuration. All other keys are *lasting*.
  */
 import type { Index, Lamport } from '../epoch.ts';
-import { formatOfCompaction } from '../formats/logFormats.ts';
+import { compactionVersion } from '../formats/encodingVersions.ts';
 import type { CheckpointedBatch, LogPlace } from './keyedWrites.ts';
 
 /** What a compacted batch keeps of the keyed writes of one original batch. */
@@ -32,8 +32,8 @@ export const higherFloors = (a: KeyFloors, b: KeyFloors): KeyFloors => ({
 /** The shape is a marker, a random name and a number. It fits the stem of a key (keys.ts) exactly if it fits the key. */
 export const isShortLived = (key: string): boolean => key.startsWith('~') && /^~1~[0-9a-z]{4,32}:\d*$/.test(key);
 
-/** Older releases count short-lived keys like all others. So all nodes do that in the batches that those releases can hold. */
-export const separatesShortLived = ({ version }: Pick<KeyRecord, 'version'>): boolean => version >= formatOfCompaction;
+/** In batches of an earlier version, short-lived keys count like all others. That must not change, or key checkpoints would differ. */
+export const separatesShortLived = ({ version }: Pick<KeyRecord, 'version'>): boolean => version >= compactionVersion;
 
 export class KeyPolicy {
   readonly floors: KeyFloors;

@@ -98,7 +98,7 @@ export class Checkup {
   forget(id: NodeId): void {
     this.#reports.delete(id);
   }
-  /** It is undefined for a peer that is silent, or whose release has no vitals. */
+  /** It is undefined for a peer that is silent. */
   vitalsOf(id: NodeId, now: number): Vitals | undefined {
     return this.#reportOf(id, now)?.vitals;
   }

@@ -11,9 +11,8 @@
  * index baseIndex + i, Lamport time baseLamport + i and id firstId + i.
  *
  * - A batch is immutable. `decodeBatch` accepts exactly what `encodeBatch` produces.
- * - `version` is the lowest log format that can express the batch, so a node must know that format to read it (R40). Version 2
- *   adds configurations, 3 adds configurations with an extent and key checkpoints, 4 adds runs, and 5 adds streams.
- *   From format 6 on, every `streams` batch has the agreed format as its version, whichever fields its operations use.
+ * - `version` is the lowest log format that can express the batch, so a node must know that format to read it
+ *   (encodingVersions.ts). But a `streams` batch has the agreed format as its version, whichever fields its operations use.
  * - The writes of a `streams` batch hold operations on named streams (database/schema/operations.ts). They take no message ids.
  * - A `compacted` batch stands for several of those. It has no writes, and its entries' Lamport times may have gaps.
  */
@@ -28,16 +27,21 @@ import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
 import { Configuration, decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
 import { ByteReader } from './bytes.ts';
 import { CompactedBody, type CompactedFacts, CompactedWriter, placeOfRecord } from './compactedBatch.ts';
-import { formatOfCompaction, formatOfRuns, formatOfStreams, newestFormat } from './logFormats.ts';
+import {
+  compactionVersion,
+  configurationVersion,
+  extentVersion,
+  plainVersion,
+  runsVersion,
+  streamsVersion,
+} from './encodingVersions.ts';
+import { floorFormat, newestFormat } from './logFormats.ts';
 import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
 
-const batchVersion = 1;
-const configurationVersion = 2;
-const extentVersion = 3;
 function versionOf(content: Configuration | CheckpointEntry): number {
-  if (content instanceof Configuration && content.needsFormat5) return formatOfStreams;
+  if (content instanceof Configuration && content.hasTableOrArchive) return streamsVersion;
   if (content instanceof Configuration) return content.hasExtent ? extentVersion : configurationVersion;
-  return hasRuns(content) ? formatOfRuns : extentVersion;
+  return hasRuns(content) ? runsVersion : extentVersion;
 }
 export const batchHeaderBytes = 52;
 /** A client request is at most 4 MiB. This leaves space for one such request plus the writes that arrived with it. */
@@ -93,9 +97,11 @@ export class Batch implements BatchHeader {
   }
   /** The log format that a node must know to continue the log after this batch (R41). */
   get format(): number {
-    return this.type === 'config' ? Math.max(this.version, this.configuration?.format ?? 2) : this.version;
+    return this.type === 'config'
+      ? Math.max(this.version, this.configuration?.format ?? configurationVersion)
+      : this.version;
   }
-  /** Null also for an empty `config` entry, which switches to format 2 in a way that older releases can store (R40). */
+  /** Null also for an empty `config` entry, with which a log leaves its first format (R40). */
   get configuration(): Configuration | null {
     if (this.type !== 'config' || this.version < configurationVersion) return null;
     const read = decodeConfiguration(this.bytes.subarray(batchHeaderBytes));
@@ -184,17 +190,17 @@ export function encodeBatch(
   header: BatchHeader,
   writes: readonly EncodedWrite[],
   content: Configuration | CheckpointEntry | null = null,
-  streamsVersion = formatOfStreams,
+  agreedFormat = floorFormat,
 ): Batch {
   const tail =
     content && (content instanceof Configuration ? encodeConfiguration(content) : encodeCheckpointEntry(content));
   let length = batchHeaderBytes + (tail?.length ?? 0);
   let keys = 0;
-  let version = content ? versionOf(content) : header.type === 'streams' ? streamsVersion : batchVersion;
+  let version = content ? versionOf(content) : header.type === 'streams' ? agreedFormat : plainVersion;
   for (const write of writes) {
     length += write.bytes.length;
     if (write.key || write.run) keys = batchHasKeys;
-    if (write.run) version = formatOfRuns;
+    if (write.run) version = runsVersion;
   }
   const bytes = beginBatch(length, version, keys, header, writes.length);
   let at = batchHeaderBytes;
@@ -234,7 +240,7 @@ export function encodeCompactedBatch(
   writer = new CompactedWriter(header),
 ): Batch {
   const body = writer.finish(facts);
-  const bytes = beginBatch(batchHeaderBytes + body.length, formatOfCompaction, 0, { ...header, type: 'compacted' }, 0);
+  const bytes = beginBatch(batchHeaderBytes + body.length, compactionVersion, 0, { ...header, type: 'compacted' }, 0);
   bytes.set(body, batchHeaderBytes);
   return finishBatch(bytes);
 }
@@ -312,14 +318,14 @@ export function decodeBatch(bytes: Buffer, deep = true, forLog = false): Batch |
   if (!isCount(batch.epoch) || !isCount(batch.baseIndex) || !isCount(batch.baseLamport)) return 'malformed';
   if (!isCount(batch.firstId) || batch.count < 1 || batch.epoch < 1 || batch.baseIndex < 1) return 'malformed';
   const isOne = batch.count === 1 && batch.writeCount === 0 && !batch.hasKeys;
-  const saysRuns = version === formatOfRuns && batch.type === 'data' && batch.hasKeys;
+  const saysRuns = version === runsVersion && batch.type === 'data' && batch.hasKeys;
   if (batch.compacted) {
-    const hasValidHeader = version >= formatOfCompaction && batch.writeCount === 0 && bytes.readUInt16BE(10) === 0;
+    const hasValidHeader = version >= compactionVersion && batch.writeCount === 0 && bytes.readUInt16BE(10) === 0;
     const isValid = hasValidHeader && batch.compacted.hasValidFacts && (!deep || hasValidBody(batch, batch.compacted));
     return isValid ? batch : 'malformed';
   }
   if (batch.type === 'streams') {
-    if (version < formatOfStreams) return 'malformed';
+    if (version < streamsVersion) return 'malformed';
     if (!deep) return batch;
     const writes = checkedStreamWrites(batch);
     if (writes !== 'malformed' && forLog) keepWrites(batch, writes);

@@ -31,22 +31,22 @@ export interface Identity {
   readonly nodeId: NodeId;
   readonly incarnation: Incarnation;
   readonly roster: Roster | null;
-  /** See `Founding`. An older release drops this field when it starts in the folder. */
+  /** See `Founding`. */
   readonly foundersFormat?: number | undefined;
   readonly membership: readonly NodeId[];
   readonly promised: Epoch;
-  /** The disk of the node that got the promise (R31). Null if written by an older release, in which an id had only one disk. */
+  /** The disk of the node that got the promise (R31). Null if the file does not name one. */
   readonly promisedTo: Incarnation | null;
   readonly boot: number;
   /** Whether the log has lost data that had been fsynced (R-D3). */
   readonly damaged: boolean;
-  /** Shows whether the newest segment was removed or cut (R-D3). An older release drops this field when it starts in the folder. */
+  /** Shows whether the newest segment was removed or cut (R-D3). */
   readonly extent?: Extent | undefined;
-  /** The voters in a log that is kept in memory (R113). An older release drops this field and the next. */
+  /** The voters in a log that is kept in memory (R113). */
   readonly voters?: Roster | undefined;
   /** The node has copied a leader's log into memory, so any segments on its disk lack entries that it has acknowledged (R113). */
   readonly isDiskOutdated?: boolean | undefined;
-  /** The log format. Absent as long as every release can read the log. */
+  /** The log format that a release must know to read this folder. Absent for the first format. */
   readonly format?: number;
   /** The ids that a rescue skipped. Kept here until the log itself records the gap (R42). */
   readonly rescue?: { readonly firstId: number; readonly nextId: number; readonly wallTime: number };

@@ -19,7 +19,8 @@ import { type ArchiveState, type IdGap, readArchiveState, type Start, writeArchi
 import type { LogPlace } from '../dedup/keyedWrites.ts';
 import { type Index, isNodeId, type Lamport, type NodeId, reachedByMajority } from '../epoch.ts';
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { formatOfCompaction, formatOfRemovedDisks } from '../formats/logFormats.ts';
+import { compactionVersion, removedDisksVersion } from '../formats/encodingVersions.ts';
+import { firstFormat } from '../formats/logFormats.ts';
 import {
   beforeCompaction,
   type CheckpointSizes,
@@ -45,7 +46,7 @@ export const maxRemovedDisks = 16;
 export interface Founding {
   readonly clusterId: string;
   readonly roster: Roster;
-  /** The newest log format that all founders knew (R40). Absent if that is older than `formatOfFounding`. */
+  /** The newest log format that all founders knew (R40). Absent in some clusters whose founders knew less than the floor. */
   readonly foundersFormat?: number | undefined;
 }
 
@@ -180,9 +181,9 @@ export class Configuration implements ConfigurationFields, Extent, CompactionSta
   }
   /** Whether any field that requires format 3 differs from its default. */
   get hasExtent(): boolean {
-    return this.needsFormat5 || numbersOf(this).some((value, i) => value !== numbersOfWhole[i]);
+    return this.hasTableOrArchive || numbersOf(this).some((value, i) => value !== numbersOfWhole[i]);
   }
-  get needsFormat5(): boolean {
+  get hasTableOrArchive(): boolean {
     return this.tableFrom > 0 || this.archive !== null;
   }
   get ids(): readonly NodeId[] {
@@ -196,12 +197,12 @@ export const startOf = ({ start, startLamport }: Configuration): Start => ({
   lamport: startLamport,
 });
 
-export const emptyConfiguration = new Configuration({ format: 1, revision: 0, voters: [] });
+export const emptyConfiguration = new Configuration({ format: firstFormat, revision: 0, voters: [] });
 
 /** The initial configuration of a cluster that was formed with this roster. */
 export const formedWith = (roster: Roster): Configuration =>
   new Configuration({
-    format: 1,
+    format: firstFormat,
     revision: 0,
     voters: [...roster]
       .sort(([a], [b]) => a - b)
@@ -223,7 +224,7 @@ export function encodeConfiguration(configuration: Configuration): Buffer {
       .text(address);
   for (const { id, disk } of removed) out.u16(id).text(disk).u8(0).text('');
   if (configuration.hasExtent) for (const value of numbersOf(configuration)) out.f64(value);
-  if (configuration.needsFormat5) out.f64(configuration.tableFrom).f64(configuration.startLamport);
+  if (configuration.hasTableOrArchive) out.f64(configuration.tableFrom).f64(configuration.startLamport);
   if (configuration.tableFrom > 0) writeCompactionState(out, configuration);
   if (configuration.archive) writeArchiveState(out, configuration.archive);
   return out.finish();
@@ -234,19 +235,19 @@ export function readConfiguration(reader: ByteReader): Configuration {
   const format = reader.u16();
   const revision = reader.integer();
   const count = reader.varint();
-  if (format < 1 || count < 1 || count > 2 * maxVoters + maxRemovedDisks) reader.fail();
+  if (format < firstFormat || count < 1 || count > 2 * maxVoters + maxRemovedDisks) reader.fail();
   const voters: Voter[] = [];
   const removed: RemovedDisk[] = [];
   for (let i = 0; i < count && reader.ok; i++) {
     const [id, disk, sets, address] = [reader.u16(), reader.text(64), reader.u8(), reader.text(maxAddressBytes)];
     if (!isNodeId(id) || disk === '' || sets > 3) reader.fail();
-    if (sets === 0 && address === '' && format >= formatOfRemovedDisks) removed.push({ id, disk });
+    if (sets === 0 && address === '' && format >= removedDisksVersion) removed.push({ id, disk });
     else if (sets === 0 || removed.length > 0) reader.fail();
     else voters.push({ id, disk, address, isNow: (sets & 1) !== 0, isBefore: (sets & 2) !== 0 });
   }
   const extent = reader.left > 0 ? readExtent(reader) : whole;
   const streams = reader.left > 0 ? { tableFrom: reader.integer(), startLamport: reader.integer() } : null;
-  const compaction = streams?.tableFrom && format >= formatOfCompaction ? readCompactionState(reader) : null;
+  const compaction = streams?.tableFrom && format >= compactionVersion ? readCompactionState(reader) : null;
   const archive = reader.left > 0 ? readArchiveState(reader) : null;
   if (streams?.tableFrom === 0 && !archive) reader.fail();
   const configuration = new Configuration({

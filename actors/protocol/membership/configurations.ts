@@ -10,7 +10,7 @@
 import type { IdGap } from '../archive/state.ts';
 import type { Index } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
-import { formatOfArchives } from '../formats/logFormats.ts';
+import { configurationVersion, streamsVersion } from '../formats/encodingVersions.ts';
 import { Configuration, emptyConfiguration, formedWith, type Roster } from './configuration.ts';
 
 /** A range of consecutive message ids in the log. */
@@ -108,11 +108,11 @@ export class Configurations {
     this.cutAfter(0);
   }
 
-  /** Whether one of the entries up to this index names a rescue, and has a format of release 0.7.1. */
-  hasOldRescue(index: Index): boolean {
+  /** Release 0.7.1 did not move the start when it rescued a log whose files began later, so the entry of that trim never comes. */
+  hasRescueThatKeptStart(index: Index): boolean {
     return this.#gapEntries.some(
       (entry) =>
-        entry.index <= index && entry.configuration.gap.wallTime > 0 && entry.configuration.format < formatOfArchives,
+        entry.index <= index && entry.configuration.gap.wallTime > 0 && entry.configuration.format < streamsVersion,
     );
   }
 
@@ -133,7 +133,7 @@ export class Configurations {
 
   append({ type, baseIndex: index, configuration }: Batch): void {
     if (type !== 'config') return;
-    const agreed = configuration ?? new Configuration({ ...this.newest, format: 2 });
+    const agreed = configuration ?? new Configuration({ ...this.newest, format: configurationVersion });
     const { tableFrom } = this.newest;
     const previousTableFrom = agreed.tableFrom > tableFrom ? tableFrom : this.previousTableFrom;
     const firstTableFrom = this.firstTableFrom || agreed.tableFrom;

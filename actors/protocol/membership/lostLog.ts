@@ -24,7 +24,7 @@ export function isLostEverywhere(identity: Identity, hellos: readonly Hello[]): 
   lost.set(nodeId, incarnation);
   const haveLost = (disks: Roster): boolean => [...disks].every(([id, disk]) => lost.get(id) === disk);
   if (voters) return haveLost(voters);
-  // An older release stores no voters, so any node that we know of may be one.
+  // The identity file names no voters, so any node that we know of may be one.
   const known: readonly NodeId[] = [...membership, ...hellos.map(({ from }) => from)];
   return (
     haveLost(roster) && known.every((id) => lost.has(id)) && [...lost.values()].includes(promisedTo ?? incarnation)

@@ -7,8 +7,7 @@
  * - The header is written last, so a file whose writing was interrupted has none.
  * - Each block's checksum continues that of the previous block, and the first continues that of the named batch. So blocks cannot
  *   change places, or come from another image.
- * - The name is like that of an index file, with more digits. Release 0.9.0 thus ignores the file when it reads a data directory,
- *   but still recognizes it as a node's file when it deletes one.
+ * - The name is like that of an index file, with more digits.
  */
 import { crc32 } from 'node:zlib';
 import type { BatchName } from '../../database/table/committed.ts';

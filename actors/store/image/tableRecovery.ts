@@ -5,7 +5,7 @@
  *         |                           `--it does not--> read the log again, without the image
  *         `--there is none--> read the log from its newest checkpoint on --> the table
  *
- * - An image is loaded only if the previous process on this disk vouched for it. An older release does not, nor does a rescue.
+ * - An image is loaded only if the previous process on this disk vouched for it. A rescue does not.
  * - The log confirms an image if it is undamaged, and has committed the very batch that the image names. Logs that share a batch are
  *   equal up to it, so the image is then what this log would have given.
  * - Every other image is deleted.

@@ -2,8 +2,8 @@
 import type { Disk } from '../../ports.ts';
 import { comparePositions, type Epoch, type Index } from '../../protocol/epoch.ts';
 import { type Batch, compactedAfter } from '../../protocol/formats/batch.ts';
+import { compactionVersion } from '../../protocol/formats/encodingVersions.ts';
 import type { Identity } from '../../protocol/formats/identityRecord.ts';
-import { formatOfCompaction } from '../../protocol/formats/logFormats.ts';
 import {
   decodeFrameBatch,
   decodeSegmentHeader,
@@ -70,7 +70,7 @@ function isBetter(a: Outline, b: Outline): boolean {
  * its checkpoint aside (R-D3), so then those files count too.
  */
 export function* readCompactedLog(disk: Disk, { format = 1, damaged }: Identity): Task<Outline | null> {
-  if (format < formatOfCompaction) return null;
+  if (format < compactionVersion) return null;
   const names = yield* listFiles(disk);
   let files = filesUnder('', names);
   const outlines = [yield* outlineOf(disk, files)];

@@ -33,7 +33,7 @@ export function findShortfall(
   });
 }
 
-/** Older releases save no extent. But they too create a file at its full length, and shorten it only once the next one exists. */
+/** For an identity without an extent. A file is created at its full length, and is shortened only once the next one exists. */
 function findEvidentCut(segments: OpenSegments, end: Place, rest: Buffer, then: (why: string | null) => void): void {
   const segment = segments.has(end.segment + 1) ? end.segment + 1 : end.segment;
   segments.open(segment, ({ bytes }) => {

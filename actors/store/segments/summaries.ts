@@ -2,8 +2,7 @@
  * Reads and writes the summary files, one next to each full segment.
  *
  * - Summaries are only a cache. One that has another version or does not match its segment is treated as missing.
- * - Their names have more digits than segment names. Release 0.1.0 thus ignores them when reading a data directory, but
- *   still recognizes them as node files when deleting one.
+ * - Their names have more digits than segment names.
  */
 import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
 import {

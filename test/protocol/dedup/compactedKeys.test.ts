@@ -12,8 +12,8 @@ import { spanOf } from '../../../actors/protocol/dedup/keys.ts';
 import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
 import { packMarks } from '../../../actors/protocol/dedup/packedMarks.ts';
 import { type Batch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
+import { compactionVersion } from '../../../actors/protocol/formats/encodingVersions.ts';
 import { triedAt } from '../../../actors/protocol/formats/frames.ts';
-import { formatOfCompaction } from '../../../actors/protocol/formats/logFormats.ts';
 import { defaultStream, encodeWrite } from '../../../actors/protocol/formats/write.ts';
 import { e } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
@@ -25,7 +25,7 @@ const shortKey = (n: number, name = 'name'): string => `~1~${name}:${n}`;
 const endOf = ({ endIndex, endLamport }: Batch): LogPlace => ({ index: endIndex, lamport: endLamport });
 
 /** A `streams` batch with one write for each key. It leaves a gap in the Lamport times. */
-function keyed(before: Batch | undefined, keys: readonly string[], format = formatOfCompaction, gap = 3): Batch {
+function keyed(before: Batch | undefined, keys: readonly string[], format = compactionVersion, gap = 3): Batch {
   const writes = keys.map((text, n) => {
     const tag = { origin: 1, boot: 1, n };
     const key = { key: text, bodyHash: Buffer.alloc(16, text) };
@@ -46,7 +46,7 @@ function keyed(before: Batch | undefined, keys: readonly string[], format = form
   );
 }
 
-function logOf(keysByBatch: readonly (readonly string[])[], format = formatOfCompaction): Batch[] {
+function logOf(keysByBatch: readonly (readonly string[])[], format = compactionVersion): Batch[] {
   const log: Batch[] = [];
   for (const keys of keysByBatch) log.push(keyed(log.at(-1), keys, format));
   return log;
@@ -86,7 +86,7 @@ Keys('the floor of short-lived keys forgets only those, and a late repeat of one
 Keys('short-lived keys push out others only in older formats, as on the nodes of older releases', () => {
   const keys = [['own'], ...Array.from({ length: 9 }, (_, n) => [shortKey(n)])];
   const tiny = { volumes: 2, marks: 2, lastMs: 1 };
-  assert.is(tableOf(logOf(keys, formatOfCompaction - 1), tiny).find('own'), 0);
+  assert.is(tableOf(logOf(keys, compactionVersion - 1), tiny).find('own'), 0);
   const table = tableOf(logOf(keys), tiny);
   assert.equal([table.find('own'), table.find(shortKey(0)), table.find(shortKey(8))], [1, 0, 10]);
   assert.ok(table.mayHaveForgotten(1, shortKey(0)), 'they are bounded even if their floor never moves');
@@ -105,7 +105,7 @@ Keys('nodes that have compacted different parts at different times know the same
       const own = [`own ${n}.`, shortKey(2 * n), shortKey(2 * n + 1), `session:${n}`].filter(() => random.chance(0.6));
       if (own.length === 0) continue;
       keys.push(...own);
-      const batch = keyed(originals.at(-1), own, n < 10 ? formatOfCompaction - 1 : formatOfCompaction);
+      const batch = keyed(originals.at(-1), own, n < 10 ? compactionVersion - 1 : compactionVersion);
       originals.push(batch);
       log.push(batch);
       whole.commit(batch);
@@ -137,7 +137,7 @@ Keys('a floor that a compacted batch names does not forget the writes that a res
   const lost = tableOf(log, tiny);
   lost.forgetShortLived(endOf(log[5] as Batch));
   const [kept] = compacted(log.slice(0, 1), lost.policy) as [Batch];
-  const table = tableOf([kept, keyed(kept, ['new', shortKey(1)], formatOfCompaction, 1e9)], tiny);
+  const table = tableOf([kept, keyed(kept, ['new', shortKey(1)], compactionVersion, 1e9)], tiny);
   assert.equal([table.find('new'), table.find(shortKey(1))], [2, 2]);
 });
 
