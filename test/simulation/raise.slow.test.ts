@@ -209,6 +209,7 @@ for (const format of [1, 9])
   Raise(`format ${format} is readable wherever a full disk stops the raise, and is raised once there is room`, () => {
     const formatsWhenFull = new Set<number>();
     for (let spareBytes = 0; !formatsWhenFull.has(floorFormat); spareBytes += 100) {
+      assert.ok(spareBytes < 2000, 'the raise never fits');
       const old = new OldCluster(format, { totalBytes: 64 * 1024 * 1024 });
       const { scenario, cluster } = old;
       const leader = cluster.voters.at(-1)!;
