@@ -1,5 +1,6 @@
 /**
- * This release must open, without loss, the data that earlier releases wrote. `test/formats/` has a folder per format version.
+ * This release must open, without loss, the data that earlier releases wrote, and raise it to the floor format by itself. `test/formats/`
+ * has a folder per format version.
  *
  * `1` was written by commit 2ecb1f5: three data directories from a five-node cluster, all killed with -9.
  * - Node 4 was the last leader and has the whole log. Its newest messages are in a second segment.
@@ -33,7 +34,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
+import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { connect } from '../../client/node.ts';
 import { openLog } from '../../server/index.ts';
@@ -41,7 +42,6 @@ import { run } from '../command/running.ts';
 import { withInProcessCluster, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
 import { type RealNode, untilTrue } from '../support/realCluster.ts';
-import { endsOf, heavy, isSoak } from '../support/seeds.ts';
 import { type Lease, postJson } from '../support/shopLoad.ts';
 import { agreedFormat } from '../support/upgrade.ts';
 import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
@@ -72,41 +72,45 @@ Formats(
 
       const count = whole.toString().trimEnd().split('\n').length;
       assert.is((await cluster.node(1).post('of this release')).json.id, count + 1);
+      assert.is(await agreedFormat(cluster.node(1)), floorFormat);
     });
   },
 );
 
 for (const version of [2, 3, 4])
-  Formats(
-    `version ${version} is complete, keeps a session's keys, and the session resumes in the newest format`,
-    async () => {
-      const folder = folderOf(version);
-      await withInProcessCluster({ nodes: 1 }, async (cluster) => {
-        const node = cluster.node(1);
-        unpackFolder(join(folder, '1'), node.dataDir);
-        cluster.start();
-        await cluster.ready();
-        assert.ok((await node.messages()).equals(unpacked(join(folder, 'messages.ndjson'))));
-        assert.is((await node.call('/messages/450/relation/451')).json.relation, 'concurrent', 'each is a write');
-        assert.is((await node.call('/cluster', { method: 'PATCH', body: `{"format":${newestFormat}}` })).status, 200);
+  Formats(`version ${version} is complete, keeps a session's keys, and the session resumes`, async () => {
+    const folder = folderOf(version);
+    await withInProcessCluster({ nodes: 1 }, async (cluster) => {
+      const node = cluster.node(1);
+      unpackFolder(join(folder, '1'), node.dataDir);
+      cluster.start();
+      await cluster.ready();
+      assert.ok((await node.messages()).equals(unpacked(join(folder, 'messages.ndjson'))));
+      assert.is((await node.call('/messages/450/relation/451')).json.relation, 'concurrent', 'each is a write');
 
-        const log = connect(`http://127.0.0.1:${node.port}`);
-        await log.appendFrom(
-          Array.from({ length: 900 }, (_, i) => `line ${i + 1}`),
-          { session: 'kept' },
-        );
-        await log.close();
-        for (const n of [7, 450, 601, 900]) {
-          assert.is((await node.post(`line ${n}`, { key: `kept:${n}` })).json.id, n);
-          assert.is((await node.post('another', { key: `kept:${n}` })).json.code, 'KEY_REUSED');
-        }
-        assert.is((await node.post('the next')).json.id, 901);
-      });
-    },
-  );
+      const log = connect(`http://127.0.0.1:${node.port}`);
+      await log.appendFrom(
+        Array.from({ length: 900 }, (_, i) => `line ${i + 1}`),
+        { session: 'kept' },
+      );
+      await log.close();
+      for (const n of [7, 450, 601, 900]) {
+        assert.is((await node.post(`line ${n}`, { key: `kept:${n}` })).json.id, n);
+        assert.is((await node.post('another', { key: `kept:${n}` })).json.code, 'KEY_REUSED');
+      }
+      assert.is((await node.post('the next')).json.id, 901);
+    });
+  });
 
 const mustMatch = (actual: unknown, recorded: unknown, what: string): void =>
   assert.equal(withFieldsOf(recorded, actual), recorded, what);
+
+const runningFormatOf = (version: number): number => Math.max(version, floorFormat);
+
+/** The parts are independent, and their checks spend much of their time waiting. */
+async function inEachPart(check: (name: string) => Promise<void>): Promise<void> {
+  await Promise.all(parts.map(check));
+}
 
 Formats.after.each(resetClock);
 
@@ -151,7 +155,7 @@ async function readsByTime(node: RealNode): Promise<void> {
 async function continuesFormat6(node: RealNode, recording: Recording): Promise<void> {
   const log = connect(urlsOf([node]));
   try {
-    for (const name of parts) {
+    await inEachPart(async (name) => {
       await log.group(`${name}-paused`).resume();
       await log.group(`${name}-held`).resume({ stream: `${name}/jobs` });
       for (const group of ['paused', 'held'])
@@ -163,16 +167,16 @@ async function continuesFormat6(node: RealNode, recording: Recording): Promise<v
         await ok(postJson(node, `/v1/groups/${name}-letters/ack`, { receipt }));
         assert.is(await log.group(`${name}-letters`).replay(), lettersLeft);
       }
-    }
+    });
 
     await node.kill();
     setClockAfter(recording, dueAfterMs);
     node.start();
-    for (const name of parts) {
+    await inEachPart(async (name) => {
       await untilTrue('the timer to fire', async () => (await log.stream(`${name}/timed`).timers()).length === 0);
       assert.equal(await valuesOf(node, `${name}/timed`), ['fired', 'due']);
       assert.equal(await restOf(node, `${name}-waiting`), await valuesOf(node, `${name}/json`));
-    }
+    });
   } finally {
     await log.close();
   }
@@ -188,10 +192,10 @@ async function changeGroup(node: RealNode, group: string, settings: object): Pro
 
 /** Asserts that only a lease that was confirmed as alone costs tries when it runs out, and that earlier crashes are remembered. */
 async function remembersCrashes(node: RealNode): Promise<void> {
-  for (const name of parts) {
+  await inEachPart(async (name) => {
     mustMatch(await claimAt(node, `${name}-crashed`), { alone: true, failures: 0 }, `${name}-crashed`);
     for (const group of ['shared', 'alone']) await changeGroup(node, `${name}-${group}`, { lease_ms: 1000 });
-  }
+  });
   // The open leases start again, with the new length.
   await node.kill();
   node.start();
@@ -207,7 +211,7 @@ async function continuesFormat7(node: RealNode, recording: Recording): Promise<v
   const finishedIn = async (name: string): Promise<string> =>
     (await log.listStreams({ prefix: `${name}/finished/` })).map(({ stream }) => stream.split('/').at(-1)).join();
   try {
-    for (const name of parts) {
+    await inEachPart(async (name) => {
       await hasQueue(log, name);
       await hasWorkflow(log, name);
       assert.equal(await restOf(node, `${name}-finishing`), ['again']);
@@ -215,14 +219,14 @@ async function continuesFormat7(node: RealNode, recording: Recording): Promise<v
       await log.appendAll([{ stream: `${name}/finished/counted-3`, values: [3], finish: { keepStreams: 2 } }]);
       for (const value of ['urgent', 'acme-1', 'acme-2', 'bolt', 'late'])
         mustMatch(await claimAt(node, `${name}-turns`), { messages: [{ value }] }, `the turn of ${value} in ${name}`);
-    }
+    });
     await continuesFormat6(node, recording);
 
     // A restore from the backup starts `keep_seconds` again. No schedule is due for a second time yet.
     await node.kill();
     setClockAfter(recording, 1.75 * dueAfterMs);
     node.start();
-    for (const name of parts) {
+    await inEachPart(async (name) => {
       await finishesQueue(log, name);
       await finishesWorkflow(log, name, recording.taskKeys?.[name] ?? {});
       assert.equal(await valuesOf(node, `${name}/scheduled`), ['often', 'often']);
@@ -233,7 +237,7 @@ async function continuesFormat7(node: RealNode, recording: Recording): Promise<v
       for (const group of ['holding', 'holdingTenant', 'released'])
         assert.equal(await restOf(node, `${name}-${group}`), [1, 2]);
       await untilTrue('the cleanup', async () => (await finishedIn(name)) === 'counted-2,counted-3,lasting,reopened');
-    }
+    });
   } finally {
     await log.close({ timeoutMs: 0 });
   }
@@ -250,12 +254,11 @@ async function continuesApplications(node: RealNode, recording: Recording, { isB
     for (const [name, saved] of parcels) await hasFormat9(node, log, name, isBackup ? undefined : saved);
     for (const [name, saved] of reports) await hasReports(node, log, name, saved, isBackup);
     await continuesFormat7(node, recording);
-    for (const [name] of reports) {
-      await finishesReports(node, log, name);
-      await finishesRefund(log, name);
-    }
-    await Promise.all(parcels.map(([name]) => finishesFormat9(log, name, isBackup)));
-    await Promise.all(unstarted.map(([name]) => finishesFormat10(log, name)));
+    await Promise.all([
+      ...reports.flatMap(([name]) => [finishesReports(node, log, name), finishesRefund(log, name)]),
+      ...parcels.map(([name]) => finishesFormat9(log, name, isBackup)),
+      ...unstarted.map(([name]) => finishesFormat10(log, name)),
+    ]);
   } finally {
     await log.close({ timeoutMs: 0 });
   }
@@ -308,49 +311,42 @@ function preservedIn(path: string): unknown[] {
   });
 }
 
-const recordedVersions = [5, 6, 7, 8, 9, 10];
-for (const version of recordedVersions) {
+for (const version of [5, 6, 7, 8, 9, 10]) {
   const recording = readRecording(version);
-  // CI checks all of the oldest and the newest format, and opens the data folder of the one before the newest.
-  const atEnds = endsOf(recordedVersions).includes(version) ? Formats : heavy(Formats);
-  const withFolder = version === recordedVersions.at(-2) ? Formats : atEnds;
 
-  withFolder(
-    `version ${version} keeps its messages, keys, streams, groups, settings and incident history`,
-    async () => {
-      setClockAfter(recording);
-      await withInProcessCluster({ nodes: 1 }, async (cluster) => {
-        const node = withSavedArchive(cluster, version);
-        unpackFolder(join(folderOf(version), '1'), node.dataDir);
-        if (version >= 10) assert.equal(missingUses(node.dataDir, [...usesOfFiles, ...usesOfBatches]), []);
-        cluster.start();
-        await cluster.ready();
-        mustMatch(await settingsOf(node), recording.settings, 'the settings');
-        mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
-        // The image's layout has changed since version 9, so the node must notice that and read its log.
-        if (version >= 7) await node.logged(version <= 9 ? 'image_dropped' : 'image_loaded');
-        await continuesAll(node, recording, version);
+  Formats(`version ${version} keeps its messages, keys, streams, groups, settings and incident history`, async () => {
+    setClockAfter(recording);
+    await withInProcessCluster({ nodes: 1 }, async (cluster) => {
+      const node = withSavedArchive(cluster, version);
+      unpackFolder(join(folderOf(version), '1'), node.dataDir);
+      if (version >= 10) assert.equal(missingUses(node.dataDir, [...usesOfFiles, ...usesOfBatches]), []);
+      cluster.start();
+      await cluster.ready();
+      mustMatch(await settingsOf(node), { ...recording.settings, format: runningFormatOf(version) }, 'the settings');
+      mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
+      // The image's layout has changed since version 9, so the node must notice that and read its log.
+      if (version >= 7) await node.logged(version <= 9 ? 'image_dropped' : 'image_loaded');
+      await continuesAll(node, recording, version);
 
-        // Without the archive, only its copy in the log can supply the kept stream.
-        await node.kill('SIGTERM');
-        node.env.ARCHIVE_URL = undefined;
-        cluster.start();
-        await cluster.ready();
-        await ok(node.call('/cluster', { method: 'PATCH', body: '{"archive":"off"}' }));
-        assert.is((await node.call('/v1/stream/trimmed/json')).json.code, 'OFFSET_GONE');
-        assert.equal(await valuesOf(node, 'trimmed/kept'), ['kept 1', 'kept 2', 'atomic']);
-        if (version < 6) return;
-        for (const name of ['trimmed/changed', 'trimmed/promoted'])
-          mustMatch(await forwards(node, name), recording.contents[name], name);
-        assert.equal((await node.call('/v1/stream/trimmed/truncated?offset=first')).json, ['left']);
-        assert.is((await node.call('/v1/stream/trimmed/cleared')).json.code, 'OFFSET_GONE');
-      });
-    },
-  );
+      // Without the archive, only its copy in the log can supply the kept stream.
+      await node.kill('SIGTERM');
+      node.env.ARCHIVE_URL = undefined;
+      cluster.start();
+      await cluster.ready();
+      await ok(node.call('/cluster', { method: 'PATCH', body: '{"archive":"off"}' }));
+      assert.is((await node.call('/v1/stream/trimmed/json')).json.code, 'OFFSET_GONE');
+      assert.equal(await valuesOf(node, 'trimmed/kept'), ['kept 1', 'kept 2', 'atomic']);
+      if (version < 6) return;
+      for (const name of ['trimmed/changed', 'trimmed/promoted'])
+        mustMatch(await forwards(node, name), recording.contents[name], name);
+      assert.equal((await node.call('/v1/stream/trimmed/truncated?offset=first')).json, ['left']);
+      assert.is((await node.call('/v1/stream/trimmed/cleared')).json.code, 'OFFSET_GONE');
+    });
+  });
 
-  // An image is only a cache. A release that changes its layout reads the log instead.
-  if (version >= 7)
-    atEnds(`version ${version} has the same streams and groups without its image`, async () => {
+  // An image is only a cache. A release that changes its layout reads the log instead, as this one does for earlier versions.
+  if (version >= 10)
+    Formats(`version ${version} has the same streams and groups without its image`, async () => {
       setClockAfter(recording);
       await withInProcessCluster({ nodes: 1 }, async (cluster) => {
         const node = withSavedArchive(cluster, version);
@@ -362,7 +358,7 @@ for (const version of recordedVersions) {
       });
     });
 
-  atEnds(
+  Formats(
     `the archive of version ${version} passes verification, and restores all of that but the history`,
     async () => {
       setClockAfter(recording);
@@ -379,13 +375,13 @@ for (const version of recordedVersions) {
         if (version >= 10) await restoresCompactedPart(node, recording, join(cluster.folder, 'earlier'));
         cluster.start();
         await cluster.ready();
-        assert.is(await agreedFormat(node), version, 'the restore has closed the way back');
+        assert.is(await agreedFormat(node), runningFormatOf(version));
         await continuesAll(node, recording, version);
       });
     },
   );
 
-  atEnds(`the backup of version ${version} restores all that it holds`, async () => {
+  Formats(`the backup of version ${version} restores all that it holds`, async () => {
     setClockAfter(recording);
     await withRunningInProcess({ nodes: 1 }, async ({ folder, nodes }) => {
       const [saved, again] = [join(folder, 'messages.ndjson'), join(folder, 'again.ndjson')];
@@ -410,22 +406,23 @@ for (const version of recordedVersions) {
   });
 }
 
-for (const version of isSoak ? [9, 10] : [10])
-  Formats(
-    `version ${version} of openLog ends the lease of the opening that is gone, and runs each job once`,
-    async () => {
-      const dir = mkdtempSync(join(tmpdir(), 'embedded-'));
-      unpackFolder(join(folderOf(version), 'embedded'), dir);
-      const log = await openLog({ dir });
-      try {
-        await hasEndedLease(log);
-        log.queue<string>('mails').work(({ value, attach }) => attach({ stream: 'sent', values: [value] }));
-        await finishesJobs(log);
-      } finally {
-        await log.close();
-        rmSync(dir, { recursive: true });
-      }
-    },
-  );
+async function continuesEmbedded(version: number): Promise<void> {
+  const dir = mkdtempSync(join(tmpdir(), 'embedded-'));
+  unpackFolder(join(folderOf(version), 'embedded'), dir);
+  const log = await openLog({ dir });
+  try {
+    await hasEndedLease(log);
+    log.queue<string>('mails').work(({ value, attach }) => attach({ stream: 'sent', values: [value] }));
+    await finishesJobs(log);
+  } finally {
+    await log.close();
+    rmSync(dir, { recursive: true });
+  }
+}
+
+// Each folder waits some seconds for its lease, so they open side by side.
+Formats('each folder of openLog ends the lease of the opening that is gone, and runs each job once', async () => {
+  await Promise.all([9, 10].map(continuesEmbedded));
+});
 
 Formats.run();

@@ -15,6 +15,13 @@ export function setClockAfter({ period }: Recording, ms = dueAfterMs / 2): void 
   const offsetMs = period.to + ms - now();
   Date.now = () => now() + offsetMs;
 }
+/** Like `setClockAfter`, but as an environment variable for the processes of real nodes. */
+export function clockSettingAfter({ period }: Recording): NodeJS.ProcessEnv {
+  const offsetMs = period.to + dueAfterMs / 2 - now();
+  const script = `const { now } = Date; Date.now = () => now() + ${offsetMs};`;
+  return { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(script)}` };
+}
+
 export function resetClock(): void {
   Date.now = now;
 }

@@ -1,17 +1,16 @@
 /** The parked jobs in the compacted folder of format 10 go through a rescue (R42, R155). None of them may repeat a stored step. */
-import { rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
-import { run } from '../command/running.ts';
 import { withInProcessCluster } from '../support/inProcessCluster.ts';
 import { hearsAll, succeeds, urlsOf } from '../support/operator.ts';
 import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import { heavy } from '../support/seeds.ts';
-import { segmentsIn } from '../support/storedLog.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { finishesFormat10, Travel, tripsOf } from './applicationOfFormat10.ts';
+import { damage, rescue } from './damage.ts';
 import { folderOf, unpackFolder } from './folders.ts';
 import { readRecording, resetClock, setClockAfter, withSavedArchive } from './opening.ts';
 import { dueAfterMs, parts } from './recording.ts';
@@ -26,27 +25,6 @@ function withSavedFolder(nodes: number, use: (cluster: RealCluster) => Promise<v
     unpackFolder(join(folderOf(10), '1'), withSavedArchive(cluster, 10).dataDir);
     return use(cluster);
   });
-}
-
-/** Rescues and starts a node. Returns what the command has said before it was confirmed. */
-async function rescue(cluster: RealCluster, node: RealNode): Promise<string> {
-  const { PEERS = '', CLUSTER_SECRET = '' } = node.env;
-  const command = (...flags: string[]) =>
-    run(urlsOf([node]), ['rescue', node.dataDir, ...flags], { env: { PEERS, CLUSTER_SECRET } });
-  const asked = await command();
-  const { code, err } = await command('--last-id', /--last-id (\d+)/.exec(asked.err)?.[1] ?? '');
-  assert.is(code, 0, asked.err + err);
-  node.start();
-  await cluster.ready(node.id);
-  return asked.err;
-}
-
-/** Overwrites the first write to a stream, and so loses the whole batch of that write. */
-function damage({ dataDir }: RealNode, stream: string): void {
-  const file = [...segmentsIn(dataDir)].find(({ bytes }) => bytes.includes(stream));
-  assert.ok(file, `no segment has ${stream}`);
-  const at = file.bytes.indexOf(stream);
-  writeFileSync(file.path, file.bytes.fill(0, at, at + stream.length));
 }
 
 const damages = [

@@ -281,6 +281,7 @@ const groups: Samples = {
 
 const mails = '/v1/queues/mails';
 const job = (fields: object): Request => post(`${mails}/jobs`, { value: { to: 'x' }, ...fields });
+const step = (fields: object): Request => post(`${mails}/step`, { receipt, name: 'first', ...fields });
 /** A client may go on at a new node with the cursor that a released node gave it. */
 const cursorOf = (json: object): string => Buffer.from(JSON.stringify(json)).toString('base64url');
 const countCursor = cursorOf({ queue: 'mails', state: 'delayed', tenant: 'acme', cursor: 'jobs/mails/bob' });
@@ -349,6 +350,7 @@ const queues: Samples = {
   claimJob: [
     ['job', 'queue', post(`${mails}/claim?timeout=0`, { worker: 'w1' })],
     ['nothing', 'pausedQueue', post(`${mails}/claim?timeout=0`)],
+    ['missing queue', 'group', post(`${mails}/claim?timeout=0`, { declare: false })],
   ],
   renewJob: [['job', 'runningJob', post(`${mails}/renew`, { receipt })]],
   reportProgress: [['job', 'runningJob', post(`${mails}/progress`, { receipt, progress: { percent: 40 } })]],
@@ -357,11 +359,29 @@ const queues: Samples = {
   failJob: [
     ['text', 'runningJob', post(`${mails}/fail`, { receipt, error: 'no', retry_after_ms: hour })],
     ['thrown', 'runningJob', post(`${mails}/fail`, { receipt, error: thrown, permanent: true })],
+    ['step', 'runningJob', post(`${mails}/fail`, { receipt, error: 'no', tries: 1 })],
     ['hold', 'runningJob', post(`${mails}/fail`, { receipt, error: 'busy', retry_after_ms: hour, hold: 'group' })],
   ],
   releaseJob: [
     ['job', 'runningJob', post(`${mails}/release`, { receipt })],
     ['running handler', 'runningJob', post(`${mails}/release`, { receipt, still_running: true })],
+    ['unstarted job', 'runningJob', post(`${mails}/release`, { receipt, unstarted: true })],
+    ['parked job', 'waitingStep', post(`${mails}/release`, { receipt, park: 3 })],
+  ],
+  storeStep: [
+    ['result', 'runningJob', step({ result: 'sent', ms: 5 })],
+    ['error', 'runningJob', step({ error: { name: 'Error', message: 'no' }, kind: 'call' })],
+    ['sleep', 'runningJob', step({ at: '2030-02-01T00:00:00Z' })],
+    ['events', 'runningJob', step({ events: ['approved'], after_ms: hour })],
+    ['child', 'runningJob', step({ job: { queue: 'mails', id: 'child', value: 1, detached: true } })],
+  ],
+  sendEvent: [
+    ['awaited', 'waitingStep', post(`${mails}/send`, { id: 'ann', event: 'approved', data: 1, event_id: 'a' })],
+  ],
+  listSteps: [['job', 'waitingStep', get(`${mails}/steps?id=ann`)]],
+  deleteQueue: [
+    ['queue', 'stuckJobs', post(`${mails}/delete`, {})],
+    ['dry run', 'allJobs', post(`${mails}/delete`, { dry_run: true })],
   ],
   awaitJobs: [
     ['finished', 'allJobs', post(`${mails}/outcomes?timeout=0`, { ids: ['ann', 'bob', 'gus'] })],

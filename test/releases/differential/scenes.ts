@@ -121,6 +121,17 @@ export const scenes = {
   pausedQueue: { steps: [putQueue, post('/v1/queues/mails/pause')], listings: queueListings },
   /** The job ann is running. */
   runningJob: { steps: [putQueue, addJob('ann'), claimJob], listings: queueListings },
+  /** The job ann is running, has stored a step, and waits for an event. */
+  waitingStep: {
+    steps: [
+      putQueue,
+      addJob('ann'),
+      claimJob,
+      endJob('step', { name: 'render', result: 'hello' }),
+      endJob('step', { name: 'review', events: ['approved'] }),
+    ],
+    listings: [...queueListings, '/v1/queues/mails/steps?id=ann'],
+  },
   /** bob is dead, eve is delayed, and ann is waiting. */
   stuckJobs: { steps: [putQueue, ...deadJob, delayedJob, addJob('ann')], listings: queueListings },
   /** A job in every state. */

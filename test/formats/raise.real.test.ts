@@ -1,0 +1,127 @@
+/**
+ * Real nodes raise a saved folder to the floor format on a bad day (R40). The simulator tries crashes at every point, and
+ * test/processes/belowFloor.real.test.ts has the clusters that run an earlier release.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
+import { reasonAgainstDisks, withDisks } from '../../tools/torture/root/disks.ts';
+import { run } from '../command/running.ts';
+import { allowed } from '../support/needs.ts';
+import { healthSays, succeeds, urlsOf } from '../support/operator.ts';
+import { type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
+import { batchesIn } from '../support/storedLog.ts';
+import { agreedFormat } from '../support/upgrade.ts';
+import { ok, valuesOf } from '../support/wholeReads.ts';
+import { damage, rescue } from './damage.ts';
+import { folderOf, unpacked, unpackFolder } from './folders.ts';
+import { clockSettingAfter, readRecording, withSavedArchive } from './opening.ts';
+import { parts } from './recording.ts';
+
+const Raise = suite('the raise of an old log');
+const OnDisks = allowed(reasonAgainstDisks()) ? Raise : Raise.skip;
+
+/** The format of the newest configuration in a node's files, whether or not it is committed. */
+const storedFormatOf = ({ dataDir }: RealNode): number =>
+  [...batchesIn(dataDir)].findLast(({ configuration }) => configuration)?.configuration?.format ?? 1;
+
+Raise('goes on after kill -9 of all nodes, when only the leader has stored it', () =>
+  withCluster({ nodes: 5, cables: true }, async (cluster) => {
+    const ids = [1, 4, 5];
+    const nodes = ids.map((id) => cluster.node(id));
+    for (const { id, dataDir } of nodes) unpackFolder(join(folderOf(1), `${id}`), dataDir);
+    for (const cable of cluster.cables) cable.impose({ delayMs: 50 });
+    cluster.start(...ids);
+    await untilTrue('the raise to begin', () => nodes.some((node) => storedFormatOf(node) > 1), 60_000);
+    await Promise.all(nodes.map((node) => node.kill()));
+
+    cluster.heal();
+    cluster.start(...ids);
+    await cluster.ready(...ids);
+    const whole = unpacked(join(folderOf(1), 'messages.ndjson'));
+    for (const node of nodes) {
+      assert.ok((await node.messages()).equals(whole), `node ${node.id} shows other messages`);
+      assert.is(await agreedFormat(node), floorFormat);
+    }
+    await ok(cluster.node(1).post('after the crash'));
+  }),
+);
+
+const version = 9;
+const recording = readRecording(version);
+const oneNode = { nodes: 1, env: clockSettingAfter(recording) };
+
+function withSavedFolder(cluster: RealCluster, folder = cluster.node(1).dataDir): RealNode {
+  unpackFolder(join(folderOf(version), '1'), folder);
+  return withSavedArchive(cluster, version);
+}
+
+/** Asserts that the node serves a stream of each part, and that `backup` saves their streams. */
+async function servesReads(cluster: RealCluster, ...flags: string[]): Promise<void> {
+  const node = cluster.node(1);
+  const file = join(cluster.folder, 'backup');
+  await succeeds([node], ['backup', file, ...flags]);
+  for (const stream of parts.map((name) => `${name}/json`)) {
+    assert.equal(
+      await valuesOf(node, stream),
+      recording.contents[stream]?.map(({ value }) => value),
+    );
+    assert.match(readFileSync(`${file}.streams`, 'utf8'), `"stream":"${stream}"`);
+  }
+}
+
+const takesWrite = (node: RealNode): Promise<void> =>
+  untilTrue('a write to succeed', async () => (await node.post('in the new format')).status === 200);
+
+OnDisks('leaves a full disk readable, and is done once there is room', () =>
+  withDisks({ ...oneNode, diskMib: 256 }, async (cluster, disks) => {
+    const node = withSavedFolder(cluster, disks.folder(1));
+    await disks.fill(1, 0);
+    cluster.start();
+    await healthSays(node, 'DISK_FULL');
+    await servesReads(cluster, '--stale');
+
+    await disks.makeRoom(1);
+    await takesWrite(node);
+    assert.is(await agreedFormat(node), floorFormat);
+    await servesReads(cluster);
+  }),
+);
+
+Raise('leaves a damaged log readable, and follows its rescue', () =>
+  withCluster(oneNode, async (cluster) => {
+    const node = withSavedFolder(cluster);
+    damage(node, 'jobs/open-parcels/');
+    cluster.start();
+    await healthSays(node, 'DAMAGED');
+    await servesReads(cluster, '--stale');
+    assert.is((await node.post('too early')).json.code, 'DAMAGED');
+    assert.is(await agreedFormat(node), version);
+
+    await node.kill('SIGTERM');
+    await rescue(cluster, node);
+    await takesWrite(node);
+    assert.is(await agreedFormat(node), floorFormat);
+    await servesReads(cluster);
+  }),
+);
+
+Raise('follows the restore of an old archive, and holds the first write until then', () =>
+  withCluster(oneNode, async (cluster) => {
+    const node = withSavedArchive(cluster, version);
+    const words = ['archive', 'restore', node.env.ARCHIVE_URL as string, node.dataDir];
+    const { code, err } = await run(urlsOf([node]), words, { env: { NODE_ID: '1' } });
+    assert.is(code, 0, err);
+    assert.is(storedFormatOf(node), version);
+
+    cluster.start();
+    await until('the node to listen', () => node.health());
+    await ok(node.post('the first write'));
+    assert.is(await agreedFormat(node), floorFormat);
+    await servesReads(cluster);
+  }),
+);
+
+Raise.run();
