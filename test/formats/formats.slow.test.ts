@@ -44,7 +44,7 @@ import { succeeds, urlsOf } from '../support/operator.ts';
 import { type RealNode, untilTrue } from '../support/realCluster.ts';
 import { type Lease, postJson } from '../support/shopLoad.ts';
 import { agreedFormat } from '../support/upgrade.ts';
-import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
+import { drain, forwards, ok, textAt, valuesOf } from '../support/wholeReads.ts';
 import { finishesQueue, finishesWorkflow, hasQueue, hasWorkflow } from './applicationOfFormat7.ts';
 import { finishesRefund, finishesReports, hasReports } from './applicationOfFormat8.ts';
 import { finishesFormat9, hasFormat9 } from './applicationOfFormat9.ts';
@@ -52,7 +52,16 @@ import { finishesFormat10, regainsKey } from './applicationOfFormat10.ts';
 import { finishesJobs, hasEndedLease } from './embeddedJobs.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
 import { readRecording, resetClock, setClockAfter, withSavedArchive } from './opening.ts';
-import { dueAfterMs, exchange, historyOf, parts, type Recording, settingsOf, withFieldsOf } from './recording.ts';
+import {
+  dueAfterMs,
+  exchange,
+  historyOf,
+  parts,
+  type Recording,
+  settingsOf,
+  withFieldsOf,
+  withoutDeadGroups,
+} from './recording.ts';
 import { missingUses, usesOfBatches, usesOfFiles } from './usesOfFormat10.ts';
 
 const Formats = suite('stored data of earlier releases');
@@ -129,7 +138,9 @@ const restOf = async (node: RealNode, group: string): Promise<unknown[]> =>
 
 /** Asserts that the node answers as the one that wrote the data did, and that its groups and producers can continue. */
 async function continuesRecording(node: RealNode, recording: Recording): Promise<void> {
-  for (const { path, request, answer } of recording.exchanges)
+  const hasDeadGroups = async (): Promise<boolean> => (await textAt(node, '/v1/groups')).includes('.dead"');
+  await untilTrue('the leader to delete the groups of dead letters', async () => !(await hasDeadGroups()));
+  for (const { path, request, answer } of withoutDeadGroups(recording.exchanges))
     mustMatch((await exchange(node, path, request)).answer, answer, `${JSON.stringify(request)} to ${path}`);
   for (const [name, messages] of Object.entries(recording.contents))
     mustMatch(await forwards(node, name), messages, name);

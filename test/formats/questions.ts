@@ -21,7 +21,7 @@ const idleGroups = [
 ];
 const otherGroups = [
   ...['acked', 'failed', 'deleted', 'letters', 'finishing', 'turns', 'released', 'crashed'],
-  ...['mails', 'mails.dead', 'reports', 'deliveries', 'deliveries.tasks'],
+  ...['mails', 'reports', 'deliveries', 'deliveries.tasks'],
   ...['parcels', 'ticks', 'shortcuts', 'returns', 'returns.tasks'],
   ...['trips', 'legs', 'indexes'],
 ];

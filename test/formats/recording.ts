@@ -96,3 +96,16 @@ export function withFieldsOf(recorded: unknown, actual: unknown): unknown {
     Object.entries(recorded).map(([name, value]) => [name, withFieldsOf(value, Reflect.get(actual, name))]),
   );
 }
+
+const isDeadGroup = (name: string): boolean => name.endsWith('.dead');
+
+/** Up to format 10, the recorded queues have a group `QUEUE.dead`, which a leader now deletes. */
+export function withoutDeadGroups(exchanges: readonly Exchange[]): Exchange[] {
+  return exchanges
+    .filter(({ path }) => !isDeadGroup(path))
+    .map((recorded) => {
+      if (recorded.path !== '/v1/groups') return recorded;
+      const groups = recorded.answer.body as readonly { readonly group: string }[];
+      return { ...recorded, answer: { ...recorded.answer, body: groups.filter(({ group }) => !isDeadGroup(group)) } };
+    });
+}
