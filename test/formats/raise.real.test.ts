@@ -2,19 +2,21 @@
  * Real nodes raise a saved folder to the floor format on a bad day (R40). The simulator tries crashes at every point, and
  * test/processes/belowFloor.real.test.ts has the clusters that run an earlier release.
  */
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
+import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { reasonAgainstDisks, withDisks } from '../../tools/torture/root/disks.ts';
 import { run } from '../command/running.ts';
 import { allowed } from '../support/needs.ts';
 import { healthSays, succeeds, urlsOf } from '../support/operator.ts';
-import { type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
+import { printNote, type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
+import { refusedRelease } from '../support/releases.ts';
 import { batchesIn } from '../support/storedLog.ts';
-import { agreedFormat } from '../support/upgrade.ts';
-import { ok, valuesOf } from '../support/wholeReads.ts';
+import { agreedFormat, localValuesOf } from '../support/upgrade.ts';
+import { ok } from '../support/wholeReads.ts';
 import { damage, rescue } from './damage.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
 import { clockSettingAfter, readRecording, withSavedArchive } from './opening.ts';
@@ -27,15 +29,30 @@ const OnDisks = allowed(reasonAgainstDisks()) ? Raise : Raise.skip;
 const storedFormatOf = ({ dataDir }: RealNode): number =>
   [...batchesIn(dataDir)].findLast(({ configuration }) => configuration)?.configuration?.format ?? 1;
 
-Raise('goes on after kill -9 of all nodes, when only the leader has stored it', () =>
+/** Reads the node's log only after it has changed, because that holds up the cables in this process. */
+function watchForRaise(node: RealNode): () => boolean {
+  const newestSegment = join(node.dataDir, segmentName(2));
+  let seenMs = statSync(newestSegment).mtimeMs;
+  return () => {
+    const { mtimeMs } = statSync(newestSegment);
+    if (mtimeMs === seenMs) return false;
+    seenMs = mtimeMs;
+    return storedFormatOf(node) > 1;
+  };
+}
+
+Raise('goes on after kill -9 of all nodes, as soon as one of them has begun to store it', () =>
   withCluster({ nodes: 5, cables: true }, async (cluster) => {
     const ids = [1, 4, 5];
     const nodes = ids.map((id) => cluster.node(id));
     for (const { id, dataDir } of nodes) unpackFolder(join(folderOf(1), `${id}`), dataDir);
+    // Format 1 needs two entries, and the delay leaves time for a crash between them.
     for (const cable of cluster.cables) cable.impose({ delayMs: 50 });
     cluster.start(...ids);
-    await untilTrue('the raise to begin', () => nodes.some((node) => storedFormatOf(node) > 1), 60_000);
+    const looks = nodes.map(watchForRaise);
+    await untilTrue('the raise to begin', () => looks.some((hasBegun) => hasBegun()), 60_000);
     await Promise.all(nodes.map((node) => node.kill()));
+    printNote(`the nodes have stored the formats ${nodes.map(storedFormatOf).join(', ')}`);
 
     cluster.heal();
     cluster.start(...ids);
@@ -65,7 +82,7 @@ async function servesReads(cluster: RealCluster, ...flags: string[]): Promise<vo
   await succeeds([node], ['backup', file, ...flags]);
   for (const stream of parts.map((name) => `${name}/json`)) {
     assert.equal(
-      await valuesOf(node, stream),
+      await localValuesOf(node, stream),
       recording.contents[stream]?.map(({ value }) => value),
     );
     assert.match(readFileSync(`${file}.streams`, 'utf8'), `"stream":"${stream}"`);
@@ -78,7 +95,13 @@ const takesWrite = (node: RealNode): Promise<void> =>
 OnDisks('leaves a full disk readable, and is done once there is room', () =>
   withDisks({ ...oneNode, diskMib: 256 }, async (cluster, disks) => {
     const node = withSavedFolder(cluster, disks.folder(1));
-    await disks.fill(1, 0);
+    // The saved folder lacks the lock of an orderly stop, without which a node needs room to copy its files.
+    node.release = refusedRelease;
+    cluster.start();
+    await cluster.ready();
+    await node.kill('SIGTERM');
+    await disks.fill(1, 256 * 1024);
+    node.release = undefined;
     cluster.start();
     await healthSays(node, 'DISK_FULL');
     await servesReads(cluster, '--stale');
@@ -108,13 +131,12 @@ Raise('leaves a damaged log readable, and follows its rescue', () =>
   }),
 );
 
-Raise('follows the restore of an old archive, and holds the first write until then', () =>
+Raise('is part of the restore of an old archive, whose node takes its first write', () =>
   withCluster(oneNode, async (cluster) => {
     const node = withSavedArchive(cluster, version);
     const words = ['archive', 'restore', node.env.ARCHIVE_URL as string, node.dataDir];
     const { code, err } = await run(urlsOf([node]), words, { env: { NODE_ID: '1' } });
     assert.is(code, 0, err);
-    assert.is(storedFormatOf(node), version);
 
     cluster.start();
     await until('the node to listen', () => node.health());

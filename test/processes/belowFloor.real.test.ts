@@ -14,7 +14,7 @@ import {
 } from '../support/realCluster.ts';
 import { lastRelease, refusedRelease } from '../support/releases.ts';
 import { postJson } from '../support/shopLoad.ts';
-import { agreedFormat } from '../support/upgrade.ts';
+import { agreedFormat, localValuesOf } from '../support/upgrade.ts';
 import { ok, valuesOf } from '../support/wholeReads.ts';
 
 const BelowFloor = suite('a cluster below the floor format');
@@ -70,7 +70,7 @@ BelowFloor(
       await cluster.leads(3);
       await restart(first);
       await isNotReady(first, 'distributed-log upgrade');
-      assert.equal(await valuesOf(first, 'notes'), ['old', 'meanwhile', 'back']);
+      assert.equal(await localValuesOf(first, 'notes'), ['old', 'meanwhile', 'back']);
       const held = append(first, 'held', '?timeout=60000');
       assert.is((await append(first, 'expired', '?timeout=300')).json.outcome, 'not_done');
       await ok(append(leader, 'before the upgrade'));
@@ -93,7 +93,7 @@ BelowFloor('serves reads and a backup from a minority, which can go back, and is
     const backup = join(cluster.folder, 'backup');
     await succeeds([third], ['backup', backup, '--stale']);
     assert.match(readFileSync(`${backup}.streams`, 'utf8'), '"stream":"notes"');
-    assert.equal(await valuesOf(third, 'notes'), ['old']);
+    assert.equal(await localValuesOf(third, 'notes'), ['old']);
     assert.is((await append(third, 'alone', '?timeout=300')).json.outcome, 'not_done');
     assert.is((await third.health())?.status, 503);
 

@@ -104,3 +104,7 @@ export async function allIsWell(cluster: RealCluster, events: readonly Event[], 
     Array.from({ length: starts }, () => 'log_recovered'),
   );
 }
+
+/** The values of a short stream as this node has them. Unlike the default read, this one needs no leader. */
+export const localValuesOf = async (node: RealNode, stream: string): Promise<unknown> =>
+  (await ok(node.call(`/v1/stream/${stream}?consistency=session`))).json;
