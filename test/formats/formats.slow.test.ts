@@ -43,7 +43,7 @@ import { withInProcessCluster, withRunningInProcess } from '../support/inProcess
 import { succeeds, urlsOf } from '../support/operator.ts';
 import { type RealNode, untilTrue } from '../support/realCluster.ts';
 import { type Lease, postJson } from '../support/shopLoad.ts';
-import { agreedFormat } from '../support/upgrade.ts';
+import { agreedFormat, becomesReady } from '../support/upgrade.ts';
 import { drain, forwards, ok, textAt, valuesOf } from '../support/wholeReads.ts';
 import { finishesQueue, finishesWorkflow, hasQueue, hasWorkflow } from './applicationOfFormat7.ts';
 import { finishesRefund, finishesReports, hasReports } from './applicationOfFormat8.ts';
@@ -56,6 +56,7 @@ import {
   dueAfterMs,
   exchange,
   historyOf,
+  isKeptGroup,
   parts,
   type Recording,
   settingsOf,
@@ -136,10 +137,14 @@ async function restoresCompactedPart(node: RealNode, { exchanges }: Recording, f
 const restOf = async (node: RealNode, group: string): Promise<unknown[]> =>
   (await drain(node, group)).map(({ value }) => value);
 
+function losesDeadGroups(node: RealNode): Promise<void> {
+  const areGone = async (): Promise<boolean> => !(await textAt(node, '/v1/groups')).includes('.dead"');
+  return untilTrue('the leader to delete the groups QUEUE.dead', areGone);
+}
+
 /** Asserts that the node answers as the one that wrote the data did, and that its groups and producers can continue. */
 async function continuesRecording(node: RealNode, recording: Recording): Promise<void> {
-  const hasDeadGroups = async (): Promise<boolean> => (await textAt(node, '/v1/groups')).includes('.dead"');
-  await untilTrue('the leader to delete the groups of dead letters', async () => !(await hasDeadGroups()));
+  await losesDeadGroups(node);
   for (const { path, request, answer } of withoutDeadGroups(recording.exchanges))
     mustMatch((await exchange(node, path, request)).answer, answer, `${JSON.stringify(request)} to ${path}`);
   for (const [name, messages] of Object.entries(recording.contents))
@@ -292,6 +297,7 @@ interface BackupLine {
   readonly stream?: string;
   readonly offset?: string;
   readonly finished_to?: string;
+  readonly positions?: readonly { readonly group: string }[];
   readonly saved_groups?: readonly { readonly group: string; readonly letters: Record<string, string | string[]> }[];
 }
 
@@ -313,8 +319,9 @@ function preservedIn(path: string): unknown[] {
   return lines.map((line) => {
     const fields = Object.fromEntries(Object.entries(line).filter(([name]) => !lostFields.test(name)));
     if (line.stream && line.finished_to) fields.finished_to = countTo(line.stream, line.finished_to);
+    if (line.stream) fields.positions = line.positions?.filter(isKeptGroup) ?? [];
     if (line.saved_groups)
-      fields.saved_groups = line.saved_groups.map(({ letters, ...settings }) => {
+      fields.saved_groups = line.saved_groups.filter(isKeptGroup).map(({ letters, ...settings }) => {
         const counts = (to: string | string[]) => [to].flat().map((each) => countTo(`dead/${settings.group}`, each));
         return { ...settings, letters: Object.entries(letters).map(([state, to]) => [state, counts(to)]) };
       });
@@ -398,13 +405,14 @@ for (const version of [5, 6, 7, 8, 9, 10]) {
       const [saved, again] = [join(folder, 'messages.ndjson'), join(folder, 'again.ndjson')];
       unpackFolder(join(folderOf(version), 'backup'), folder);
       await succeeds(nodes, ['restore', saved]);
+      const [node] = nodes as [RealNode];
+      await losesDeadGroups(node);
       await succeeds(nodes, ['backup', again]);
       for (const suffix of ['', '.streams'])
         mustMatch(preservedIn(again + suffix), preservedIn(saved + suffix), `messages.ndjson${suffix}`);
       if (version < 7) return;
 
       // The messages that were leased are delivered again.
-      const [node] = nodes as [RealNode];
       for (const name of parts) {
         assert.equal(await restOf(node, `${name}-acked`), ['three', [4], 'atomic']);
         assert.equal(await restOf(node, `${name}-leased`), await valuesOf(node, `${name}/json`));

@@ -12,10 +12,10 @@ import { reasonAgainstDisks, withDisks } from '../../tools/torture/root/disks.ts
 import { run } from '../command/running.ts';
 import { allowed } from '../support/needs.ts';
 import { healthSays, succeeds, urlsOf } from '../support/operator.ts';
-import { printNote, type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
+import { printNote, type RealCluster, type RealNode, untilTrue, withCluster } from '../support/realCluster.ts';
 import { refusedRelease } from '../support/releases.ts';
 import { batchesIn } from '../support/storedLog.ts';
-import { agreedFormat, localValuesOf } from '../support/upgrade.ts';
+import { agreedFormat, becomesReady, localValuesOf } from '../support/upgrade.ts';
 import { ok } from '../support/wholeReads.ts';
 import { damage, rescue } from './damage.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
@@ -59,6 +59,7 @@ Raise('goes on after kill -9 of all nodes, as soon as one of them has begun to s
     await cluster.ready(...ids);
     const whole = unpacked(join(folderOf(1), 'messages.ndjson'));
     for (const node of nodes) {
+      await becomesReady(node);
       assert.ok((await node.messages()).equals(whole), `node ${node.id} shows other messages`);
       assert.is(await agreedFormat(node), floorFormat);
     }
@@ -120,7 +121,7 @@ Raise('leaves a damaged log readable, and follows its rescue', () =>
     cluster.start();
     await healthSays(node, 'DAMAGED');
     await servesReads(cluster, '--stale');
-    assert.is((await node.post('too early')).json.code, 'DAMAGED');
+    assert.is((await node.call('/messages?timeout=300', { body: '["too early"]' })).json.outcome, 'not_done');
     assert.is(await agreedFormat(node), version);
 
     await node.kill('SIGTERM');
@@ -139,7 +140,7 @@ Raise('is part of the restore of an old archive, whose node takes its first writ
     assert.is(code, 0, err);
 
     cluster.start();
-    await until('the node to listen', () => node.health());
+    await cluster.ready();
     await ok(node.post('the first write'));
     assert.is(await agreedFormat(node), floorFormat);
     await servesReads(cluster);

@@ -97,15 +97,16 @@ export function withFieldsOf(recorded: unknown, actual: unknown): unknown {
   );
 }
 
+/** The queues that were recorded up to format 10 have a group `QUEUE.dead`, which a leader now deletes. */
 const isDeadGroup = (name: string): boolean => name.endsWith('.dead');
+export const isKeptGroup = ({ group }: { readonly group: string }): boolean => !isDeadGroup(group);
 
-/** Up to format 10, the recorded queues have a group `QUEUE.dead`, which a leader now deletes. */
 export function withoutDeadGroups(exchanges: readonly Exchange[]): Exchange[] {
   return exchanges
     .filter(({ path }) => !isDeadGroup(path))
     .map((recorded) => {
       if (recorded.path !== '/v1/groups') return recorded;
       const groups = recorded.answer.body as readonly { readonly group: string }[];
-      return { ...recorded, answer: { ...recorded.answer, body: groups.filter(({ group }) => !isDeadGroup(group)) } };
+      return { ...recorded, answer: { ...recorded.answer, body: groups.filter(isKeptGroup) } };
     });
 }

@@ -14,7 +14,7 @@ import {
 } from '../support/realCluster.ts';
 import { lastRelease, refusedRelease } from '../support/releases.ts';
 import { postJson } from '../support/shopLoad.ts';
-import { agreedFormat, localValuesOf } from '../support/upgrade.ts';
+import { agreedFormat, becomesReady, localValuesOf } from '../support/upgrade.ts';
 import { ok, valuesOf } from '../support/wholeReads.ts';
 
 const BelowFloor = suite('a cluster below the floor format');
@@ -45,7 +45,7 @@ async function restart(node: RealNode, release?: string): Promise<void> {
 async function isNotReady(node: RealNode, ...texts: readonly string[]): Promise<void> {
   const hasTexts = (problem: object): boolean => texts.every((text) => JSON.stringify(problem).includes(text));
   await untilTrue(`${node.id} to say ${texts.join(' and ')}`, async () => (await problemsAt(node)).some(hasTexts));
-  assert.is((await node.health())?.status, 503);
+  assert.is((await node.call('/ready')).status, 503);
 }
 
 BelowFloor(
@@ -54,7 +54,8 @@ BelowFloor(
     withOldCluster(async (cluster) => {
       const [first, , leader] = cluster.nodes as [RealNode, RealNode, RealNode];
       await restart(first);
-      await isNotReady(first, refusedRelease, lastRelease);
+      await isNotReady(first, 'OLD_RELEASE', lastRelease);
+      assert.match((await first.logged('peer_refused')).msg, new RegExp(`${refusedRelease}.*${lastRelease}`));
       await ok(append(leader, 'meanwhile'));
       assert.is((await append(first, 'refused', '?timeout=300')).json.outcome, 'not_done');
 
@@ -69,7 +70,7 @@ BelowFloor(
       }
       await cluster.leads(3);
       await restart(first);
-      await isNotReady(first, 'distributed-log upgrade');
+      await isNotReady(first, 'OLD_LOG_FORMAT', 'distributed-log upgrade');
       assert.equal(await localValuesOf(first, 'notes'), ['old', 'meanwhile', 'back']);
       const held = append(first, 'held', '?timeout=60000');
       assert.is((await append(first, 'expired', '?timeout=300')).json.outcome, 'not_done');
@@ -95,7 +96,7 @@ BelowFloor('serves reads and a backup from a minority, which can go back, and is
     assert.match(readFileSync(`${backup}.streams`, 'utf8'), '"stream":"notes"');
     assert.equal(await localValuesOf(third, 'notes'), ['old']);
     assert.is((await append(third, 'alone', '?timeout=300')).json.outcome, 'not_done');
-    assert.is((await third.health())?.status, 503);
+    assert.is((await third.call('/ready')).status, 503);
 
     for (const node of [third, second]) await restart(node, refusedRelease);
     await cluster.ready();

@@ -108,3 +108,7 @@ export async function allIsWell(cluster: RealCluster, events: readonly Event[], 
 /** The values of a short stream as this node has them. Unlike the default read, this one needs no leader. */
 export const localValuesOf = async (node: RealNode, stream: string): Promise<unknown> =>
   (await ok(node.call(`/v1/stream/${stream}?consistency=session`))).json;
+
+/** Waits for /ready. Unlike /health, that also waits for the raise of an old log. */
+export const becomesReady = (node: RealNode): Promise<void> =>
+  untilTrue(`${node.id} to be ready`, async () => (await node.call('/ready')).status === 200);
