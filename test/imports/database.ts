@@ -5,7 +5,7 @@ const database = 'actors/database/';
 
 // ------------------------------------------------------------------------------------------ the order of its folders
 
-/** A file may import from its own folder and from those before it. A folder stands only for the files directly in it. */
+/** A file may import from its own folder and from those before it. A folder stands only for the files directly in it, and in its `migration/`. */
 const order = [
   'collections/',
   'schema/',
@@ -21,7 +21,7 @@ const order = [
   'decide/jobs/',
 ].map((folder) => database + folder);
 
-const layerOf = (file: string): number => order.indexOf(folderOf(file));
+const layerOf = (file: string): number => order.indexOf(folderOf(file).replace(/migration\/$/, ''));
 
 export function importsOutOfOrder(file: string, source: string): string[] {
   if (!file.startsWith(database)) return [];

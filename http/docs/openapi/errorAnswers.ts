@@ -66,6 +66,7 @@ export function ownErrorsOf(call: Call): readonly ErrorCode[] {
   add(call.query?.consistency || (isScoped && writesToLog(call)), ...ofReads);
   add(writesToLog(call), ...ofWrites);
   add(isScoped, 'FORMAT_TOO_OLD');
+  add(call.path.startsWith('/v1/queues'), 'QUEUE_NOT_READY');
   add(call.body || writesToLog(call), 'BODY_TOO_LARGE', 'MEDIA_TYPE_UNSUPPORTED');
   add(call.body?.contents[mediaTypes.json], 'MALFORMED_JSON', 'NOT_UTF8', 'BATCH_TOO_LARGE');
   add(call.isLocalOnly, 'NOT_FOUND');
