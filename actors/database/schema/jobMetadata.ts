@@ -71,7 +71,7 @@ export function withState(metadata: JobMetadata, state: StoredState, at: Lamport
   return withFields(metadata, { state, since: at, unique });
 }
 
-/** On Node 20, a spread that adds fields gives each result a hidden class of its own, which makes reading it ten times as slow. */
+/** A spread that adds fields takes half as long again, and its results are twice as slow to read. */
 export const withFields = (metadata: JobMetadata, fields: Partial<JobMetadata>): JobMetadata =>
   Object.assign({}, metadata, fields);
 

@@ -68,8 +68,9 @@ for (const options of [{}, { sequence: 's' }])
     `in an outage, an addAll with ${JSON.stringify(options)} fails after one timeout, and says why`,
     async () => {
       const { queue, timeOf } = slowQueue(Infinity);
-      // These end shortly before the list's timeout, so that it is still sent.
-      for (const n of numbers(100)) queue.add(n, { ...options, timeoutMs: 700 }).catch(() => {});
+      // These fill the window, and end shortly before the list's timeout, so that it is still sent.
+      const large = 'x'.repeat(50_000);
+      for (const _ of numbers(100)) queue.add(large, { ...options, timeoutMs: 700 }).catch(() => {});
       await setImmediate();
       const failing = failureOf(queue.addAll(numbers(200), options));
       assert.ok((await timeOf(failing)) < 1.2 * timeoutMs);
