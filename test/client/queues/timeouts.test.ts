@@ -26,7 +26,7 @@ function slowQueue(delayMs: number, options: Options = { timeoutMs }) {
     },
   };
   const { fetch } = fakeNodes(async ({ path, body }) => {
-    if (path !== '/v1/append') return forbidsStreams();
+    if (path === '/v1/queues/q') return forbidsStreams();
     await (delayMs === Infinity ? never() : new Promise<void>((resolve) => runtime.setTimer(delayMs, resolve)));
     return says(200, { offsets: JSON.parse(body).appends.map(() => '0000000000000001_0000000000000001') });
   });
