@@ -340,6 +340,7 @@ for (const version of [5, 6, 7, 8, 9, 10]) {
       if (version >= 10) assert.equal(missingUses(node.dataDir, [...usesOfFiles, ...usesOfBatches]), []);
       cluster.start();
       await cluster.ready();
+      await becomesReady(node);
       mustMatch(await settingsOf(node), { ...recording.settings, format: runningFormatOf(version) }, 'the settings');
       mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
       // The image's layout has changed since version 9, so the node must notice that and read its log.

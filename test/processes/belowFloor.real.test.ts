@@ -80,7 +80,7 @@ BelowFloor(
       await hearsAll(leader);
       await succeeds(cluster.nodes, ['upgrade', '--yes']);
       await ok(held);
-      await cluster.ready();
+      await becomesReady(first);
       assert.is(await agreedFormat(first), floorFormat);
       assert.equal(await valuesOf(first, 'notes'), ['old', 'meanwhile', 'back', 'before the upgrade', 'held']);
     }),
