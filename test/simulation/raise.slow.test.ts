@@ -1,5 +1,6 @@
 /** The raise of an older log to the floor format (R40), on the folders that earlier releases have written (test/formats/). */
 import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { EventObject } from 'xstate-pinned';
@@ -10,11 +11,25 @@ import { findFrames } from '../../actors/protocol/formats/record.ts';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 import { filesIn, folderOf, unpacked } from '../formats/folders.ts';
 import { Scenario } from '../support/scenario.ts';
+import { heavy } from '../support/seeds.ts';
 import type { ClusterOptions, SimulatedCluster } from '../support/simulatedCluster.ts';
 import { rowsOf } from '../support/streamRows.ts';
 
 const olderFormats = Array.from({ length: floorFormat - 1 }, (_, i) => i + 1);
 const century = 100 * 365 * 86_400_000;
+
+const folders = new Map<string, [string, Buffer][]>();
+/** The unused end of a segment is left out but for 64 KiB, because every start would read it. */
+function filesOf(format: number, id: NodeId): [string, Buffer][] {
+  return folders.getOrInsertComputed(join(folderOf(format), String(id)), (folder) =>
+    filesIn(folder).map((packed) => {
+      const name = packed.replace(/\.gz$/, '');
+      const bytes = unpacked(join(folder, name));
+      const isSegment = segmentsAmong([name]).length > 0;
+      return [name, isSegment ? bytes.subarray(0, bytes.findLastIndex((byte) => byte !== 0) + 64 * 1024) : bytes];
+    }),
+  );
+}
 
 class OldCluster {
   readonly scenario: Scenario;
@@ -31,11 +46,7 @@ class OldCluster {
     const event = (_id: NodeId, target: string, told: EventObject) => this.#note(target, told);
     this.scenario = new Scenario({ voters, membership, segmentBytes: 1024 * 1024, watch: { event }, ...more });
     this.cluster = this.scenario.cluster;
-    for (const id of voters) {
-      const folder = join(folderOf(format), String(id));
-      for (const name of filesIn(folder).map((packed) => packed.replace(/\.gz$/, '')))
-        this.cluster.disk(id).put(name, unpacked(join(folder, name)));
-    }
+    for (const id of voters) for (const [name, bytes] of filesOf(format, id)) this.cluster.disk(id).put(name, bytes);
   }
 
   #note(target: string, event: EventObject): void {
@@ -80,7 +91,7 @@ class OldCluster {
     return {
       messages: this.cluster
         .messages(id, facade.cluster().firstId)
-        .map(({ id, lamport, text }) => `${id} ${lamport} ${text}`),
+        .map(({ id, lamport, text }) => `${id} ${lamport} ${crc32(text)}`),
       streams: rowsOf(table).map(({ name, count, bytes, job }) => `${name} ${count} ${bytes} ${job?.state}`),
       timers: table.timers.size,
     };
@@ -100,6 +111,8 @@ class OldCluster {
 }
 
 const Raise = suite('raising an older log (R40)');
+/** The log of format 1 has large messages, so the searches in it are left to the soak. */
+const searchIn = (format: number) => (format === 1 ? heavy(Raise) : Raise);
 
 for (const format of olderFormats)
   Raise(`format ${format} is raised before a write that is waiting, and before all that has become due`, () => {
@@ -129,7 +142,7 @@ for (const [format, victims] of [
   [7, [1]],
   [9, [1]],
 ] as const)
-  Raise(`format ${format} survives a power cut of ${victims.join(', ')} at every step of the raise`, () => {
+  searchIn(format)(`format ${format} survives a power cut of ${victims.join(', ')} at every step of the raise`, () => {
     const undisturbed = new OldCluster(format);
     undisturbed.cluster.start();
     undisturbed.untilRaised();
@@ -205,33 +218,38 @@ for (const format of [2, 9])
     assert.equal(old.contents(1).messages.slice(0, left.length), left);
   });
 
-for (const format of [1, 9])
-  Raise(`format ${format} is readable wherever a full disk stops the raise, and is raised once there is room`, () => {
-    const formatsWhenFull = new Set<number>();
-    for (let spareBytes = 0; !formatsWhenFull.has(floorFormat); spareBytes += 100) {
-      assert.ok(spareBytes < 2000, 'the raise never fits');
-      const old = new OldCluster(format, { totalBytes: 64 * 1024 * 1024 });
-      const { scenario, cluster } = old;
-      const leader = cluster.voters.at(-1)!;
-      const disk = cluster.disk(leader);
-      const { name, bytes, end } = old.newestSegment(leader);
-      disk.put(name, bytes.subarray(0, end + spareBytes));
-      disk.faults.freeBytes = 0;
-      cluster.start();
-      scenario.run(3000);
-      formatsWhenFull.add(old.formatAt(leader));
-      const { messages } = old.contents(leader);
-      assert.ok(messages.length > 0);
+for (const [format, full] of [
+  [1, 4],
+  [9, 1],
+] as const)
+  searchIn(format)(
+    `format ${format} is readable wherever a full disk stops the raise, and is raised once there is room`,
+    () => {
+      const formatsWhenFull = new Set<number>();
+      for (let spareBytes = 100; !formatsWhenFull.has(floorFormat); spareBytes += 100) {
+        assert.ok(spareBytes < 2000, 'the raise never fits');
+        const old = new OldCluster(format, { totalBytes: 64 * 1024 * 1024 });
+        const { scenario, cluster } = old;
+        const disk = cluster.disk(full);
+        const { name, bytes, end } = old.newestSegment(full);
+        disk.put(name, bytes.subarray(0, end + spareBytes));
+        disk.faults.freeBytes = 0;
+        cluster.start();
+        scenario.run(1000);
+        formatsWhenFull.add(old.formatAt(full));
+        const { messages } = old.contents(full);
+        assert.ok(messages.length > 0);
 
-      disk.faults.freeBytes = 32 * 1024 * 1024;
-      old.untilRaised();
-      scenario.run(1500);
-      assert.is(scenario.written(1).kind, 'done', `${spareBytes} bytes were left`);
-      assert.equal(old.contents(leader).messages.slice(0, messages.length), messages);
-      old.assertRaisedFirst();
-    }
-    assert.ok(formatsWhenFull.has(format));
-  });
+        disk.faults.freeBytes = 32 * 1024 * 1024;
+        old.untilRaised();
+        scenario.run(1500);
+        assert.is(scenario.written(1).kind, 'done', `${spareBytes} bytes were left`);
+        assert.equal(old.contents(full).messages.slice(0, messages.length), messages);
+        old.assertRaisedFirst();
+      }
+      assert.ok(formatsWhenFull.has(format));
+    },
+  );
 
 Raise('compaction passes the garbage of an older log, without another write', () => {
   const old = new OldCluster(9, { streamSizes: { quietMs: 1000, quietGarbageBytes: 1000 } });

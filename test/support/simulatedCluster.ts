@@ -19,7 +19,6 @@ import { maxCooldownMs } from '../../actors/protocol/election/fitness.ts';
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import type { Hello } from '../../actors/protocol/formats/frames.ts';
 import { run } from '../../actors/protocol/task.ts';
 import type { HistoryRead } from '../../actors/runtime/archiveEvents.ts';
 import type { CommitAdvanced, Mailboxes } from '../../actors/runtime/events.ts';
@@ -55,8 +54,6 @@ export interface ClusterOptions extends WireShape {
   readonly autoVote?: boolean;
   /** These nodes run with COMPACTION=0. */
   readonly withoutCompaction?: readonly NodeId[];
-  /** Until the cluster has formed, its nodes appear to each other as a release whose newest log format is this one (R40). */
-  readonly foundersFormat?: number;
   readonly priorities?: ReadonlyMap<NodeId, number>;
   readonly writeMs?: readonly [number, number];
   /** The size of each disk in bytes. Unlimited by default. */
@@ -410,8 +407,6 @@ export class SimulatedCluster {
           this.#committed(id, (event as unknown as CommitAdvanced).batches);
         if (target === 'writer' && event.type === 'log.write' && process.alive)
           this.#appended(id, (event as unknown as { readonly batch: Batch }).batch);
-        if (event.type === 'hello.received') this.#backdate((event as unknown as { readonly frame: Hello }).frame);
-        if (event.type === 'node.bound' || event.type === 'roster.persist') this.#backdateAlone(event);
         watch?.event?.(id, target, event);
       },
       failed: (reason) => {
@@ -466,15 +461,6 @@ export class SimulatedCluster {
   /** The audit cannot tell how much a node sets aside because of rot. */
   #recovered(id: NodeId, lastIndex: number): void {
     if (!this.#machine(id).wasTampered) this.invariants.recovered(id, lastIndex);
-  }
-  #backdate({ clusterId, about }: Hello): void {
-    const format = this.#options.foundersFormat;
-    if (format !== undefined && clusterId === null && about) Object.assign(about, { format });
-  }
-  /** A node without peers gets no hello that could be backdated. */
-  #backdateAlone(founding: EventObject): void {
-    const { foundersFormat } = this.#options;
-    if (foundersFormat !== undefined && this.voters.length === 1) Object.assign(founding, { foundersFormat });
   }
 
   /**
