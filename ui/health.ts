@@ -1,7 +1,6 @@
 /** The cluster's health in one statement: a verdict and its reasons, as far as the serving node can know them. Pure. */
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../actors/status.ts';
-import { awaitsUpgrade } from '../diagnosis/cluster/oldFormat.ts';
 import type { Application, GroupStall } from '../http/live/protocol.ts';
 import { isHeard, leaderByOthers, leaderOf, type Member, type Opinion, reaches, roundOf, votes } from './cluster.ts';
 import type { Formats } from './format.ts';
@@ -53,8 +52,6 @@ export function healthOf(evidence: Evidence): Health {
   const other = leader === null ? leaderByOthers(members, self) : undefined;
   const shortfall = other || (leader !== null && leader !== self) ? undefined : shortfallOf(cluster, evidence);
   if (leader !== null && !shortfall) {
-    if (awaitsUpgrade(cluster, self, own.status.lastId))
-      problems.unshift((w) => w.oldFormat(self, cluster.format.agreed));
     const hasSickness = !!own.status.clocksApartMs || members.some(({ fitness }) => fitness.state === 'sick');
     if (problems.length > 0 || hasSickness || application?.stalls.some(isUrgent))
       return { kind: 'degraded', reasons: problems };

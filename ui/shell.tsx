@@ -38,9 +38,13 @@ function HealthLine() {
   const w = words.value;
   const application = useLoaded(hasTroubles(state.application.value), () => import('./overview/application.tsx'));
   const fitness = useLoaded(hasFitnessNotes.value, () => import('./fitness/parts.tsx'));
+  const formats = state.cluster.value?.format;
+  const upgrade = useLoaded(formats?.agreed !== formats?.known, () => import('./membership/upgradeNote.ts'));
   if (state.hello.value === null || !may('read') || state.connection.value.kind === 'mismatch') return null;
   const { kind: reported, reasons } = health.value;
-  const kind = reported === 'healthy' && hasFindings.value ? 'attention' : reported;
+  const note = /healthy|attention|degraded/.test(reported) && upgrade?.upgradeNote();
+  const usual = reported === 'healthy' && hasFindings.value ? 'attention' : reported;
+  const kind = note ? 'degraded' : usual;
   const since = troubledSinceMs.value;
   const isLasting = kind === 'silent' || (since !== null && state.now.value - since >= settleMs);
   if (shown.value !== 'overview' && !isLasting) return null;
@@ -50,7 +54,7 @@ function HealthLine() {
       <strong>
         <span aria-hidden="true">{mark}</span> {w[kind]}
       </strong>{' '}
-      {reasons.map((reason) => reason(w, format.value)).join(' ')}
+      {note || reasons.map((reason) => reason(w, format.value)).join(' ')}
       {fitness && kind !== 'silent' && <fitness.FitnessNotes />}
       {application && /attention|degraded/.test(kind) && <application.Troubles />}
     </p>

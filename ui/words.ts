@@ -85,8 +85,6 @@ export const words = dictionary(
     tooFew: (node: number, missing: string, all: number) =>
       `Node ${node} lacks the votes of ${missing} (there are ${all} voters).`,
     lagging: (node: number, time: string) => `Node ${node} is ${time} behind the leader`,
-    oldFormat: (node: number, format: number) =>
-      `Node ${node} takes no writes while the log has format ${format}. Run: distributed-log upgrade`,
     archiveFails: 'Uploads to the archive are failing: see Cluster',
     split: 'The nodes disagree about the leader',
     opinion: (node: number, leader: string, epoch: string) => `Node ${node} reports ${leader}, epoch ${epoch}`,
@@ -258,8 +256,6 @@ export const words = dictionary(
     tooFew: (node: number, missing: string, all: number) =>
       `Al nodo ${node} le faltan los votos de ${missing} (hay ${all} votantes).`,
     lagging: (node: number, time: string) => `El nodo ${node} lleva ${time} de retraso respecto al líder`,
-    oldFormat: (node: number, format: number) =>
-      `El nodo ${node} no acepta escrituras mientras el registro tenga el formato ${format}. Ejecuta: distributed-log upgrade`,
     archiveFails: 'Las subidas al archivo están fallando: consulta Clúster',
     split: 'Los nodos no coinciden en quién es el líder',
     opinion: (node: number, leader: string, epoch: string) => `El nodo ${node} indica ${leader}, época ${epoch}`,

@@ -20,6 +20,8 @@ export interface ReportedStatus {
   readonly boot: string;
   readonly image: string;
   readonly health: string;
+  /** Such a node is healthy, but takes no writes. */
+  readonly awaitsUpgrade: boolean;
   readonly nodeId: number | null;
   readonly leaderId: number | null;
   readonly role: string | null;
@@ -45,6 +47,7 @@ export function parseReportedStatus(text: string): ReportedStatus | undefined {
       .trim() ?? '';
   const health = asObject(jsonOf(lines.find((one) => one.startsWith('{')) ?? ''));
   if (typeof health.status !== 'string') return undefined;
+  const troubles: readonly unknown[] = Array.isArray(health.troubles) ? health.troubles : [];
   const cluster = asObject(jsonOf(after('cluster')));
   const plain = new Map<string, number>();
   const rtts = new Map<number, number>();
@@ -60,6 +63,7 @@ export function parseReportedStatus(text: string): ReportedStatus | undefined {
     boot: after('boot'),
     image: after('image'),
     health: health.status,
+    awaitsUpgrade: troubles.some((problem) => asObject(problem).code === 'OLD_LOG_FORMAT'),
     nodeId: typeof health.node_id === 'number' ? health.node_id : null,
     leaderId: typeof health.leader_id === 'number' ? health.leader_id : null,
     role,

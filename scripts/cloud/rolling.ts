@@ -30,6 +30,7 @@ export function unfinished(seen: readonly Seen[], id: number, bootBefore: string
   if (words === undefined || typeof words === 'string') return words ?? 'it was not found';
   if (bootBefore !== null && words.boot === bootBefore) return 'it has not restarted yet';
   if (words.health !== 'healthy' && !hasNoVote(words)) return `its health is ${words.health}`;
+  if (words.awaitsUpgrade) return 'it takes no writes in this log format; run distributed-log upgrade';
   const lag = lagOf(seen, words);
   if (lag === null) return 'its lag is unknown';
   return lag > 0 ? `it is ${lag} entries behind` : undefined;

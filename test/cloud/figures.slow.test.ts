@@ -115,6 +115,7 @@ Rolling('considers a node done once it has restarted, is healthy and has caught 
   assert.is(why({}), undefined);
   assert.match(why({ boot: 'b0' }) ?? '', 'not restarted yet');
   assert.match(why({ health: 'unhealthy' }) ?? '', 'its health is unhealthy');
+  assert.match(why({ troubles: [{ code: 'OLD_LOG_FORMAT' }] }) ?? '', 'run distributed-log upgrade');
   assert.match(why({ last: 3 }) ?? '', '7 entries behind');
   assert.is(why('no answer'), 'no answer');
   assert.is(lagOf(seenOf({}, {}), parseReportedStatus(wordsOf(8002, { last: 12 }))!), 0);

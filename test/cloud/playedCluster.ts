@@ -13,6 +13,7 @@ import { digest, FakeCloudWorld, failure, fine, missing } from './cloudWorld.ts'
 export interface FakeNodeReport {
   readonly boot?: string;
   readonly health?: string;
+  readonly troubles?: readonly { readonly code: string }[];
   readonly leader?: number;
   readonly last?: number;
   readonly commit?: number;
@@ -22,12 +23,21 @@ export interface FakeNodeReport {
 /** A node's report, in the format of gcp/ask-node.sh. */
 export const wordsOf = (
   id: number,
-  { boot = 'b1', health = 'healthy', leader = 8001, last = 10, commit = 10, rtts = {}, cluster }: FakeNodeReport,
+  {
+    boot = 'b1',
+    health = 'healthy',
+    leader = 8001,
+    last = 10,
+    commit = 10,
+    rtts = {},
+    cluster,
+    troubles,
+  }: FakeNodeReport,
 ): string =>
   [
     `boot ${boot}`,
     `image ${digest}`,
-    JSON.stringify({ status: health, node_id: id, leader_id: leader }),
+    JSON.stringify({ status: health, node_id: id, leader_id: leader, troubles }),
     `cluster ${cluster ? JSON.stringify(cluster) : ''}`,
     '# HELP dlog_last_index Index of the last entry of the log.',
     '# TYPE dlog_last_index gauge',

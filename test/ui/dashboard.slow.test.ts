@@ -341,4 +341,16 @@ heavy(test)('shows voters, learners and their progress, and the command that an 
   });
 });
 
+test('says to run upgrade while a leader of an earlier release leaves the log below the floor', async () => {
+  await onPage(await fakeFeed(), async ({ page, feed, faults }) => {
+    const nodes = aCluster.nodes.map((node) => ({ ...node, release: node.isLeader ? '0.13.0' : '0.14.0' }));
+    const note = page.locator('.health', { hasText: /8001 .* format 9\. Run: distributed-log upgrade/ });
+    feed.cluster = { ...aCluster, format: { agreed: 9, known: 10 }, nodes };
+    await note.waitFor();
+    feed.cluster = { ...aCluster, format: { agreed: 10, known: 10 }, nodes };
+    await note.waitFor({ state: 'detached' });
+    assert.equal(faults, []);
+  });
+});
+
 Dashboard.run();

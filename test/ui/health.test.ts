@@ -83,16 +83,6 @@ Health('is healthy only with a leader and no problem at any node', () => {
   assert.match(after({ 8003: { status: { archive } } }), /^degraded: Uploads to the archive are failing/);
 });
 
-Health('says to run upgrade while a leader of an earlier release leaves the log below the floor', () => {
-  const ledBy = (release: string): ClusterStatus => ({
-    ...aCluster,
-    format: { agreed: 9, known: 10 },
-    nodes: aCluster.nodes.map((node) => ({ ...node, release: node.isLeader ? release : '0.14.0' })),
-  });
-  assert.match(new Page().health({ cluster: ledBy('0.13.0') }), /^degraded: .*format 9\. Run: distributed-log upgrade/);
-  assert.match(new Page().health({ cluster: ledBy('0.14.0') }), /^healthy: /);
-});
-
 Health('is not healthy with open dead letters or a stalled group', () => {
   const stall = { group: 'billing', seconds: 30, oldest_seconds: 30, cause: 'unclaimed' } as const;
   assert.match(new Page().health({ application: { stalls: [], dead: 0, failing: [] } }), /^healthy: /);

@@ -35,7 +35,7 @@ test('explains a peak in one sentence, by mouse, by keyboard and through a share
       const other = await page.context().newPage();
       await other.goto(sent);
       await other.locator('.why').getByText(why).waitFor();
-      await page.goto(`${feed.url}?lang=en#network/timeline`);
+      await page.goto(`${feed.url}?lang=en#incidents`);
       await page.getByRole('heading', { name: 'Incidents', exact: true, level: 3 }).waitFor();
       assert.equal(faults, []);
     },
