@@ -15,11 +15,11 @@ interface CardProps {
   readonly others: (metrics: MetricsView, node: NodeId) => string;
 }
 
-const withStreams = ({ streams, ...plain }: MetricsView): MetricsView => ({
-  ...plain,
-  sent: plain.sent + (streams?.sent ?? 0),
-  received: plain.received + (streams?.received ?? 0),
-  perSecond: plain.perSecond + (streams?.perSecond ?? 0),
+const withStreams = (metrics: MetricsView): MetricsView => ({
+  ...metrics,
+  sent: metrics.sent + metrics.streams.sent,
+  received: metrics.received + metrics.streams.received,
+  perSecond: metrics.perSecond + metrics.streams.perSecond,
 });
 
 function Card({ name, figure, hint, alarm = false, others }: CardProps) {
