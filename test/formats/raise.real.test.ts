@@ -2,7 +2,7 @@
  * Real nodes raise a saved folder to the floor format on a bad day (R40). The simulator tries crashes at every point, and
  * test/processes/belowFloor.real.test.ts has the clusters that run an earlier release.
  */
-import { readFileSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -79,7 +79,7 @@ function withSavedFolder(cluster: RealCluster, folder = cluster.node(1).dataDir)
 /** Asserts that the node serves a stream of each part, and that `backup` saves their streams. */
 async function servesReads(cluster: RealCluster, ...flags: string[]): Promise<void> {
   const node = cluster.node(1);
-  const file = join(cluster.folder, 'backup');
+  const file = join(mkdtempSync(join(cluster.folder, 'backup-')), 'messages.ndjson');
   await succeeds([node], ['backup', file, ...flags]);
   for (const stream of parts.map((name) => `${name}/json`)) {
     assert.equal(
