@@ -45,7 +45,7 @@ async function restart(node: RealNode, release?: string): Promise<void> {
 async function isNotReady(node: RealNode, ...texts: readonly string[]): Promise<void> {
   const hasTexts = (problem: object): boolean => texts.every((text) => JSON.stringify(problem).includes(text));
   await untilTrue(`${node.id} to say ${texts.join(' and ')}`, async () => (await problemsAt(node)).some(hasTexts));
-  assert.is((await node.call('/ready')).status, 503);
+  assert.is((await node.call('/health/ready')).status, 503);
 }
 
 BelowFloor(
@@ -96,7 +96,7 @@ BelowFloor('serves reads and a backup from a minority, which can go back, and is
     assert.match(readFileSync(`${backup}.streams`, 'utf8'), '"stream":"notes"');
     assert.equal(await localValuesOf(third, 'notes'), ['old']);
     assert.is((await append(third, 'alone', '?timeout=300')).json.outcome, 'not_done');
-    assert.is((await third.call('/ready')).status, 503);
+    assert.is((await third.call('/health/ready')).status, 503);
 
     for (const node of [third, second]) await restart(node, refusedRelease);
     await cluster.ready();

@@ -109,6 +109,6 @@ export async function allIsWell(cluster: RealCluster, events: readonly Event[], 
 export const localValuesOf = async (node: RealNode, stream: string): Promise<unknown> =>
   (await ok(node.call(`/v1/stream/${stream}?consistency=session`))).json;
 
-/** Waits for /ready. Unlike /health, that also waits for the raise of an old log. */
+/** Waits for /health/ready. Unlike /health, that also waits for the raise of an old log. */
 export const becomesReady = (node: RealNode): Promise<void> =>
-  untilTrue(`${node.id} to be ready`, async () => (await node.call('/ready')).status === 200);
+  untilTrue(`${node.id} to be ready`, async () => (await node.call('/health/ready')).status === 200);
