@@ -3,7 +3,7 @@
  * node lacks what this library needs, so a guest waits for it to end, and then opens the folder itself.
  */
 import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
-import { release } from '../release.ts';
+import { release } from '../../client/copies.ts';
 import { type Access, isReady, type Starting } from './access.ts';
 import { Loopback } from './loopback.ts';
 import { inUse, type Obstacle, silentOwner, unreachableOwner } from './obstacles.ts';

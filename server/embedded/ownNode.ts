@@ -2,11 +2,11 @@
 
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { release } from '../../client/copies.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { FolderLocked, thisProcess } from '../../storage/lock/lock.ts';
 import { messageOf } from '../messageOf.ts';
 import { type StartedNode, startNode } from '../node/startNode.ts';
-import { release } from '../release.ts';
 import { untilWritable } from '../writable.ts';
 import { type Access, accessFileIn, type Starting, writeAccess } from './access.ts';
 import type { LeaseKeeper } from './leaseKeeper.ts';
