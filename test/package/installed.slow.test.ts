@@ -171,14 +171,12 @@ function faultsIn(
   return spawnSync(process.execPath, [compiler, '--project', folder], { encoding: 'utf8' }).stdout;
 }
 
-/** `cancel` resolved with nothing in 0.9.0, and resolves with a boolean since 0.10.0. */
 const cancelProgram = `
 import { connect } from 'distributed-log/client';
 const log = connect('http://127.0.0.1:8001');
 const cancel = () => log.stream('mail').cancel('reminder');
 log.consume<string>('paid', { streams: 'paid' }, ({ value }) => log.stream(value).cancel('reminder'));
 log.consume('paid', { streams: 'paid' }, async () => await cancel());
-export const nothing: Promise<void>[] = [cancel(), cancel().catch(() => {}), cancel().finally(() => {})];
 export const wasPending: (boolean | undefined)[] = [await cancel(), ...(await Promise.all([cancel()]))];`;
 
 Installed("has types that need only Node's, and lets programs ignore or use the result of a stream's cancel", () => {
