@@ -23,4 +23,18 @@ export interface Correction {
   readonly onlyInSoak?: boolean;
 }
 
-export const corrections: readonly Correction[] = [];
+export const corrections: readonly Correction[] = [
+  {
+    reason: 'The hint named the group QUEUE.dead, which is retired.',
+    label: /^/,
+    is: /still reading its existing jobs\. Try again in a moment\."/,
+    was: /If its group QUEUE\.dead has been paused/,
+  },
+  {
+    reason:
+      'With `queue.restoring`, a new group began a restore. Only the command of 0.10.0 sent that, so `queue` is now always ignored.',
+    operations: ['putGroup'],
+    label: /^restored queue/,
+    is: /^201\n/,
+  },
+];

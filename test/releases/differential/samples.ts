@@ -284,7 +284,12 @@ const job = (fields: object): Request => post(`${mails}/jobs`, { value: { to: 'x
 const step = (fields: object): Request => post(`${mails}/step`, { receipt, name: 'first', ...fields });
 /** A client may go on at a new node with the cursor that a released node gave it. */
 const cursorOf = (json: object): string => Buffer.from(JSON.stringify(json)).toString('base64url');
-const countCursor = cursorOf({ queue: 'mails', state: 'delayed', tenant: 'acme', cursor: 'jobs/mails/bob' });
+const countCursor = cursorOf({
+  queue: 'mails',
+  state: 'delayed',
+  tenant: 'acme',
+  cursor: { after: 'jobs/mails/bob', began: [2 ** 40, 0] },
+});
 const stepCursor = (action: string): string =>
   cursorOf({ check: crc32(JSON.stringify(['mails', action, 'dead', null, null])), upTo: 2 ** 40, after: 0 });
 
