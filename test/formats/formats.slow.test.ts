@@ -407,7 +407,6 @@ for (const version of [5, 6, 7, 8, 9, 10]) {
       unpackFolder(join(folderOf(version), 'backup'), folder);
       await succeeds(nodes, ['restore', saved]);
       const [node] = nodes as [RealNode];
-      await losesDeadGroups(node);
       await succeeds(nodes, ['backup', again]);
       for (const suffix of ['', '.streams'])
         mustMatch(preservedIn(again + suffix), preservedIn(saved + suffix), `messages.ndjson${suffix}`);
@@ -422,6 +421,7 @@ for (const version of [5, 6, 7, 8, 9, 10]) {
           assert.equal(await restOf(node, `${name}-${group}`), ['risky']);
       }
       await continuesApplications(node, recording, { isBackup: true });
+      await losesDeadGroups(node);
     });
   });
 }
