@@ -42,7 +42,7 @@ function HealthLine() {
   const upgrade = useLoaded(formats?.agreed !== formats?.known, () => import('./membership/upgradeNote.ts'));
   if (state.hello.value === null || !may('read') || state.connection.value.kind === 'mismatch') return null;
   const { kind: reported, reasons } = health.value;
-  const note = /healthy|attention|degraded/.test(reported) && upgrade?.upgradeNote();
+  const note = upgrade?.upgradeNote();
   const usual = reported === 'healthy' && hasFindings.value ? 'attention' : reported;
   const kind = note ? 'degraded' : usual;
   const since = troubledSinceMs.value;

@@ -1,6 +1,6 @@
 /** Tells the operator that the serving node is waiting for `upgrade`. The first page loads this only while a newer format is available. */
 import { awaitsUpgrade } from '../../diagnosis/cluster/oldFormat.ts';
-import { own, state } from '../live.ts';
+import { health, own, state } from '../live.ts';
 import { wordsOf } from '../preferences.ts';
 import { dictionary } from '../words.ts';
 
@@ -15,8 +15,9 @@ const upgradeWords = dictionary(
   },
 );
 
-/** Undefined if the node is not waiting. */
+/** Undefined if the node is not waiting, or if the health line has something graver to say. */
 export function upgradeNote(): string | undefined {
+  if (!['healthy', 'attention', 'degraded'].includes(health.value.kind)) return undefined;
   const cluster = state.cluster.value;
   const self = own.value;
   if (!cluster || !self?.view || !awaitsUpgrade(cluster, self.node, self.view.status.lastId)) return undefined;
