@@ -14,7 +14,6 @@ import type { Options } from './types.ts';
 export { InvalidAnswer } from './common/errors.ts';
 export { Attempts } from './connection/attempts.ts';
 export { objectIn } from './connection/failure.ts';
-export { tooOld } from './connection/formatCheck.ts';
 export type { Call, Reply } from './connection/request.ts';
 export { sourceOf } from './copies.ts';
 export { Deadline } from './runtime/deadline.ts';
