@@ -140,10 +140,9 @@ Status(
     const refused = [{ id: 3, cause: 'rescuedThere' }] as const;
     assert.match(await hintFor({ identityTrouble: 'DAMAGED', leaderId: null, refused }), /^LEFT_BEHIND: .*$/);
     const nodes = node.cluster().nodes.map((one) => ({ ...one, space: { log: 10e9, free: 0 } }));
-    node.clusterPatch = { nodes, format: { agreed: 1, known: 2 } };
-    assert.match(await hintFor({ diskFull: true }), /first run: distributed-log upgrade\..*retention --gb 8\./);
-    node.clusterPatch = { nodes, format: { agreed: 3, known: 3 }, keep: { bytes: 0, seconds: 30 * 86_400 } };
-    assert.not.match(await hintFor({ diskUsed: 0.95 }), 'first run');
+    node.clusterPatch = { nodes };
+    assert.match(await hintFor({ diskFull: true }), /retention --gb 8\./);
+    node.clusterPatch = { nodes, keep: { bytes: 0, seconds: 30 * 86_400 } };
     assert.match(await hintFor({ diskUsed: 0.95 }), /^DISK_NEARLY_FULL: .*retention --days 30 --gb 8\./);
   },
 );

@@ -253,7 +253,8 @@ function movesIn(world: QueueWorld, random: SeededRandom, hasSteps: boolean): ((
     () => world.declare(true, 0),
     () => world.run(6_000),
     () => world.restartAll(),
-    () => world.ask(putDeadGroup),
+    // A worker declares its queue first. Otherwise this would declare it, and jobs would be kept for the default of a day.
+    () => world.group.row.queue && world.ask(putDeadGroup),
     () => {
       world.fill(60);
       world.trimAll(3);
