@@ -220,12 +220,13 @@ export const hasSteps = ({ faults }: Plan): boolean => stepFaultNames.some((name
 const onlyQueue = { hasReplicas: false, hasWorkflows: false, hasGeneratedWorkflows: false, hasLimits: false };
 
 /**
- * A queue's streams are below `jobs/` too, so the plain group must look elsewhere. A shop has a queue too, and its workers never have
- * other work.
+ * A queue's streams are below `jobs/` too, so the plain group must look elsewhere. The workflows of these runs use the current library,
+ * which refuses a client of another release. So beside the old one, the workers have no other work. A shop has a queue too, and its
+ * workers never have other work.
  */
 export function withRoomForQueue(plan: Plan): Plan {
   const noPlainJobs = { arrivals: [], settings: { ...plan.settings, streams: 'unused/*' } };
-  if (plan.hasQueue) return { ...plan, ...noPlainJobs, hasShop: false };
+  if (plan.hasQueue) return { ...plan, ...(plan.hasOldLibrary && onlyQueue), ...noPlainJobs, hasShop: false };
   const plain = { ...plan, hasSmallSteps: false, hasBursts: false };
   if (!plan.hasShop) return { ...plain, hasOldLibrary: false };
   return {
