@@ -304,7 +304,9 @@ interface BackupLine {
 /** Messages get new offsets. So an offset that names a place in a stream is replaced by the number of messages up to there. */
 function preservedIn(path: string): unknown[] {
   const texts = readFileSync(path, 'utf8').trimEnd().split('\n');
-  const lines: BackupLine[] = texts.map((text) => JSON.parse(text));
+  // Up to version 10, a queue has the mark `restoring`. It is no stored data, but an order to the restore of 0.10.0.
+  const withoutMark = (name: string, value: unknown): unknown => (name === 'restoring' ? undefined : value);
+  const lines: BackupLine[] = texts.map((text) => JSON.parse(text, withoutMark));
   const offsetsByStream = new Map<string, string[]>();
   let offsets: string[] = [];
   for (const { stream, offset } of lines) {
