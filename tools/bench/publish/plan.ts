@@ -93,14 +93,13 @@ const withManyJobs: readonly Step[] = [
   { scenario: 'jobs-memory', options: besideRelease, seconds: 540 },
 ];
 
-/** `--publish --only` also accepts the scenarios that a whole run has no time for, and `post`, which appears in no table. */
+/** `--publish --only` also accepts the scenarios that a whole run has no time for. */
 export const allSteps: readonly Step[] = [
   ...steps,
   ...withManyJobs.map((step) => ({ ...step, options: `${step.options} --runs 3`, needs: ['redis'] })),
   { scenario: 'application-steady', options: '--minutes 10', seconds: 620 },
   { scenario: 'embedded', options: '--runs 3', seconds: 420, needs: ['release checkout'] },
   { scenario: 'memory-cap', options: '--minutes 20', seconds: 1_220 },
-  { scenario: 'post', options: '--runs 30 --seconds 0.3', seconds: 45 },
 ];
 
 /** The saved scenarios that were measured with an earlier method. They may lack some of the current figures. */
