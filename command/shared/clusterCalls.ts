@@ -7,7 +7,6 @@ import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import type { AnswerOf } from '../../http/api/call.ts';
 import type { patchCluster } from '../../http/api/cluster.ts';
 import { called } from './called.ts';
-import type { CommandContext } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
 import { callNode, type Failure, type Reply } from './nodeCall.ts';
 import { askNodes, hasLeader, knowsLeader, mixedLogs, type NodeAnswer, withoutLeader } from './nodes.ts';
@@ -17,7 +16,10 @@ import type { Target } from './target.ts';
 const changeMs = 30_000;
 const askAgainMs = 250;
 
-type Caller = Pick<CommandContext, 'target' | 'signal'>;
+interface Caller {
+  readonly target: Target;
+  readonly signal: AbortSignal;
+}
 
 /** The cluster as one node sees it. Only the leader's view is sure to be current. */
 export interface Seen {

@@ -1,3 +1,4 @@
+/** Gives a job its unique key back if its first lease is released before a handler has begun (R124). */
 import { asOpenJob, type JobRow } from '../../reading/jobState.ts';
 import type { StreamRequest } from '../../schema/requests.ts';
 import type { JobLifecycle } from './lifecycle.ts';
