@@ -37,6 +37,7 @@ import { afterDeadline } from '../../../database/table/groups/failures.ts';
 import type { Group } from '../../../database/table/groups/group.ts';
 import type { StreamTable } from '../../../database/table/table.ts';
 import type { Index, Lamport } from '../../../protocol/epoch.ts';
+import { floorFormat } from '../../../protocol/formats/logFormats.ts';
 import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
 import type { Core } from '../../core.ts';
@@ -116,6 +117,7 @@ export class StreamWriter {
   }
   #contextAt(at: Lamport): DecisionContext {
     const { wallClock, configuration } = this.#core;
+    invariant(configuration.format >= floorFormat, 'R40', 'a decision was made before the log was raised');
     const { clock } = this.#expiry;
     const start = Math.max(configuration.startLamport, this.plannedStart());
     // A time in the future would stop schedules for good. But a clock that is before the log's first write cannot be right.
