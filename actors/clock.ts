@@ -10,9 +10,9 @@
  * - While tracing is off, it costs one boolean check per frame.
  */
 
+import type { Lamport } from '../protocol/epoch.ts';
+import type { FrameKind } from '../protocol/formats/frames.ts';
 import type { Trace } from './observer/trace.ts';
-import type { Lamport } from './protocol/epoch.ts';
-import type { FrameKind } from './protocol/formats/frames.ts';
 import type { ClockEvent } from './runtime/events.ts';
 import { deliver } from './runtime/post.ts';
 import { type Scope, type ServiceLogic, service, tell, tellWire } from './runtime/system.ts';

@@ -5,20 +5,20 @@
  * Calls never reject. Errors are returned as values, and only a bug throws.
  */
 
-import type { StreamRange } from './database/reading/reading.ts';
-import type { StreamChunk } from './database/schema/chunks.ts';
-import type { StreamLimits } from './database/schema/limits.ts';
-import type { Operation } from './database/schema/operations.ts';
-import type { StreamRequest } from './database/schema/requests.ts';
-import type { StreamId } from './database/schema/rows.ts';
-import type { Step } from './database/schema/steps.ts';
-import type { StreamTable } from './database/table/table.ts';
+import type { StreamRange } from '../database/reading/reading.ts';
+import type { StreamChunk } from '../database/schema/chunks.ts';
+import type { StreamLimits } from '../database/schema/limits.ts';
+import type { Operation } from '../database/schema/operations.ts';
+import type { StreamRequest } from '../database/schema/requests.ts';
+import type { StreamId } from '../database/schema/rows.ts';
+import type { Step } from '../database/schema/steps.ts';
+import type { StreamTable } from '../database/table/table.ts';
+import type { Index, Lamport, NodeId } from '../protocol/epoch.ts';
+import type { Batch } from '../protocol/formats/batch.ts';
+import type { OrderAnswer } from '../protocol/formats/frames.ts';
+import type { Order } from '../protocol/membership/changes.ts';
+import type { Ids } from '../protocol/membership/configurations.ts';
 import type { ChartView, SeenView, TrafficView, Wanted } from './observation.ts';
-import type { Index, Lamport, NodeId } from './protocol/epoch.ts';
-import type { Batch } from './protocol/formats/batch.ts';
-import type { OrderAnswer } from './protocol/formats/frames.ts';
-import type { Order } from './protocol/membership/changes.ts';
-import type { Ids } from './protocol/membership/configurations.ts';
 import type { ClusterStatus, NodeStatus } from './status.ts';
 
 // -------------------------------------------------------------------------------------------------------- writing

@@ -34,9 +34,14 @@
  *   other actors running.
  */
 import { type ActorRefFrom, assign, createActor, enqueueActions, setup, stopChild } from 'xstate-pinned';
+import { streamLimits, streamSizes } from '../database/schema/limits.ts';
+import { archiveSizes } from '../protocol/archive/sizes.ts';
+import type { KeyMemory } from '../protocol/dedup/keyTable.ts';
+import { defaultTiming } from '../protocol/election/timing.ts';
+import type { NodeId } from '../protocol/epoch.ts';
+import { hasJoined } from '../protocol/formats/identityRecord.ts';
 import { archive } from './archive/archive.ts';
 import { clock } from './clock.ts';
-import { streamLimits, streamSizes } from './database/schema/limits.ts';
 import { election } from './election/election.ts';
 import type { NodeFacade } from './facade.ts';
 import { gateway } from './ingress/gateway.ts';
@@ -70,11 +75,6 @@ import { duplicateNodes } from './peers/duplicateNodes.ts';
 import { handlersFor, link } from './peers/link.ts';
 import { wire } from './peers/wire.ts';
 import type { Connection } from './ports.ts';
-import { archiveSizes } from './protocol/archive/sizes.ts';
-import type { KeyMemory } from './protocol/dedup/keyTable.ts';
-import { defaultTiming } from './protocol/election/timing.ts';
-import type { NodeId } from './protocol/epoch.ts';
-import { hasJoined } from './protocol/formats/identityRecord.ts';
 import { sessions } from './reads/reads.ts';
 import { pipeline } from './replication/pipeline.ts';
 import { replicator } from './replication/replicator.ts';

@@ -1,15 +1,15 @@
 /** A node's options, the context of its root actor, and the input that each child actor gets from that context. */
 import type { EventObject } from 'xstate-pinned';
-import type { StreamLimits, StreamSizes } from './database/schema/limits.ts';
+import type { StreamLimits, StreamSizes } from '../database/schema/limits.ts';
+import type { ArchiveSizes } from '../protocol/archive/sizes.ts';
+import type { KeyMemory } from '../protocol/dedup/keyTable.ts';
+import type { TimingConfig } from '../protocol/election/timing.ts';
+import type { NodeId } from '../protocol/epoch.ts';
+import type { About } from '../protocol/formats/frames.ts';
+import { LogicalLog } from '../protocol/logicalLog.ts';
 import type { NodeRecord } from './observer/record.ts';
 import type { Addresses } from './peers/directory.ts';
 import type { Past, Ports } from './ports.ts';
-import type { ArchiveSizes } from './protocol/archive/sizes.ts';
-import type { KeyMemory } from './protocol/dedup/keyTable.ts';
-import type { TimingConfig } from './protocol/election/timing.ts';
-import type { NodeId } from './protocol/epoch.ts';
-import type { About } from './protocol/formats/frames.ts';
-import { LogicalLog } from './protocol/logicalLog.ts';
 import type { AgreedClock } from './runtime/agreedClock.ts';
 import type { Recovered } from './runtime/events.ts';
 import type { DiskTimes } from './runtime/timedDisk.ts';

@@ -9,12 +9,12 @@
  *   between has all events since then.
  * - Every list is bounded, and a view takes at most `maxViewBytes` as JSON.
  */
-import type { Fitness } from './protocol/election/fitness.ts';
-import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
-import type { FrameKind } from './protocol/formats/frames.ts';
+import type { Fitness } from '../protocol/election/fitness.ts';
+import type { Epoch, Lamport, NodeId } from '../protocol/epoch.ts';
+import type { FrameKind } from '../protocol/formats/frames.ts';
 import type { ArchiveProgress, BlockedTrim, PeerStatus, Role } from './status.ts';
 
-export { maxOneOf, maxViewBytes, type Wanted } from './protocol/formats/watching.ts';
+export { maxOneOf, maxViewBytes, type Wanted } from '../protocol/formats/watching.ts';
 
 export const viewEveryMs = 100;
 /** How long a WATCH is valid. A node that wants to keep watching renews it before then. */

@@ -7,8 +7,8 @@
  * - After a simulated crash, a node's ports still accept calls, but do nothing and never call back.
  */
 
-import type { Lease } from './database/schema/groupRows.ts';
-import type { NodeId } from './protocol/epoch.ts';
+import type { Lease } from '../database/schema/groupRows.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 
 /** Monotonic time. XState uses the same object as its clock, so `after` and delayed events follow it too. */
 export interface Clock {

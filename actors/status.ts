@@ -1,9 +1,9 @@
 /** The status of a node and its cluster, as reported by the facade. */
-import type { SlowDisks } from './protocol/election/diskPace.ts';
-import type { Fitness } from './protocol/election/fitness.ts';
-import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
-import type { DiskSpace } from './protocol/formats/frames.ts';
-import type { HorizonHold } from './protocol/membership/compactionState.ts';
+import type { SlowDisks } from '../protocol/election/diskPace.ts';
+import type { Fitness } from '../protocol/election/fitness.ts';
+import type { Epoch, Lamport, NodeId } from '../protocol/epoch.ts';
+import type { DiskSpace } from '../protocol/formats/frames.ts';
+import type { HorizonHold } from '../protocol/membership/compactionState.ts';
 
 export type Role =
   'starting' | 'follower' | 'probing' | 'candidate' | 'adopting' | 'establishing' | 'leading' | 'draining';

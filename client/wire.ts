@@ -1,26 +1,26 @@
 /**
  * The JSON that clients exchange with nodes, derived from the declarations of the calls. It has only types.
  *
- * The published types must not reach it, because the package has no types of `http/api/`. They stay plain interfaces, which
+ * The published types must not reach it, because the package has no types of `api/`. They stay plain interfaces, which
  * wireChecks.ts compares with the declarations.
  */
-import type { addJobs, completeJobs } from '../http/api/batches.ts';
-import type { AnswerOf, LineOf, SentBodyOf, SentQueryOf } from '../http/api/call.ts';
-import type { claimMessages } from '../http/api/claims.ts';
-import type { listDeadLetters, replayDeadLetters } from '../http/api/deadLetters.ts';
-import type { getGroup, listGroups, putGroup, retryStream } from '../http/api/groups.ts';
-import type { awaitJobs, cancelJobs, getJob, listJobs, retryJobs } from '../http/api/jobs.ts';
-import type { acknowledgeMessages, failMessage, renewLease } from '../http/api/leases.ts';
-import type { streamLine } from '../http/api/messageShapes.ts';
-import type { getMessage } from '../http/api/messages.ts';
-import type { putQueue } from '../http/api/queueControls.ts';
-import type { deleteQueue } from '../http/api/queueDeletion.ts';
-import type { getQueue } from '../http/api/queues.ts';
-import type { listSteps, sendEvent } from '../http/api/steps.ts';
-import type { listStreams } from '../http/api/streamReads.ts';
-import type { changeStream, deleteStreams } from '../http/api/streams.ts';
-import type { listTimers } from '../http/api/timers.ts';
-import type { Parsed, TypeOf } from '../http/schema/shapes.ts';
+import type { addJobs, completeJobs } from '../api/batches.ts';
+import type { AnswerOf, LineOf, SentBodyOf, SentQueryOf } from '../api/call.ts';
+import type { claimMessages } from '../api/claims.ts';
+import type { listDeadLetters, replayDeadLetters } from '../api/deadLetters.ts';
+import type { getGroup, listGroups, putGroup, retryStream } from '../api/groups.ts';
+import type { awaitJobs, cancelJobs, getJob, listJobs, retryJobs } from '../api/jobs.ts';
+import type { acknowledgeMessages, failMessage, renewLease } from '../api/leases.ts';
+import type { streamLine } from '../api/messageShapes.ts';
+import type { getMessage } from '../api/messages.ts';
+import type { putQueue } from '../api/queueControls.ts';
+import type { deleteQueue } from '../api/queueDeletion.ts';
+import type { getQueue } from '../api/queues.ts';
+import type { Parsed, TypeOf } from '../api/schema/shapes.ts';
+import type { listSteps, sendEvent } from '../api/steps.ts';
+import type { listStreams } from '../api/streamReads.ts';
+import type { changeStream, deleteStreams } from '../api/streams.ts';
+import type { listTimers } from '../api/timers.ts';
 import type { StoredError } from './types.ts';
 
 type WithRequired<T, Name extends keyof T> = Omit<T, Name> & Required<Pick<T, Name>>;

@@ -4,7 +4,7 @@
  * Every fault heals by itself within `faultMsMax` (api/chaos.ts). The exception is `POST /kill` without a body, after
  * which the node stays down.
  */
-import type { NodeId } from '../actors/protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 import type { ActiveFault } from './live/protocol.ts';
 
 export type ChaosOrder =

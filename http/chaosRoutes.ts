@@ -5,8 +5,8 @@
  * auth/guards.ts has refused pages from other sites.
  */
 
-import type { AnswerOf } from './api/call.ts';
-import * as api from './api/chaos.ts';
+import type { AnswerOf } from '../api/call.ts';
+import * as api from '../api/chaos.ts';
 import { writeAuditLog } from './auth/auditLog.ts';
 import type { ChaosOrder } from './chaos.ts';
 import type { Edge } from './edge.ts';

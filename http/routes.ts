@@ -1,6 +1,6 @@
 /** The handlers of all calls. Every route that one of these files exports is served. */
 
-import { calls } from './api/calls.ts';
+import { calls } from '../api/calls.ts';
 import * as session from './auth/session.ts';
 import * as chaos from './chaosRoutes.ts';
 import * as cluster from './cluster/clusterRoutes.ts';

@@ -16,13 +16,13 @@ import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } 
 import { type AddressInfo, Server as NetServer, type Socket } from 'node:net';
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
-import { msUntilPulse } from '../actors/protocol/pulse.ts';
+import { maxBodyBytes } from '../api/content.ts';
 import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
+import { msUntilPulse } from '../protocol/pulse.ts';
 import { eventStreamType, jsonType, retryEventOf } from './answer/answer.ts';
 import { ClientWarning } from './answer/clientWarning.ts';
 import { LiveCalls } from './answer/liveCalls.ts';
 import { Sickness } from './answer/sickness.ts';
-import { maxBodyBytes } from './api/content.ts';
 import { createHandlers } from './app.ts';
 import { Access, type AccessOptions, type NamedToken } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';

@@ -61,7 +61,10 @@ const scripts = {
   keep: 'test/releases/keep.js',
 };
 const sourceFolders = [
+  'protocol',
+  'database',
   'actors',
+  'api',
   'transport',
   'storage',
   'diagnosis',

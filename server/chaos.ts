@@ -4,9 +4,10 @@
  *
  * A request that the cluster script does not answer within `replyTimeoutMs` is reported as refused, although it may have taken effect.
  */
-import type { NodeId } from '../actors/protocol/epoch.ts';
+
 import type { Chaos, ChaosOrder } from '../http/chaos.ts';
 import type { ActiveFault } from '../http/live/protocol.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 import { isToNode, type ToCluster, type ToNode } from './cluster/chaosMessages.ts';
 import { Faults } from './cluster/faults.ts';
 import type { CuttableLinks } from './cuttableLinks.ts';

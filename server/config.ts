@@ -10,10 +10,10 @@
  * A configuration is only returned if every value is in range and the values are consistent with each other.
  */
 
-import { type StreamLimits, streamLimits } from '../actors/database/schema/limits.ts';
-import { defaultTiming, type TimingConfig } from '../actors/protocol/election/timing.ts';
-import type { TokenFor } from '../http/api/rights.ts';
+import type { TokenFor } from '../api/rights.ts';
+import { type StreamLimits, streamLimits } from '../database/schema/limits.ts';
 import { defaultLimits } from '../http/load/limits.ts';
+import { defaultTiming, type TimingConfig } from '../protocol/election/timing.ts';
 import {
   type ArchiveConfig,
   type ConfigFault,

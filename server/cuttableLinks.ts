@@ -6,7 +6,7 @@
  *   frame sends nothing more, and is closed when the link is restored.
  */
 import type { Caller, Connection, ConnectionHandlers, Links } from '../actors/ports.ts';
-import type { NodeId } from '../actors/protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 
 type DialHandlers = Parameters<Links['dial']>[1];
 export type Cut = 'both ways' | 'outgoing';

@@ -1,8 +1,8 @@
 /** Looks at data folders before a node starts, to notice a changed id. It changes nothing, and leaves disk errors to the node. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityName } from '../actors/protocol/formats/fileNames.ts';
-import { decodeSlot, slotBytes } from '../actors/protocol/formats/identityRecord.ts';
+import { identityName } from '../protocol/formats/fileNames.ts';
+import { decodeSlot, slotBytes } from '../protocol/formats/identityRecord.ts';
 
 /** The id of the node whose data is in this folder, if that can be read. */
 export function ownerOf(folder: string): number | undefined {

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isError, type NodeFacade } from '../actors/facade.ts';
-import { floorFormat } from '../actors/protocol/formats/logFormats.ts';
+import { floorFormat } from '../protocol/formats/logFormats.ts';
 
 /** The longest waits. They are in real time, because the node's own clock may be one that stands still. */
 export interface WaitLimits {

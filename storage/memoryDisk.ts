@@ -5,7 +5,7 @@
  * because its identity and promise remain on the real disk.
  */
 import type { Disk, DiskCallback, DiskFile, DiskOutcome } from '../actors/ports.ts';
-import { unfinishedRewriteName } from '../actors/protocol/formats/fileNames.ts';
+import { unfinishedRewriteName } from '../protocol/formats/fileNames.ts';
 
 /** Calls a callback later, because a port never answers before its call has returned. */
 type Defer = (callback: () => void) => unknown;

@@ -3,11 +3,12 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import * as formats from '../actors/protocol/formats/logFormats.ts';
+import * as formats from '../protocol/formats/logFormats.ts';
 
 const { floorFormat, floorRelease, newestFormat } = formats;
 const root = join(import.meta.dirname, '../..');
-const product = '{actors,client,command,diagnosis,examples,http,server,storage,testing,transport,ui}/**/*.{ts,tsx,py}';
+const product =
+  '{actors,api,client,command,database,diagnosis,examples,http,protocol,server,storage,testing,transport,ui}/**/*.{ts,tsx,py}';
 
 const lines = globSync(product, { cwd: root })
   .map((path) => path.replaceAll('\\', '/'))
@@ -43,7 +44,7 @@ Floor('is not evaded by comparing a format with a number', () => {
 
 Floor('is not evaded with the versions of the encodings, which only the protocol and the store know', () => {
   const users = lines.filter(({ text }) => /from '.*encodingVersions\.ts'/.test(text));
-  assert.equal(placesOf(users.filter(({ path }) => !/^actors\/(?:protocol|store)\//.test(path))), []);
+  assert.equal(placesOf(users.filter(({ path }) => !/^(?:protocol|actors\/store)\//.test(path))), []);
 });
 
 Floor('leaves releases before it to the migrations', () => {
@@ -52,8 +53,8 @@ Floor('leaves releases before it to the migrations', () => {
     [...text.matchAll(/(?<![\d.])0\.([1-9]\d*)\.\d+(?!\.?\d)/g)].some(([, minor]) => Number(minor) < floorMinor);
   const paths = new Set(lines.filter(({ text }) => namesOldRelease(text)).map(({ path }) => path));
   assert.equal([...paths].sort(), [
-    'actors/protocol/membership/configurations.ts', // It reads the entry of an old rescue.
     'http/live/inspector.ts', // That version is Stately's.
+    'protocol/membership/configurations.ts', // It reads the entry of an old rescue.
     'storage/lock/heldFolder.ts', // It says what the lock cannot protect from.
   ]);
 });

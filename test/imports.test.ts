@@ -10,7 +10,10 @@ import { forbiddenImports, importsOfInternals, importsThatRun, strayModules } fr
 import { circlesIn, importsOf, sourcesIn } from './imports/scanner.ts';
 
 const folders = [
+  'protocol',
+  'database',
   'actors',
+  'api',
   'transport',
   'storage',
   'diagnosis',
@@ -79,17 +82,13 @@ Arrows("follow the order of the database's folders", () => {
     [],
   );
   assertFinds(importsOutOfOrder, [
-    ['actors/database/schema/x.ts', "import type { T } from '../table/table.ts';", ['actors/database/table/table.ts']],
-    ['actors/database/table/jobs/x.ts', "import '../table.ts';", ['actors/database/table/table.ts']],
-    ['actors/database/decide/groups/x.ts', "import '../streams/y.ts';", ['actors/database/decide/streams/y.ts']],
-    [
-      'actors/database/table/x.ts',
-      "import './y.ts';\nimport './jobs/table.ts';\nimport '../../protocol/epoch.ts';",
-      [],
-    ],
+    ['database/schema/x.ts', "import type { T } from '../table/table.ts';", ['database/table/table.ts']],
+    ['database/table/jobs/x.ts', "import '../table.ts';", ['database/table/table.ts']],
+    ['database/decide/groups/x.ts', "import '../streams/y.ts';", ['database/decide/streams/y.ts']],
+    ['database/table/x.ts', "import './y.ts';\nimport './jobs/table.ts';\nimport '../../protocol/epoch.ts';", []],
   ]);
-  assert.equal(importsOutOfOrder('actors/database/other/x.ts', ''), [
-    "actors/database/other/ must have a place in the order of the database's folders",
+  assert.equal(importsOutOfOrder('database/other/x.ts', ''), [
+    "database/other/ must have a place in the order of the database's folders",
   ]);
 });
 
@@ -98,22 +97,22 @@ Arrows('lead from consensus to the database only through the seam', () => {
     sources.flatMap(({ file, text }) => importsAcrossSeam(file, text)),
     [],
   );
-  const rows = 'actors/database/schema/rows.ts';
-  const table = 'actors/database/table/table.ts';
+  const rows = 'database/schema/rows.ts';
+  const table = 'database/table/table.ts';
   const claims = 'actors/replication/leader/streams/claims.ts';
   assertFinds(importsAcrossSeam, [
-    ['actors/protocol/formats/frames.ts', "import '../../database/schema/rows.ts';", [rows]],
-    ['actors/protocol/formats/batch.ts', "import '../../database/schema/rows.ts';", []],
-    ['actors/protocol/formats/batch.ts', "import '../../database/table/table.ts';", [table]],
-    ['actors/clock.ts', "import type { R } from './database/schema/rows.ts';", [rows]],
-    ['actors/election/steps.ts', "import '../database/schema/rows.ts';", [rows]],
-    ['actors/membership/formation.ts', "import '../database/schema/rows.ts';", [rows]],
-    ['actors/peers/link.ts', "import '../database/schema/rows.ts';", [rows]],
-    ['actors/replication/core.ts', "import '../database/table/table.ts';", [table]],
-    ['actors/replication/clusterRoom.ts', "import '../database/table/table.ts';", [table]],
-    ['actors/replication/leader/leader.ts', "import '../../database/table/table.ts';", [table]],
+    ['protocol/formats/frames.ts', "import '../../database/schema/rows.ts';", [rows]],
+    ['protocol/formats/batch.ts', "import '../../database/schema/rows.ts';", []],
+    ['protocol/formats/batch.ts', "import '../../database/table/table.ts';", [table]],
+    ['actors/clock.ts', "import type { R } from '../database/schema/rows.ts';", [rows]],
+    ['actors/election/steps.ts', "import '../../database/schema/rows.ts';", [rows]],
+    ['actors/membership/formation.ts', "import '../../database/schema/rows.ts';", [rows]],
+    ['actors/peers/link.ts', "import '../../database/schema/rows.ts';", [rows]],
+    ['actors/replication/core.ts', "import '../../database/table/table.ts';", [table]],
+    ['actors/replication/clusterRoom.ts', "import '../../database/table/table.ts';", [table]],
+    ['actors/replication/leader/leader.ts', "import '../../../database/table/table.ts';", [table]],
     ['actors/replication/leader/leader.ts', "import './streams/decider.ts';\nimport './streams/claims.ts';", [claims]],
-    ['actors/replication/leader/trimming/copier.ts', "import '../../../database/table/table.ts';", []],
+    ['actors/replication/leader/trimming/copier.ts', "import '../../../../database/table/table.ts';", []],
   ]);
 });
 
@@ -123,9 +122,9 @@ Arrows('keep packed jobs and bulk operations to the table and the readers of the
     [],
   );
   const planted =
-    "import { PackedJobs } from '../actors/database/table/packed/packedJobs.ts';\nconst [first] = write.storedSteps;";
+    "import { PackedJobs } from '../../database/table/packed/packedJobs.ts';\nconst [first] = write.storedSteps;";
   assert.equal(leaksOfSecrets('http/x.ts', planted), [
-    'http/x.ts must not import actors/database/table/packed/packedJobs.ts',
+    'http/x.ts must not import database/table/packed/packedJobs.ts',
     'http/x.ts must not use storedSteps',
   ]);
 });
@@ -150,8 +149,8 @@ Arrows('leave actors and the library free of global time and randomness, and act
 
 Arrows('that break the layering are reported with both file names', () => {
   assertFinds(forbiddenImports, [
-    ['actors/protocol/formats/batch.ts', "import type { Clock } from '../../ports.ts';", ['actors/ports.ts']],
-    ['actors/protocol/formats/batch.ts', "import { x } from './bytes.ts';\nimport { crc32 } from 'node:zlib';", []],
+    ['protocol/formats/batch.ts', "import type { Clock } from '../../actors/ports.ts';", ['actors/ports.ts']],
+    ['protocol/formats/batch.ts', "import { x } from './bytes.ts';\nimport { crc32 } from 'node:zlib';", []],
     ['actors/election/election.ts', "import {\n  a,\n  b,\n} from '../../transport/wire.ts';", ['transport/wire.ts']],
     ['actors/election/election.ts', "import { readFileSync } from 'node:fs';import 'ws'", ['node:fs', 'ws']],
     ['actors/store/writer.ts', "import type { L } from '../peers/link.ts';", ['actors/peers/link.ts']],
@@ -197,12 +196,10 @@ Arrows("let the dashboard use a node's types but not its code", () => {
 Arrows("let the dashboard and the library use the types of the API's declarations, but not their code", () => {
   for (const file of ['ui/api.ts', 'client/wire.ts']) {
     const of = (source: string): string[] => [...forbiddenImports(file, source), ...importsThatRun(file, source)];
-    assert.equal(of("import type { getJob } from '../http/api/jobs.ts';"), []);
+    assert.equal(of("import type { getJob } from '../api/jobs.ts';"), []);
     // The compiler keeps the second form as an import without names, which loads the module.
     for (const names of ['{ getJob }', '{ type getJob }'])
-      assert.equal(of(`import ${names} from '../http/api/jobs.ts';`), [
-        `${file} must import only types of http/api/jobs.ts`,
-      ]);
+      assert.equal(of(`import ${names} from '../api/jobs.ts';`), [`${file} must import only types of api/jobs.ts`]);
   }
 });
 

@@ -24,7 +24,20 @@ const filesIn = (folder: string): string[] =>
       return entry.isDirectory() ? filesIn(path) : [path];
     });
 
-const product = ['actors', 'transport', 'storage', 'diagnosis', 'http', 'server', 'command', 'client', 'testing'];
+const product = [
+  'protocol',
+  'database',
+  'api',
+  'actors',
+  'transport',
+  'storage',
+  'diagnosis',
+  'http',
+  'server',
+  'command',
+  'client',
+  'testing',
+];
 const sources = [...product, 'ui', 'scripts', 'tools', 'test'].flatMap(filesIn).filter((path) => /\.tsx?$/.test(path));
 
 /** A path may start at the file's own folder, at any folder above that, or at actors/. */
@@ -42,8 +55,8 @@ Paths('name a module and its replacement for every seeded bug in the tables', ()
   const named = [
     ...seededBugs.flatMap(({ file, replaces, alsoReplaces }) => [
       `test/simulation/bugs/${file}`,
-      `actors/${replaces}`,
-      ...alsoReplaces.flatMap((other) => [`test/simulation/bugs/${file}.${posix.basename(other)}`, `actors/${other}`]),
+      replaces,
+      ...alsoReplaces.flatMap((other) => [`test/simulation/bugs/${file}.${posix.basename(other)}`, other]),
     ]),
     ...libraryBugs.flatMap(({ file, replaces }) => [`test/simulation/library/bugs/${file}`, replaces]),
   ];

@@ -1,6 +1,6 @@
 /** The Links port for nodes in one process. Frames take no time, but each arrives in a turn of its own. */
 import type { Clock, Connection, ConnectionHandlers, Links } from '../actors/ports.ts';
-import type { NodeId } from '../actors/protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 
 type Accept = Parameters<Links['listen']>[0];
 

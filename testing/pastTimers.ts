@@ -1,7 +1,7 @@
 /** Detects an `at` that is in the test's future but in the node's past, because `advance()` has moved only the node's clock. */
 
-import type { TimerRequest } from '../actors/database/schema/timers.ts';
 import type { Part, StreamsFacade } from '../actors/facade.ts';
+import type { TimerRequest } from '../database/schema/timers.ts';
 
 /** `at: new Date()` asks for a run at once, and we know the test's date only roughly. */
 const marginMs = 100;

@@ -10,8 +10,8 @@
  * - If a callback throws, its timer is consumed, the clock stays usable, and the error reaches the caller that advanced time.
  */
 
-import { Heap } from '../actors/database/collections/heap.ts';
 import type { Clock } from '../actors/ports.ts';
+import { Heap } from '../database/collections/heap.ts';
 
 interface Timer {
   readonly dueAt: number;

@@ -21,8 +21,8 @@
  * The handshake authenticates but does not encrypt: an attacker who can rewrite packets can hijack a plain connection after it.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { isNodeId, type NodeId } from '../actors/protocol/epoch.ts';
-import { ByteReader, ByteWriter } from '../actors/protocol/formats/bytes.ts';
+import { isNodeId, type NodeId } from '../protocol/epoch.ts';
+import { ByteReader, ByteWriter } from '../protocol/formats/bytes.ts';
 
 /** The version of the protocol that follows the handshake. */
 export const peerVersion = 6;

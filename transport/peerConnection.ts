@@ -15,7 +15,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { RawData, WebSocket } from 'ws';
 import type { Caller, CloseReason, Connection, ConnectionHandlers } from '../actors/ports.ts';
-import type { NodeId } from '../actors/protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 
 /** How long the closing handshake may take before the socket is destroyed. */
 export const closeTimeoutMs = 500;

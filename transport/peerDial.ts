@@ -15,7 +15,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { type ClientOptions, type RawData, WebSocket } from 'ws';
 import type { CloseReason } from '../actors/ports.ts';
-import type { NodeId } from '../actors/protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 import {
   answerChallenge,
   nonceBytes,

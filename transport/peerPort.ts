@@ -12,7 +12,7 @@ import { createServer as createHttpServer, type Server as HttpServer, type Incom
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, TLSSocket, type Server as TlsServer } from 'node:tls';
 import { type ServerOptions, type WebSocket, WebSocketServer } from 'ws';
-import type { NodeId } from '../actors/protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 import { wrongSecret } from './handshake.ts';
 import { clientHelloIn, identified, isTls, type Secret, tlsOptions, unknownKey } from './peerTls.ts';
 import { WaitingRoom, type WaitingRoomOptions } from './waitingRoom.ts';

@@ -20,7 +20,7 @@
  */
 import { constants, createHmac, hkdfSync, randomBytes } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
-import { isNodeId, type NodeId } from '../actors/protocol/epoch.ts';
+import { isNodeId, type NodeId } from '../protocol/epoch.ts';
 
 export type PeerTls = 'off' | 'preferred' | 'required';
 

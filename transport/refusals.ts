@@ -6,7 +6,7 @@
  * - A report contains only ids, addresses and our own text, never received bytes, so no proof ends up in a log.
  * - The caller is not authenticated: its claimed id is only a hint for operators.
  */
-import type { NodeId } from '../actors/protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 import { wrongSecret } from './handshake.ts';
 
 export interface RefusedHandshake {

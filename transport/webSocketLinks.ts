@@ -12,7 +12,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { RawData, WebSocket } from 'ws';
 import type { Caller, Connection, ConnectionHandlers, Links } from '../actors/ports.ts';
-import type { NodeId } from '../actors/protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 import {
   encodeChallenge,
   nonceBytes,

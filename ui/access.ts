@@ -1,9 +1,9 @@
 /** Tracks the signed-in user and their rights (http/auth/access.ts). */
 import { batch, computed, signal } from '@preact/signals';
-import type { AnswerOf } from '../http/api/call.ts';
-import { covers } from '../http/api/covers.ts';
-import type { Caller, Grant, TokenFor } from '../http/api/rights.ts';
-import type { getSession } from '../http/api/session.ts';
+import type { AnswerOf } from '../api/call.ts';
+import { covers } from '../api/covers.ts';
+import type { Caller, Grant, TokenFor } from '../api/rights.ts';
+import type { getSession } from '../api/session.ts';
 import { basePath } from './basePath.ts';
 
 /** The signed-in token, or null. */

@@ -1,6 +1,6 @@
 /** The controls for signing in and out: in the header, and next to whatever the user may not do. */
 import { useSignal } from '@preact/signals';
-import type { Grant } from '../http/api/rights.ts';
+import type { Grant } from '../api/rights.ts';
 import { checkSession, may, session, showSignIn, tokenFor } from './access.ts';
 import { basePath } from './basePath.ts';
 import './live.ts'; // This keeps the shell in one chunk, which compresses better.

@@ -2,7 +2,7 @@
  * Announcements for screen readers (the ARIA live region): changes of leader, nodes, violations and the connection, but never
  * metrics. Pure: it compares two snapshots of the cluster.
  */
-import type { NodeId } from '../actors/protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 import type { Member } from './cluster.ts';
 import type { Connection } from './feed.ts';
 import type { Words } from './words.ts';

@@ -1,5 +1,5 @@
 /** A node's id. If its URL is known, it links to the same page of that node's dashboard. */
-import type { NodeId } from '../actors/protocol/epoch.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 import { route } from './address.ts';
 import { state } from './live.ts';
 import { words } from './preferences.ts';

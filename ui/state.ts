@@ -7,7 +7,6 @@
  */
 import { batch, signal } from '@preact/signals';
 import type { EventView, MessageView } from '../actors/observation.ts';
-import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../actors/status.ts';
 import { unpackedMessages } from '../http/live/packedMessages.ts';
 import type {
@@ -20,6 +19,7 @@ import type {
   Tick,
   ToClient,
 } from '../http/live/protocol.ts';
+import type { NodeId } from '../protocol/epoch.ts';
 import type { Connection } from './feed.ts';
 import { MessageRing, type Point, PointRing } from './rings.ts';
 

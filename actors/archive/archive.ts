@@ -9,11 +9,11 @@
  * No write waits for this actor. Only trims (R64) and the horizon (R142) do.
  */
 
+import type { ArchiveSizes } from '../../protocol/archive/sizes.ts';
+import type { Timeline } from '../../protocol/archive/state.ts';
+import type { Epoch, Index } from '../../protocol/epoch.ts';
 import { errorKind, type RequestError } from '../facade.ts';
 import type { Clock, LogLines, ObjectStore } from '../ports.ts';
-import type { ArchiveSizes } from '../protocol/archive/sizes.ts';
-import type { Timeline } from '../protocol/archive/state.ts';
-import type { Epoch, Index } from '../protocol/epoch.ts';
 import type { ArchiveEvent } from '../runtime/archiveEvents.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import type { ArchiveProgress } from '../status.ts';

@@ -1,7 +1,6 @@
 /** The archive's objects in an object store. Every method throws an `ArchiveError` if the store fails or an object is bad. */
 
-import { chunkAfter, decodeBlock, decodeHead, type Head, headEndOf } from '../database/reading/archiveObject.ts';
-import type { ObjectStore, StoreCallback, StoreOutcome } from '../ports.ts';
+import { chunkAfter, decodeBlock, decodeHead, type Head, headEndOf } from '../../database/reading/archiveObject.ts';
 import {
   type ChunkName,
   chunksOf,
@@ -10,8 +9,9 @@ import {
   nameOfChunk,
   parseChunkName,
   parseDeltaName,
-} from '../protocol/archive/names.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
+} from '../../protocol/archive/names.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type { ObjectStore, StoreCallback, StoreOutcome } from '../ports.ts';
 import { ArchiveError, type Task, wait } from './tasks.ts';
 
 /** This is enough for the head of any object, unless its configurations are very large. */

@@ -1,5 +1,5 @@
 /** The names of the chunks that this node has listed. Chunks are only added at the end, so it lists each name once. */
-import type { ChunkName } from '../protocol/archive/names.ts';
+import type { ChunkName } from '../../protocol/archive/names.ts';
 import type { Bucket } from './bucket.ts';
 import { attempt, type Task, type Tasks } from './tasks.ts';
 

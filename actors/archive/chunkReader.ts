@@ -1,9 +1,9 @@
 /** Finds and reads archived batches, across timelines (R66). It returns what was asked for or throws, and never skips (R67). */
 
-import type { Block, Head } from '../database/reading/archiveObject.ts';
-import { type ChunkName, nameOfChunk } from '../protocol/archive/names.ts';
-import type { ArchiveState, Start, Timeline } from '../protocol/archive/state.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
+import type { Block, Head } from '../../database/reading/archiveObject.ts';
+import { type ChunkName, nameOfChunk } from '../../protocol/archive/names.ts';
+import type { ArchiveState, Start, Timeline } from '../../protocol/archive/state.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import { type Bucket, batchesIn } from './bucket.ts';
 import { type Catalog, lastWhere } from './catalog.ts';
 import type { Cache } from './downloads.ts';

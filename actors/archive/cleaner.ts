@@ -2,10 +2,10 @@
  * Deletes what the archive no longer needs while this node leads: deltas that chunks have replaced (R65), and chunks that the
  * archive's retention has passed (R68). It runs beside the uploader, so a store that refuses deletions still gets the log.
  */
-import { type ChunkName, chunksOf, nameOfChunk, nameOfDelta, parseChunkName } from '../protocol/archive/names.ts';
-import type { ArchiveState, Start, Timeline } from '../protocol/archive/state.ts';
-import type { Index } from '../protocol/epoch.ts';
-import { type Configuration, startOf } from '../protocol/membership/configuration.ts';
+import { type ChunkName, chunksOf, nameOfChunk, nameOfDelta, parseChunkName } from '../../protocol/archive/names.ts';
+import type { ArchiveState, Start, Timeline } from '../../protocol/archive/state.ts';
+import type { Index } from '../../protocol/epoch.ts';
+import { type Configuration, startOf } from '../../protocol/membership/configuration.ts';
 import { ArchiveError, attempt, type Task } from './tasks.ts';
 import type { ArchiveParts, Uploader } from './uploader.ts';
 

@@ -3,12 +3,12 @@
  * (R66). A trim may overtake a local read, so we look at the log's start again afterwards.
  */
 
-import { hasGapBefore, type StreamRange } from '../database/reading/reading.ts';
-import type { StreamChunk } from '../database/schema/chunks.ts';
-import { bytesOf } from '../database/schema/steps.ts';
-import type { ArchiveState } from '../protocol/archive/state.ts';
-import type { Index } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
+import { hasGapBefore, type StreamRange } from '../../database/reading/reading.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
+import { bytesOf } from '../../database/schema/steps.ts';
+import type { ArchiveState } from '../../protocol/archive/state.ts';
+import type { Index } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import type { LogFacts } from '../runtime/archiveEvents.ts';
 import type { ChunkReader } from './chunkReader.ts';
 import type { LocalLog } from './localLog.ts';

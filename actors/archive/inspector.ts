@@ -8,10 +8,10 @@
  * - An outage proves no loss, and must not fill the disks. The uploader reports it.
  */
 
-import type { Boundary } from '../database/reading/archiveObject.ts';
-import { nameOfChunk } from '../protocol/archive/names.ts';
-import { covers, type TrimTarget } from '../protocol/archive/state.ts';
-import type { Index } from '../protocol/epoch.ts';
+import type { Boundary } from '../../database/reading/archiveObject.ts';
+import { nameOfChunk } from '../../protocol/archive/names.ts';
+import { covers, type TrimTarget } from '../../protocol/archive/state.ts';
+import type { Index } from '../../protocol/epoch.ts';
 import type { ChunkPurpose } from '../runtime/archiveEvents.ts';
 import { lastWhere } from './catalog.ts';
 import { ArchiveError, attempt, type Task } from './tasks.ts';

@@ -1,11 +1,11 @@
 /** The archive's view of its own node: the committed log, and time. */
 
-import type { StreamRange } from '../database/reading/reading.ts';
-import type { StreamChunk } from '../database/schema/chunks.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
+import type { Index } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import type { ReadPoint, RequestError } from '../facade.ts';
 import type { Clock, LogLines } from '../ports.ts';
-import type { Index } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
 import type { ArchiveReport, LogFacts } from '../runtime/archiveEvents.ts';
 import { type Scope, tell } from '../runtime/system.ts';
 import { type Task, wait } from './tasks.ts';

@@ -2,9 +2,9 @@
  * Reads one stream from the archive (R66). Each chunk's stream index says where the stream's writes lie in it, and which message
  * of the stream came last before it. Those previous tails form a chain that leads backwards through the chunks with the stream.
  */
-import { indexBoundsOf } from '../database/reading/archiveObject.ts';
-import { chunksIn, endOf, groupsOf } from '../database/reading/entries.ts';
-import type { StreamRange } from '../database/reading/reading.ts';
+import { indexBoundsOf } from '../../database/reading/archiveObject.ts';
+import { chunksIn, endOf, groupsOf } from '../../database/reading/entries.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
 import {
   type Block,
   countOf,
@@ -16,11 +16,11 @@ import {
   findInBlock,
   positionAfter,
   type StreamEntries,
-} from '../database/reading/segmentIndex.ts';
-import type { StreamChunk } from '../database/schema/chunks.ts';
-import type { StreamId } from '../database/schema/rows.ts';
-import type { ArchiveState } from '../protocol/archive/state.ts';
-import type { Lamport } from '../protocol/epoch.ts';
+} from '../../database/reading/segmentIndex.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
+import type { StreamId } from '../../database/schema/rows.ts';
+import type { ArchiveState } from '../../protocol/archive/state.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { corrupt } from './bucket.ts';
 import type { Chunk, ChunkReader } from './chunkReader.ts';
 import { ArchiveError, type Task, type Tasks } from './tasks.ts';

@@ -1,5 +1,5 @@
 /** Runs the archive's tasks (protocol/task.ts), which fail with an `ArchiveError`. */
-import { type Task, wait } from '../protocol/task.ts';
+import { type Task, wait } from '../../protocol/task.ts';
 
 export { type Task, wait };
 

@@ -12,13 +12,19 @@
  * for one. In between, it writes deltas at short intervals, and a last one when it stops. protocol/archive/sizes.ts has the figures.
  */
 
-import { type Boundary, boundaryBefore, chunkAfter, joins, ObjectBuilder } from '../database/reading/archiveObject.ts';
-import { closingSeconds } from '../database/schema/erasures.ts';
-import { type ChunkName, nameOfChunk, nameOfDelta, probeOf } from '../protocol/archive/names.ts';
-import type { ArchiveSizes } from '../protocol/archive/sizes.ts';
-import { covers, type Timeline, type TrimTarget } from '../protocol/archive/state.ts';
-import type { Index } from '../protocol/epoch.ts';
-import { type Batch, compactedAfter } from '../protocol/formats/batch.ts';
+import {
+  type Boundary,
+  boundaryBefore,
+  chunkAfter,
+  joins,
+  ObjectBuilder,
+} from '../../database/reading/archiveObject.ts';
+import { closingSeconds } from '../../database/schema/erasures.ts';
+import { type ChunkName, nameOfChunk, nameOfDelta, probeOf } from '../../protocol/archive/names.ts';
+import type { ArchiveSizes } from '../../protocol/archive/sizes.ts';
+import { covers, type Timeline, type TrimTarget } from '../../protocol/archive/state.ts';
+import type { Index } from '../../protocol/epoch.ts';
+import { type Batch, compactedAfter } from '../../protocol/formats/batch.ts';
 import type { ChunkPurpose } from '../runtime/archiveEvents.ts';
 import type { Bucket } from './bucket.ts';
 import type { Catalog } from './catalog.ts';

@@ -18,10 +18,10 @@
  * - The pipeline is halted while this node has promised an epoch that has no leader yet.
  */
 import { raise, setup } from 'xstate-pinned';
-import { Ballot, type Standing } from '../protocol/election/ballot.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import type { HandoverToken, Hello } from '../protocol/formats/frames.ts';
-import type { Configuration, Roster } from '../protocol/membership/configuration.ts';
+import { Ballot, type Standing } from '../../protocol/election/ballot.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { HandoverToken, Hello } from '../../protocol/formats/frames.ts';
+import type { Configuration, Roster } from '../../protocol/membership/configuration.ts';
 import type { LogReported } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';

@@ -2,12 +2,13 @@
  * Logs when a node becomes sick, begins to recover, or is fit again (R100). Each node does so for all, as the sick one may be unable to.
  * It also logs when the clocks disagree and nothing tells which is right (R101), and when most disks are slow (R110).
  */
+
+import type { AgreedTime } from '../../protocol/election/agreedTime.ts';
+import type { SlowDisks } from '../../protocol/election/diskPace.ts';
+import { type Fitness, fit } from '../../protocol/election/fitness.ts';
+import { sayFitness, sayMs, saySlowDisks } from '../../protocol/election/fitnessWords.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { LogLines } from '../ports.ts';
-import type { AgreedTime } from '../protocol/election/agreedTime.ts';
-import type { SlowDisks } from '../protocol/election/diskPace.ts';
-import { type Fitness, fit } from '../protocol/election/fitness.ts';
-import { sayFitness, sayMs, saySlowDisks } from '../protocol/election/fitnessWords.ts';
-import type { NodeId } from '../protocol/epoch.ts';
 
 /** Each further failure of an unsteady node is news too. */
 const kindOf = (fitness: Fitness): string =>

@@ -4,12 +4,12 @@
  */
 
 import type { ActorRef, AnyMachineSnapshot } from 'xstate-pinned';
+import type { BallotInput, Standing } from '../../protocol/election/ballot.ts';
+import { type Epoch, type NodeId, ownerOf } from '../../protocol/epoch.ts';
+import type { HandoverToken } from '../../protocol/formats/frames.ts';
+import { msUntilPulse } from '../../protocol/pulse.ts';
 import type { Loss } from '../observation.ts';
 import type { Clock, Failpoints, LogLines, RandomSource, WallClock } from '../ports.ts';
-import type { BallotInput, Standing } from '../protocol/election/ballot.ts';
-import { type Epoch, type NodeId, ownerOf } from '../protocol/epoch.ts';
-import type { HandoverToken } from '../protocol/formats/frames.ts';
-import { msUntilPulse } from '../protocol/pulse.ts';
 import type { AgreedClock } from '../runtime/agreedClock.ts';
 import type { ElectionEvent, FrameReceived } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';

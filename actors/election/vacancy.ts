@@ -2,9 +2,10 @@
  * Records which leader this node lost, why, and when. This is used only for log lines and the dashboard, never for decisions.
  * Elections are rare, so it is recorded even when the node is not being watched.
  */
+
+import type { Ballot } from '../../protocol/election/ballot.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { Loss } from '../observation.ts';
-import type { Ballot } from '../protocol/election/ballot.ts';
-import type { NodeId } from '../protocol/epoch.ts';
 
 export interface Vacancy {
   readonly lost: NodeId;

@@ -1,9 +1,10 @@
 /** Feeds the ballot's checkup with this node's measurements and its peers' vitals, and passes on what follows from them (R100, R101). */
+
+import type { Ballot } from '../../protocol/election/ballot.ts';
+import type { DiskWaits } from '../../protocol/election/checkup.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Vitals } from '../../protocol/formats/vitals.ts';
 import type { Clock, WallClock } from '../ports.ts';
-import type { Ballot } from '../protocol/election/ballot.ts';
-import type { DiskWaits } from '../protocol/election/checkup.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import type { Vitals } from '../protocol/formats/vitals.ts';
 import type { AgreedClock } from '../runtime/agreedClock.ts';
 import type { DiskTimes } from '../runtime/timedDisk.ts';
 import type { FitnessLog } from './fitnessLog.ts';

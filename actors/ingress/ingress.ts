@@ -15,22 +15,22 @@
  * - A claim that waits at the leader (R80) is no load: it counts neither for a linger nor for the window.
  */
 
-import type { LoggedWrite } from '../database/table/committed.ts';
-import { type Appended, type AppendRequest, isError, type RequestError, type RunRequest } from '../facade.ts';
-import type { Clock, WallClock } from '../ports.ts';
-import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import { type ForwardedWrite, type ForwardNo, type ForwardResult, triedAt } from '../protocol/formats/frames.ts';
-import { floorFormat } from '../protocol/formats/logFormats.ts';
+import type { LoggedWrite } from '../../database/table/committed.ts';
+import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { type ForwardedWrite, type ForwardNo, type ForwardResult, triedAt } from '../../protocol/formats/frames.ts';
+import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import {
   defaultStream,
   type EncodedWrite,
   encodeWrite,
   streamsMark,
   streamWriteOf,
-} from '../protocol/formats/write.ts';
-import { invariant } from '../protocol/logicalLog.ts';
-import { SortedNumberMap } from '../protocol/numbered.ts';
+} from '../../protocol/formats/write.ts';
+import { invariant } from '../../protocol/logicalLog.ts';
+import { SortedNumberMap } from '../../protocol/numbered.ts';
+import { type Appended, type AppendRequest, isError, type RequestError, type RunRequest } from '../facade.ts';
+import type { Clock, WallClock } from '../ports.ts';
 import type { CommitAdvanced, ConnectionKey, IngressEvent } from '../runtime/events.ts';
 import { absurdToken } from '../runtime/lamportToken.ts';
 import { send } from '../runtime/post.ts';

@@ -1,8 +1,9 @@
 /** A client write that has not been answered yet, together with its unresolved send, if it has one. */
+
+import { bodyHashOf, type KeyRun, keyIn } from '../../protocol/dedup/keys.ts';
+import type { Index, Lamport } from '../../protocol/epoch.ts';
+import type { FirstTry } from '../../protocol/formats/frames.ts';
 import type { Appended, AppendRequest, RequestError, RunOutcomes } from '../facade.ts';
-import { bodyHashOf, type KeyRun, keyIn } from '../protocol/dedup/keys.ts';
-import type { Index, Lamport } from '../protocol/epoch.ts';
-import type { FirstTry } from '../protocol/formats/frames.ts';
 import type { Route, WriteOrder } from './writeOrder.ts';
 
 export interface Send extends Route {

@@ -6,10 +6,10 @@
  * - The bytes in flight to another node are limited by a flow control window that adapts to the link (protocol/window.ts).
  */
 
-import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
-import type { Greeted } from '../protocol/formats/frames.ts';
-import { SortedNumberMap } from '../protocol/numbered.ts';
-import { Window } from '../protocol/window.ts';
+import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
+import type { Greeted } from '../../protocol/formats/frames.ts';
+import { SortedNumberMap } from '../../protocol/numbered.ts';
+import { Window } from '../../protocol/window.ts';
 import type { ConnectionKey } from '../runtime/events.ts';
 import { numbersFor, type Pending, type Send } from './pending.ts';
 import type { Route } from './writeOrder.ts';

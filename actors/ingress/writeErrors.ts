@@ -1,8 +1,9 @@
 /** The errors that a client gets when its write failed or has an unknown outcome. */
+
+import type { Lamport, NodeId } from '../../protocol/epoch.ts';
+import type { Refusal } from '../../protocol/formats/frames.ts';
+import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { errorKind, type RequestError, type RequestErrorCode } from '../facade.ts';
-import type { Lamport, NodeId } from '../protocol/epoch.ts';
-import type { Refusal } from '../protocol/formats/frames.ts';
-import { floorFormat } from '../protocol/formats/logFormats.ts';
 import { notCaughtUp } from '../runtime/lamportToken.ts';
 import type { Pending } from './pending.ts';
 

@@ -6,8 +6,8 @@
  * - After a write fails, no later write is sent.
  */
 
+import type { Epoch, NodeId } from '../../protocol/epoch.ts';
 import type { RequestError } from '../facade.ts';
-import type { Epoch, NodeId } from '../protocol/epoch.ts';
 import type { ConnectionKey } from '../runtime/events.ts';
 
 export interface Route {

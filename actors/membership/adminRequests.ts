@@ -7,11 +7,11 @@
  * - Each request is settled exactly once. If its deadline passes first, the outcome is unknown.
  */
 
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { OrderAnswer } from '../../protocol/formats/frames.ts';
+import type { Order } from '../../protocol/membership/changes.ts';
 import type { OrderOutcome } from '../facade.ts';
 import type { Clock } from '../ports.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import type { OrderAnswer } from '../protocol/formats/frames.ts';
-import type { Order } from '../protocol/membership/changes.ts';
 import type { AdminRequestsEvent } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';

@@ -10,11 +10,16 @@
  * - A process that has voted never asks again.
  */
 import { assign, setup } from 'xstate-pinned';
+import type { NodeId } from '../../protocol/epoch.ts';
+import {
+  type Configuration,
+  formedWith,
+  type Incarnation,
+  type Roster,
+} from '../../protocol/membership/configuration.ts';
+import { voteRequest } from '../../protocol/membership/voteRequest.ts';
 import type { OrderOutcome } from '../facade.ts';
 import type { LogLines } from '../ports.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import { type Configuration, formedWith, type Incarnation, type Roster } from '../protocol/membership/configuration.ts';
-import { voteRequest } from '../protocol/membership/voteRequest.ts';
 import type { AutoVoteEvent } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 

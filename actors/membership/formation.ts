@@ -23,14 +23,14 @@
  */
 
 import { assign, enqueueActions, setup } from 'xstate-pinned';
+import type { NodeId } from '../../protocol/epoch.ts';
+import { type About, type Hello, maxFrameBytes, protocolVersion } from '../../protocol/formats/frames.ts';
+import { drawId, type Identity, sameMembers } from '../../protocol/formats/identityRecord.ts';
+import { floorFormat, floorRelease, newestFormat } from '../../protocol/formats/logFormats.ts';
+import type { Configuration, Founding, Roster } from '../../protocol/membership/configuration.ts';
+import { isLostEverywhere } from '../../protocol/membership/lostLog.ts';
+import { originalClusterId } from '../../protocol/membership/rescue.ts';
 import type { Clock, LogLines, RandomSource } from '../ports.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import { type About, type Hello, maxFrameBytes, protocolVersion } from '../protocol/formats/frames.ts';
-import { drawId, type Identity, sameMembers } from '../protocol/formats/identityRecord.ts';
-import { floorFormat, floorRelease, newestFormat } from '../protocol/formats/logFormats.ts';
-import type { Configuration, Founding, Roster } from '../protocol/membership/configuration.ts';
-import { isLostEverywhere } from '../protocol/membership/lostLog.ts';
-import { originalClusterId } from '../protocol/membership/rescue.ts';
 import type { ConnectionKey, FormationEvent } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
 import { tell, tellLink } from '../runtime/system.ts';

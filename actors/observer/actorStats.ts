@@ -1,7 +1,7 @@
 /** Describes each running actor for the dashboard: its active states and a few key values. */
 
+import { roundOf } from '../../protocol/epoch.ts';
 import type { ActorView } from '../observation.ts';
-import { roundOf } from '../protocol/epoch.ts';
 import type { ActorCounts } from './actorCounts.ts';
 import { activeStates } from './chart.ts';
 import type { StateReader } from './stateReader.ts';

@@ -1,6 +1,7 @@
 /** Logs each committed change to the cluster's voters, log format, log start, retention or archive. */
+
+import type { Configuration } from '../../protocol/membership/configuration.ts';
 import type { LogLines } from '../ports.ts';
-import type { Configuration } from '../protocol/membership/configuration.ts';
 
 export class ChangeLines {
   readonly #log: LogLines;

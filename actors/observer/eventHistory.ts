@@ -5,6 +5,7 @@
  * It always records, and keeps the newest `maxNodeEvents` events. Every line is passed on to the logger unchanged.
  */
 
+import type { Epoch, Lamport, NodeId } from '../../protocol/epoch.ts';
 import {
   type ElectionView,
   type EventView,
@@ -13,7 +14,6 @@ import {
   type TraceEvent,
 } from '../observation.ts';
 import type { LogFields, LogLines, WallClock } from '../ports.ts';
-import type { Epoch, Lamport, NodeId } from '../protocol/epoch.ts';
 
 /** The maximum length of an event's text, in characters. Some messages include a stack trace. */
 const maxWords = 300;

@@ -3,9 +3,10 @@
  *
  * The sample holds at most `maxShownMessages`. Messages that violate causal order take precedence over all others.
  */
+
+import type { Lamport } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import { type MessageView, maxShownBytes, maxShownMessages, type NodeView } from '../observation.ts';
-import type { Lamport } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
 import { HashSample } from './thinned.ts';
 
 export class MessageSample {

@@ -6,14 +6,14 @@
  * - Everything is bounded: samples are kept in ring buffers, and messages produce at most ten info lines per second.
  */
 
-import { isFollowUp } from '../database/schema/loggedWrites.ts';
-import { bytesOf } from '../database/schema/steps.ts';
-import type { LoggedWrite } from '../database/table/committed.ts';
+import { isFollowUp } from '../../database/schema/loggedWrites.ts';
+import { bytesOf } from '../../database/schema/steps.ts';
+import type { LoggedWrite } from '../../database/table/committed.ts';
+import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type { Configuration } from '../../protocol/membership/configuration.ts';
 import type { Histogram, MetricsReading } from '../facade.ts';
 import type { Clock, LogLines } from '../ports.ts';
-import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import type { Configuration } from '../protocol/membership/configuration.ts';
 import type { CommitAdvanced, MetricsEvent, Violation } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';

@@ -13,6 +13,8 @@
  *   `fullHistoryEveryMs` for watchers that missed a view.
  */
 
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import {
   type MetricsView,
   maxOneOf,
@@ -23,8 +25,6 @@ import {
   watchMs,
 } from '../observation.ts';
 import type { Past, Ports } from '../ports.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
 import type { ObserverEvent, Viewer } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';

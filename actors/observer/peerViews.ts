@@ -3,8 +3,9 @@
  *
  * Views are parsed once per tick, and only a few per peer. Excess views, malformed views and views of another node are dropped.
  */
+
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { NodeView, SeenView } from '../observation.ts';
-import type { NodeId } from '../protocol/epoch.ts';
 import { readView } from './viewText.ts';
 
 /** A peer sends one view per tick, but on a bad link several can arrive together. */

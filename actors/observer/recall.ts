@@ -7,11 +7,12 @@
  * - It must not slow down replication, so each part is requested separately and only one per peer is in flight.
  * - The caller (diagnosis/incidents/) defines the content. Here it is just a bounded number of bytes.
  */
+
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { FrameOf } from '../../protocol/formats/frames.ts';
+import { maxPartBytes, maxPastBytes } from '../../protocol/formats/watching.ts';
 import type { PastOfPeer } from '../facade.ts';
 import type { Clock, Past, WallClock } from '../ports.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import type { FrameOf } from '../protocol/formats/frames.ts';
-import { maxPartBytes, maxPastBytes } from '../protocol/formats/watching.ts';
 import { send } from '../runtime/post.ts';
 import { type Scope, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';

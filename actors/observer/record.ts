@@ -1,6 +1,7 @@
 /** The monitoring data of one boot of a node. It is created before the actors, which write to it directly, without events. */
+
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { Ports } from '../ports.ts';
-import type { NodeId } from '../protocol/epoch.ts';
 import { ActorCounts } from './actorCounts.ts';
 import { EventHistory, type Standing } from './eventHistory.ts';
 import { Trace } from './trace.ts';

@@ -4,9 +4,16 @@
  */
 
 import type { SnapshotFrom } from 'xstate-pinned';
+import { oldestErasuresFrom } from '../../database/schema/erasures.ts';
+import { newestTimeline } from '../../protocol/archive/state.ts';
+import { type Fitness, fit } from '../../protocol/election/fitness.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import { newestFormat } from '../../protocol/formats/logFormats.ts';
+import type { LogicalLog } from '../../protocol/logicalLog.ts';
+import type { Voter } from '../../protocol/membership/configuration.ts';
+import { originalClusterId } from '../../protocol/membership/rescue.ts';
 import type { Archive } from '../archive/archive.ts';
 import type { LamportClock } from '../clock.ts';
-import { oldestErasuresFrom } from '../database/schema/erasures.ts';
 import type { election } from '../election/election.ts';
 import { errorKind, type MetricsReading, type RequestError } from '../facade.ts';
 import type { Ingress } from '../ingress/ingress.ts';
@@ -16,13 +23,6 @@ import type { DuplicateNodes } from '../peers/duplicateNodes.ts';
 import type { link } from '../peers/link.ts';
 import type { Wire } from '../peers/wire.ts';
 import type { Ports } from '../ports.ts';
-import { newestTimeline } from '../protocol/archive/state.ts';
-import { type Fitness, fit } from '../protocol/election/fitness.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import { newestFormat } from '../protocol/formats/logFormats.ts';
-import type { LogicalLog } from '../protocol/logicalLog.ts';
-import type { Voter } from '../protocol/membership/configuration.ts';
-import { originalClusterId } from '../protocol/membership/rescue.ts';
 import type { Sessions } from '../reads/reads.ts';
 import { Leading } from '../replication/leader/leading.ts';
 import type { Pipeline } from '../replication/pipeline.ts';

@@ -8,11 +8,12 @@
  * - All other events are kept, and take precedence when a view cannot hold everything.
  * - Callers check `isOn` first, so none of this runs while tracing is off.
  */
+
+import type { Lamport, NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type { Frame, FrameKind } from '../../protocol/formats/frames.ts';
 import { type EventView, maxTraceEvents, type TraceEvent } from '../observation.ts';
 import type { WallClock } from '../ports.ts';
-import type { Lamport, NodeId } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import type { Frame, FrameKind } from '../protocol/formats/frames.ts';
 import type { Standing } from './eventHistory.ts';
 import { HashSample } from './thinned.ts';
 

@@ -10,9 +10,9 @@
  *   turn.
  */
 
-import type { NodeId } from '../protocol/epoch.ts';
-import type { Voters } from '../protocol/formats/frames.ts';
-import type { Configuration, Incarnation, Roster } from '../protocol/membership/configuration.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Voters } from '../../protocol/formats/frames.ts';
+import type { Configuration, Incarnation, Roster } from '../../protocol/membership/configuration.ts';
 import type { DirectoryEvent } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';

@@ -12,8 +12,8 @@
  * No peer ever dials a copy of the lowest id at a new address. So that copy goes undetected, and only reports that it has no majority.
  */
 
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { Clock, LogLines } from '../ports.ts';
-import type { NodeId } from '../protocol/epoch.ts';
 import type { DuplicateNodesEvent } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';

@@ -1,9 +1,9 @@
 /** The link's context, guards and actions. The statechart that uses them is in link.ts. */
 import { assign, setup } from 'xstate-pinned';
+import type { NodeId } from '../../protocol/epoch.ts';
+import { encodeFrame } from '../../protocol/formats/frameCodec.ts';
+import type { Greeted, Hello } from '../../protocol/formats/frames.ts';
 import type { Connection, ConnectionHandlers, Links, LogLines, RandomSource } from '../ports.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import { encodeFrame } from '../protocol/formats/frameCodec.ts';
-import type { Greeted, Hello } from '../protocol/formats/frames.ts';
 import type { ConnectionKey, LinkEvent } from '../runtime/events.ts';
 import { type Scope, tell, tellLink, tellWire } from '../runtime/system.ts';
 import type { DuplicateNode } from '../status.ts';

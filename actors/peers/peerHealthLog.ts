@@ -3,8 +3,8 @@
  * lines are for operators only. The election has its own failure detector (protocol/election/ballot.ts).
  */
 
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { Clock, LogLines } from '../ports.ts';
-import type { NodeId } from '../protocol/epoch.ts';
 import { Slowness } from '../runtime/slowness.ts';
 
 /** The number of unanswered pings after which a leader would be suspected. */

@@ -13,11 +13,11 @@
  *   failure does not have to wait.
  */
 
+import { RoundTrips } from '../../protocol/election/timing.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import { decodeFrame, encodeFrame } from '../../protocol/formats/frameCodec.ts';
+import { type Frame, type FrameKind, maxFrameBytes, type Ping } from '../../protocol/formats/frames.ts';
 import type { Clock, Connection, LogLines } from '../ports.ts';
-import { RoundTrips } from '../protocol/election/timing.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import { decodeFrame, encodeFrame } from '../protocol/formats/frameCodec.ts';
-import { type Frame, type FrameKind, maxFrameBytes, type Ping } from '../protocol/formats/frames.ts';
 import type { FrameCounts, WireEvent } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell, tellLink, tellWire } from '../runtime/system.ts';
 import { Outbox } from './outbox.ts';

@@ -1,8 +1,8 @@
 /** Reads several ranges for one caller, without holding much more in memory than that caller has asked for. */
 
-import type { StreamRange } from '../database/reading/reading.ts';
-import type { StreamId } from '../database/schema/rows.ts';
-import { bytesOf } from '../database/schema/steps.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
+import type { StreamId } from '../../database/schema/rows.ts';
+import { bytesOf } from '../../database/schema/steps.ts';
 import type { RangeResult } from '../facade.ts';
 
 /** The store runs no more searches at once. Each further read could only add a large message to the result. */

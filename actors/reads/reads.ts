@@ -11,9 +11,9 @@
  *   may be replaced. So committing an entry of a later epoch also satisfies the read.
  */
 
+import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
 import { errorKind, type ReadPoint, type ReadRequest, type RequestError } from '../facade.ts';
 import type { Clock } from '../ports.ts';
-import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { BatchesListener, SessionsEvent } from '../runtime/events.ts';
 import { absurdToken, notCaughtUp } from '../runtime/lamportToken.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';

@@ -7,7 +7,7 @@
  * - Adoption is complete when the *durable* log ends exactly at the position that the donor reported in its promise.
  */
 
-import { type Epoch, type NodeId, type Position, samePosition } from '../protocol/epoch.ts';
+import { type Epoch, type NodeId, type Position, samePosition } from '../../protocol/epoch.ts';
 import type { FrameReceived, PipelineEvent } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 import type { Core } from './core.ts';

@@ -6,18 +6,18 @@
  * code. The leader has a second link to the database, which decides writes (leader/streams/decider.ts).
  */
 
-import { OpenSnapshots } from '../database/compaction/openSnapshots.ts';
-import { closingSeconds } from '../database/schema/erasures.ts';
-import type { StreamLimits, StreamSizes } from '../database/schema/limits.ts';
-import { CommittedStreams, hasClockReading, type LoggedWrite } from '../database/table/committed.ts';
-import { LeaseAges } from '../database/table/groups/leaseAges.ts';
-import type { StreamTable } from '../database/table/table.ts';
+import { OpenSnapshots } from '../../database/compaction/openSnapshots.ts';
+import { closingSeconds } from '../../database/schema/erasures.ts';
+import type { StreamLimits, StreamSizes } from '../../database/schema/limits.ts';
+import { CommittedStreams, hasClockReading, type LoggedWrite } from '../../database/table/committed.ts';
+import { LeaseAges } from '../../database/table/groups/leaseAges.ts';
+import type { StreamTable } from '../../database/table/table.ts';
+import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type { DiskSpace } from '../../protocol/formats/frames.ts';
+import type { LogicalLog } from '../../protocol/logicalLog.ts';
+import type { Configuration } from '../../protocol/membership/configuration.ts';
 import type { Clock, LeaseHolders } from '../ports.ts';
-import type { KeyTable } from '../protocol/dedup/keyTable.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import type { DiskSpace } from '../protocol/formats/frames.ts';
-import type { LogicalLog } from '../protocol/logicalLog.ts';
-import type { Configuration } from '../protocol/membership/configuration.ts';
 import type { CommitAdvanced } from '../runtime/events.ts';
 import { type Scope, tell } from '../runtime/system.ts';
 

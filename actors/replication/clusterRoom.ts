@@ -1,10 +1,10 @@
 /** How much the log can still grow on a majority of the voters, and how much of that is reserved (R38, database/table/space.ts). */
 
-import { lastRoomOf, reserveOf, type TableSize, workingRoomOf } from '../database/table/space.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import type { DiskSpace } from '../protocol/formats/frames.ts';
-import { minRetainedBytesOf, minRetention } from '../protocol/membership/changes.ts';
-import type { Configuration } from '../protocol/membership/configuration.ts';
+import { lastRoomOf, reserveOf, type TableSize, workingRoomOf } from '../../database/table/space.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { DiskSpace } from '../../protocol/formats/frames.ts';
+import { minRetainedBytesOf, minRetention } from '../../protocol/membership/changes.ts';
+import type { Configuration } from '../../protocol/membership/configuration.ts';
 
 const smallDiskBytes = 2 ** 30;
 /** The size of a checkpoint is only an estimate. */

@@ -6,18 +6,18 @@
  * - The commit index never decreases. Other actors are notified of each committed batch once, in order (R11).
  */
 
+import { type ArchiveState, clusterOfTimeline, newestTimeline, type Timeline } from '../../protocol/archive/state.ts';
+import { KeyAge, ShortKeyAge } from '../../protocol/dedup/keyAge.ts';
+import { KeyRateLimiter } from '../../protocol/dedup/keyRoom.ts';
+import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
+import type { Epoch, Index, Lamport, NodeId, Position } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type { About, DiskSpace, Frame, Hello } from '../../protocol/formats/frames.ts';
+import { newestFormat } from '../../protocol/formats/logFormats.ts';
+import { invariant, type LogicalLog } from '../../protocol/logicalLog.ts';
+import type { Candidate } from '../../protocol/membership/changes.ts';
+import type { Configuration, Founding, Incarnation, Voter } from '../../protocol/membership/configuration.ts';
 import type { Clock, Failpoints, RandomSource } from '../ports.ts';
-import { type ArchiveState, clusterOfTimeline, newestTimeline, type Timeline } from '../protocol/archive/state.ts';
-import { KeyAge, ShortKeyAge } from '../protocol/dedup/keyAge.ts';
-import { KeyRateLimiter } from '../protocol/dedup/keyRoom.ts';
-import type { KeyTable } from '../protocol/dedup/keyTable.ts';
-import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import type { About, DiskSpace, Frame, Hello } from '../protocol/formats/frames.ts';
-import { newestFormat } from '../protocol/formats/logFormats.ts';
-import { invariant, type LogicalLog } from '../protocol/logicalLog.ts';
-import type { Candidate } from '../protocol/membership/changes.ts';
-import type { Configuration, Founding, Incarnation, Voter } from '../protocol/membership/configuration.ts';
 import type { AgreedClock } from '../runtime/agreedClock.ts';
 import type { LogFacts } from '../runtime/archiveEvents.ts';
 import type { Recovered } from '../runtime/events.ts';

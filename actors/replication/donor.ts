@@ -4,9 +4,9 @@
  * It serves only the most recently promised epoch. The log cannot change until that epoch's leader writes to it.
  */
 
-import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import { windowBytes } from '../protocol/progress.ts';
+import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { windowBytes } from '../../protocol/progress.ts';
 import type { FrameReceived } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 import type { Core } from './core.ts';

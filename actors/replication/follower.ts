@@ -6,9 +6,9 @@
  * - A damaged node marks its ACKs as a learner's, so they do not count towards a quorum (R-D3).
  */
 
-import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
-import { type Append, type Ping, readersNonce } from '../protocol/formats/frames.ts';
-import type { Incarnation } from '../protocol/membership/configuration.ts';
+import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
+import { type Append, type Ping, readersNonce } from '../../protocol/formats/frames.ts';
+import type { Incarnation } from '../../protocol/membership/configuration.ts';
 import type { FrameReceived, PipelineEvent } from '../runtime/events.ts';
 import { tell, tellLink } from '../runtime/system.ts';
 import type { Core } from './core.ts';

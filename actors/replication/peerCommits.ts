@@ -2,7 +2,7 @@
  * How far each peer has committed, according to its pings. Every node keeps this in every role, so a new leader knows at once which
  * followers the horizon should wait for, and for how long they have been away (R131).
  */
-import type { Index, NodeId } from '../protocol/epoch.ts';
+import type { Index, NodeId } from '../../protocol/epoch.ts';
 
 export interface PeerCommit {
   readonly node: NodeId;

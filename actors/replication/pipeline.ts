@@ -14,9 +14,9 @@
  * - A halted pipeline writes no entries (R3). Anything still in the writer's queue was accepted before the promise.
  */
 
-import type { NodeId } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import { LogicalLog } from '../protocol/logicalLog.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { LogicalLog } from '../../protocol/logicalLog.ts';
 import type { PipelineEvent, Recovered } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Adopter } from './adopter.ts';

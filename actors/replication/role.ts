@@ -3,8 +3,8 @@
  * Each subclass handles its own events and passes the rest on to this class.
  */
 
-import type { Epoch } from '../protocol/epoch.ts';
-import type { ForwardedWrite, Ping } from '../protocol/formats/frames.ts';
+import type { Epoch } from '../../protocol/epoch.ts';
+import type { ForwardedWrite, Ping } from '../../protocol/formats/frames.ts';
 import type { PeerConnected, PipelineEvent } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 import type { Core } from './core.ts';

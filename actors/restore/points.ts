@@ -1,7 +1,8 @@
 /** Restore points. A point is a boundary between two batches, and restoring it takes the log from the start agreed there (R69). */
+
+import type { Boundary } from '../../database/reading/archiveObject.ts';
+import type { Index } from '../../protocol/epoch.ts';
 import { ArchiveError, type Task } from '../archive/tasks.ts';
-import type { Boundary } from '../database/reading/archiveObject.ts';
-import type { Index } from '../protocol/epoch.ts';
 import { type Found, TimelineReader } from './timelineReader.ts';
 import { orDamage, type Source } from './timelines.ts';
 

@@ -6,16 +6,16 @@
  * The result is the only voter of a new cluster. Its ids and Lamport times leap beyond those of every timeline of the same log.
  */
 
+import type { Boundary } from '../../database/reading/archiveObject.ts';
+import { clusterOfTimeline } from '../../protocol/archive/state.ts';
+import { type NodeId, start as origin, samePosition } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { drawId, type Identity } from '../../protocol/formats/identityRecord.ts';
+import { LogicalLog } from '../../protocol/logicalLog.ts';
+import { Configuration, emptyConfiguration } from '../../protocol/membership/configuration.ts';
+import { entryOfRescue, leapFrom, rescued } from '../../protocol/membership/rescue.ts';
 import { ArchiveError, attempt, type Task, wait } from '../archive/tasks.ts';
-import type { Boundary } from '../database/reading/archiveObject.ts';
 import type { Disk, RandomSource } from '../ports.ts';
-import { clusterOfTimeline } from '../protocol/archive/state.ts';
-import { type NodeId, start as origin, samePosition } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import { drawId, type Identity } from '../protocol/formats/identityRecord.ts';
-import { LogicalLog } from '../protocol/logicalLog.ts';
-import { Configuration, emptyConfiguration } from '../protocol/membership/configuration.ts';
-import { entryOfRescue, leapFrom, rescued } from '../protocol/membership/rescue.ts';
 import { itemBytes } from '../store/segments/group.ts';
 import { type LogItem, type RecoverOutcome, SegmentedLog, type WriteOutcome } from '../store/segments/segments.ts';
 import { firstBoots, recoverNode, type StartOutcome } from '../store/startup.ts';

@@ -2,10 +2,11 @@
  * The data folder during a restore. Its first file is the identity under a provisional name, with which no node starts. The last
  * step renames that file. So after a crash the folder is either complete, or marked as one that the next restore may empty.
  */
+
+import { identityName, stagedIdentityName } from '../../protocol/formats/fileNames.ts';
+import { encodeSlot, type Identity, slotBytes } from '../../protocol/formats/identityRecord.ts';
 import { type Task, wait } from '../archive/tasks.ts';
 import type { Disk, DiskCallback, DiskFile, DiskOutcome } from '../ports.ts';
-import { identityName, stagedIdentityName } from '../protocol/formats/fileNames.ts';
-import { encodeSlot, type Identity, slotBytes } from '../protocol/formats/identityRecord.ts';
 import { segmentName, segmentsAmong, zeroParts } from '../store/segments/segmentFiles.ts';
 import { RestoreRefused } from './points.ts';
 

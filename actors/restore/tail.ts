@@ -5,10 +5,11 @@
  * Deltas may overlap each other and the last chunk. A cluster that was started from copied disks may also have written some that
  * continue another history. So every join is checked, and the chain that reaches furthest wins.
  */
+
+import type { Boundary } from '../../database/reading/archiveObject.ts';
+import { type DeltaName, nameOfDelta } from '../../protocol/archive/names.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import { ArchiveError, type Task } from '../archive/tasks.ts';
-import type { Boundary } from '../database/reading/archiveObject.ts';
-import { type DeltaName, nameOfDelta } from '../protocol/archive/names.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
 import { orDamage, type Source } from './timelines.ts';
 
 export interface Tail {

@@ -3,9 +3,7 @@
  *
  * Damage is reported only when a reader gets to it, so whatever does not depend on a bad object stays readable.
  */
-import { corrupt } from '../archive/bucket.ts';
-import { lastWhere } from '../archive/catalog.ts';
-import { ArchiveError, attempt, type Task } from '../archive/tasks.ts';
+
 import {
   type Block,
   type Boundary,
@@ -13,10 +11,13 @@ import {
   decodeBlock,
   type Head,
   joins,
-} from '../database/reading/archiveObject.ts';
-import { type ChunkName, nameOfChunk } from '../protocol/archive/names.ts';
-import type { Index, Position } from '../protocol/epoch.ts';
-import { type Batch, compactedAfter } from '../protocol/formats/batch.ts';
+} from '../../database/reading/archiveObject.ts';
+import { type ChunkName, nameOfChunk } from '../../protocol/archive/names.ts';
+import type { Index, Position } from '../../protocol/epoch.ts';
+import { type Batch, compactedAfter } from '../../protocol/formats/batch.ts';
+import { corrupt } from '../archive/bucket.ts';
+import { lastWhere } from '../archive/catalog.ts';
+import { ArchiveError, attempt, type Task } from '../archive/tasks.ts';
 import { missingBefore, noTail, type Tail, tailAfter } from './tail.ts';
 import { orDamage, type Source } from './timelines.ts';
 

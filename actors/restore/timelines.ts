@@ -1,10 +1,11 @@
 /** Finds the timelines in a bucket without a cluster's help, and how far each of them reaches. It reads only names and heads. */
+
+import type { Boundary } from '../../database/reading/archiveObject.ts';
+import { type ChunkName, nameOfChunk, nameOfDelta } from '../../protocol/archive/names.ts';
+import { clusterOfTimeline, newestTimeline } from '../../protocol/archive/state.ts';
+import { leapFrom, originalClusterId } from '../../protocol/membership/rescue.ts';
 import type { Bucket } from '../archive/bucket.ts';
 import { ArchiveError, type Task, type Tasks } from '../archive/tasks.ts';
-import type { Boundary } from '../database/reading/archiveObject.ts';
-import { type ChunkName, nameOfChunk, nameOfDelta } from '../protocol/archive/names.ts';
-import { clusterOfTimeline, newestTimeline } from '../protocol/archive/state.ts';
-import { leapFrom, originalClusterId } from '../protocol/membership/rescue.ts';
 
 /** The bucket holds the timelines, so it is the one that `ARCHIVE_URL` names. */
 export interface Source {

@@ -1,11 +1,11 @@
 /** Checks every checksum and every join of a timeline, without a cluster. */
 import { crc32 } from 'node:zlib';
+import { type Boundary, type Head, indexBoundsOf } from '../../database/reading/archiveObject.ts';
+import { decodeDirectory } from '../../database/reading/segmentIndex.ts';
+import { nameOfChunk } from '../../protocol/archive/names.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import { corrupt } from '../archive/bucket.ts';
 import { ArchiveError, type Task } from '../archive/tasks.ts';
-import { type Boundary, type Head, indexBoundsOf } from '../database/reading/archiveObject.ts';
-import { decodeDirectory } from '../database/reading/segmentIndex.ts';
-import { nameOfChunk } from '../protocol/archive/names.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
 import { earliestPoint, withAdvice } from './points.ts';
 import { missingBefore } from './tail.ts';
 import { TimelineReader } from './timelineReader.ts';

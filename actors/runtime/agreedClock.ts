@@ -2,8 +2,9 @@
  * The wall clock by which a node fires timers and stamps writes (R101). It is the node's own clock while that is near the agreed time.
  * Otherwise it is the agreed time, continued on the monotonic clock. So a step of the own clock has no effect, even before the next ping.
  */
+
+import { type AgreedTime, isSettled } from '../../protocol/election/agreedTime.ts';
 import type { Clock, WallClock } from '../ports.ts';
-import { type AgreedTime, isSettled } from '../protocol/election/agreedTime.ts';
 
 export class AgreedClock implements WallClock {
   /** The election sets this. It is null while there is no other clock to compare with. */

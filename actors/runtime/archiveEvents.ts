@@ -1,12 +1,12 @@
 /** The events of the archive actor, and those that it sends to the pipeline. */
 
-import type { StreamRange } from '../database/reading/reading.ts';
-import type { StreamChunk } from '../database/schema/chunks.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
+import type { ArchivedTo, Start, Timeline, TrimTarget } from '../../protocol/archive/state.ts';
+import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type { Configuration } from '../../protocol/membership/configuration.ts';
 import type { RequestError } from '../facade.ts';
-import type { ArchivedTo, Start, Timeline, TrimTarget } from '../protocol/archive/state.ts';
-import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import type { Configuration } from '../protocol/membership/configuration.ts';
 
 type Reply<T> = (result: readonly T[] | RequestError) => void;
 

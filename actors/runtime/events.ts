@@ -4,11 +4,32 @@
  * A frame from a peer reaches its actor as `<kind>.received`. See `deliveredTo` in post.ts.
  */
 
-import type { OpenSnapshots } from '../database/compaction/openSnapshots.ts';
-import type { StreamRange } from '../database/reading/reading.ts';
-import type { StreamChunk } from '../database/schema/chunks.ts';
-import type { StreamId } from '../database/schema/rows.ts';
-import type { CommittedStreams, LoggedWrite } from '../database/table/committed.ts';
+import type { OpenSnapshots } from '../../database/compaction/openSnapshots.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
+import type { StreamId } from '../../database/schema/rows.ts';
+import type { CommittedStreams, LoggedWrite } from '../../database/table/committed.ts';
+import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
+import type { Timing } from '../../protocol/election/timing.ts';
+import type { Epoch, Index, Lamport, NodeId, Position } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type {
+  DiskSpace,
+  ForwardedWrite,
+  ForwardNo,
+  ForwardOk,
+  Frame,
+  FrameKind,
+  FrameOf,
+  Greeted,
+  Hello,
+  OrderAnswer,
+  Ping,
+} from '../../protocol/formats/frames.ts';
+import type { Identity } from '../../protocol/formats/identityRecord.ts';
+import type { RecoveredLog } from '../../protocol/logicalLog.ts';
+import type { Order } from '../../protocol/membership/changes.ts';
+import type { Configuration, Founding, Incarnation } from '../../protocol/membership/configuration.ts';
 import type {
   Appended,
   AppendRequest,
@@ -23,27 +44,6 @@ import type {
 } from '../facade.ts';
 import type { SeenView, Wanted } from '../observation.ts';
 import type { CloseReason, Connection } from '../ports.ts';
-import type { KeyTable } from '../protocol/dedup/keyTable.ts';
-import type { Timing } from '../protocol/election/timing.ts';
-import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import type {
-  DiskSpace,
-  ForwardedWrite,
-  ForwardNo,
-  ForwardOk,
-  Frame,
-  FrameKind,
-  FrameOf,
-  Greeted,
-  Hello,
-  OrderAnswer,
-  Ping,
-} from '../protocol/formats/frames.ts';
-import type { Identity } from '../protocol/formats/identityRecord.ts';
-import type { RecoveredLog } from '../protocol/logicalLog.ts';
-import type { Order } from '../protocol/membership/changes.ts';
-import type { Configuration, Founding, Incarnation } from '../protocol/membership/configuration.ts';
 import type { DuplicateNode } from '../status.ts';
 import type { ArchiveEvent, FromArchive } from './archiveEvents.ts';
 

@@ -3,8 +3,9 @@
  * node serves the client once it has committed up to that time, and refuses a token that is implausibly far ahead. A token
  * never advances the clock (PROTOCOL §8).
  */
+
+import { type Lamport, lamportGuard } from '../../protocol/epoch.ts';
 import { errorKind, type RequestError } from '../facade.ts';
-import { type Lamport, lamportGuard } from '../protocol/epoch.ts';
 
 const retryAfterMs = 200;
 

@@ -5,7 +5,7 @@
  *   actor --send--> clock --> wire:<peer> ~~~~> the peer's wire --> its clock --deliver--> its actor
  */
 
-import type { Frame, FrameKind } from '../protocol/formats/frames.ts';
+import type { Frame, FrameKind } from '../../protocol/formats/frames.ts';
 import type { ClockEvent } from './events.ts';
 import { type Scope, tell } from './system.ts';
 

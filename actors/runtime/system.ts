@@ -15,7 +15,7 @@
  * leaves the name `xstate` to the application's own copy.
  */
 import type { ActorLogic, AnyActorRef, EventObject, Snapshot } from 'xstate-pinned';
-import type { NodeId } from '../protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { LinkEvent, Mailboxes, WireEvent } from './events.ts';
 
 interface Relay {

@@ -7,10 +7,11 @@
  *   files were copied, unless a trim or a rewrite deletes one meanwhile.
  * - On a slow disk it skips rounds while the log is busy, because the disk may do only one write at a time.
  */
+
+import type { Extent } from '../../protocol/formats/identityRecord.ts';
+import { samePlace } from '../../protocol/formats/record.ts';
+import { msUntilPulse, pulseMs } from '../../protocol/pulse.ts';
 import type { Clock, DiskError } from '../ports.ts';
-import type { Extent } from '../protocol/formats/identityRecord.ts';
-import { samePlace } from '../protocol/formats/record.ts';
-import { msUntilPulse, pulseMs } from '../protocol/pulse.ts';
 import { Wake } from '../runtime/wake.ts';
 import type { WriteQueue } from './writeQueue.ts';
 

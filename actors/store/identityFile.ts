@@ -19,10 +19,11 @@
  *
  * Each slot has 4 KiB, with its version in byte 8.
  */
+
+import { identityName, stagedIdentityName } from '../../protocol/formats/fileNames.ts';
+import { decodeSlot, encodeSlot, type Identity, type Slot, slotBytes } from '../../protocol/formats/identityRecord.ts';
+import { invariant } from '../../protocol/logicalLog.ts';
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../ports.ts';
-import { identityName, stagedIdentityName } from '../protocol/formats/fileNames.ts';
-import { decodeSlot, encodeSlot, type Identity, type Slot, slotBytes } from '../protocol/formats/identityRecord.ts';
-import { invariant } from '../protocol/logicalLog.ts';
 import { segmentsAmong } from './segments/segmentFiles.ts';
 
 export type IdentityOutcome =

@@ -1,12 +1,12 @@
 /** The disk side of a rescue (R42): makes the new identity, and appends the rescue's entry to the log at the next startup. */
 
+import type { Position } from '../../protocol/epoch.ts';
+import { compactionVersion } from '../../protocol/formats/encodingVersions.ts';
+import { drawId, type Identity } from '../../protocol/formats/identityRecord.ts';
+import { Configurations } from '../../protocol/membership/configurations.ts';
+import { entryOfRescue, rescued } from '../../protocol/membership/rescue.ts';
+import type { Task } from '../../protocol/task.ts';
 import type { Disk, LogLines, RandomSource } from '../ports.ts';
-import type { Position } from '../protocol/epoch.ts';
-import { compactionVersion } from '../protocol/formats/encodingVersions.ts';
-import { drawId, type Identity } from '../protocol/formats/identityRecord.ts';
-import { Configurations } from '../protocol/membership/configurations.ts';
-import { entryOfRescue, rescued } from '../protocol/membership/rescue.ts';
-import type { Task } from '../protocol/task.ts';
 import type { IdentityFile } from './identityFile.ts';
 import { isOnlyVoter, readCompactedLog } from './salvage/remains.ts';
 import type { Recovered, RecoverOutcome, RequestError, SegmentedLog } from './segments/segments.ts';

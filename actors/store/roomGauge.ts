@@ -4,8 +4,8 @@
  * The free space is measured only now and then. In between, the gauge subtracts the segments that the log has created since.
  */
 
-import { reserveOf, roomToResumeOf, type TableSize } from '../database/table/space.ts';
-import type { Room } from '../protocol/formats/frames.ts';
+import { reserveOf, roomToResumeOf, type TableSize } from '../../database/table/space.ts';
+import type { Room } from '../../protocol/formats/frames.ts';
 import type { SegmentedLog } from './segments/segments.ts';
 
 /** With fewer segments than this above twice the reserve, the free space is measured often. */

@@ -9,9 +9,10 @@
  * - Finding damage does not stop the node, although a read of that part would. The scrubber logs the damage and deletes the
  *   summary, so the next startup reads the segment and handles it (R-D3).
  */
+
+import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
+import { msUntilPulse } from '../../protocol/pulse.ts';
 import type { Clock, LogLines } from '../ports.ts';
-import type { KeyTable } from '../protocol/dedup/keyTable.ts';
-import { msUntilPulse } from '../protocol/pulse.ts';
 import type { SegmentedLog } from './segments/segments.ts';
 import type { Pace } from './segments/survey.ts';
 

@@ -14,16 +14,16 @@
  */
 
 import { crc32 } from 'node:zlib';
-import type { StreamSizes } from '../database/schema/limits.ts';
+import type { StreamSizes } from '../../database/schema/limits.ts';
+import type { HashSeed } from '../../protocol/dedup/keyHash.ts';
+import { concernsKeys, type KeyMemory, KeyTable } from '../../protocol/dedup/keyTable.ts';
+import type { BatchMarks } from '../../protocol/dedup/packedMarks.ts';
+import type { Index, NodeId } from '../../protocol/epoch.ts';
+import { drawId, hasJoined, type Identity } from '../../protocol/formats/identityRecord.ts';
+import type { RecoveredLog } from '../../protocol/logicalLog.ts';
+import { Configurations } from '../../protocol/membership/configurations.ts';
+import { run } from '../../protocol/task.ts';
 import type { Disk, DiskError, Failpoints, LogLines, RandomSource, WallClock } from '../ports.ts';
-import type { HashSeed } from '../protocol/dedup/keyHash.ts';
-import { concernsKeys, type KeyMemory, KeyTable } from '../protocol/dedup/keyTable.ts';
-import type { BatchMarks } from '../protocol/dedup/packedMarks.ts';
-import type { Index, NodeId } from '../protocol/epoch.ts';
-import { drawId, hasJoined, type Identity } from '../protocol/formats/identityRecord.ts';
-import type { RecoveredLog } from '../protocol/logicalLog.ts';
-import { Configurations } from '../protocol/membership/configurations.ts';
-import { run } from '../protocol/task.ts';
 import type { Recovered, Violation } from '../runtime/events.ts';
 import { IdentityFile } from './identityFile.ts';
 import { TableRecovery } from './image/tableRecovery.ts';

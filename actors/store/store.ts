@@ -11,11 +11,11 @@
  * - A full disk is not a failure: writes are refused, but reads continue.
  */
 import { assign, enqueueActions, fromCallback, setup } from 'xstate-pinned';
-import { streamSizes } from '../database/schema/limits.ts';
+import { streamSizes } from '../../database/schema/limits.ts';
+import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
+import type { Index } from '../../protocol/epoch.ts';
+import { msUntilPulse } from '../../protocol/pulse.ts';
 import type { Clock, LogLines, WallClock } from '../ports.ts';
-import type { KeyTable } from '../protocol/dedup/keyTable.ts';
-import type { Index } from '../protocol/epoch.ts';
-import { msUntilPulse } from '../protocol/pulse.ts';
 import type { NodeEvent, Recovered, StoreEvent } from '../runtime/events.ts';
 import { NodeFailure } from '../runtime/nodeFailure.ts';
 import { tell } from '../runtime/system.ts';

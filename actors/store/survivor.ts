@@ -1,10 +1,10 @@
 /** Opens the log of a stopped node for a rescue (R42). Most logs are rescued as they are. Some compacted ones must be salvaged (R155). */
-import type { Position } from '../protocol/epoch.ts';
-import type { Identity } from '../protocol/formats/identityRecord.ts';
-import { LogicalLog } from '../protocol/logicalLog.ts';
-import type { Configuration } from '../protocol/membership/configuration.ts';
-import { type Gap, leapFrom } from '../protocol/membership/rescue.ts';
-import { type Task, wait } from '../protocol/task.ts';
+import type { Position } from '../../protocol/epoch.ts';
+import type { Identity } from '../../protocol/formats/identityRecord.ts';
+import { LogicalLog } from '../../protocol/logicalLog.ts';
+import type { Configuration } from '../../protocol/membership/configuration.ts';
+import { type Gap, leapFrom } from '../../protocol/membership/rescue.ts';
+import { type Task, wait } from '../../protocol/task.ts';
 import { IdentityFile, type IdentityOutcome, type SaveOutcome } from './identityFile.ts';
 import { type RescueOptions, rescuedIdentity } from './rescue.ts';
 import { attempt, SalvageError, settleStagedFiles } from './salvage/files.ts';

@@ -10,14 +10,14 @@
  *   copying a lost log passes through outdated voters, so it keeps the ones that it knew until it has healed.
  */
 
+import type { Epoch, Index } from '../../protocol/epoch.ts';
+import { extentVersion } from '../../protocol/formats/encodingVersions.ts';
+import type { Extent, Identity } from '../../protocol/formats/identityRecord.ts';
+import { frameBytes } from '../../protocol/formats/record.ts';
+import { invariant } from '../../protocol/logicalLog.ts';
+import type { Founding, Incarnation, Roster } from '../../protocol/membership/configuration.ts';
+import { disksOf, sameDisks } from '../../protocol/membership/lostLog.ts';
 import type { DiskError } from '../ports.ts';
-import type { Epoch, Index } from '../protocol/epoch.ts';
-import { extentVersion } from '../protocol/formats/encodingVersions.ts';
-import type { Extent, Identity } from '../protocol/formats/identityRecord.ts';
-import { frameBytes } from '../protocol/formats/record.ts';
-import { invariant } from '../protocol/logicalLog.ts';
-import type { Founding, Incarnation, Roster } from '../protocol/membership/configuration.ts';
-import { disksOf, sameDisks } from '../protocol/membership/lostLog.ts';
 import type { IdentityFile } from './identityFile.ts';
 import type { ExtentKeeper, LogItem, SegmentedLog } from './segments/segments.ts';
 

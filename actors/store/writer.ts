@@ -21,11 +21,11 @@
  * - It passes the reports of the stream table on to the image keeper and the compactor, which work beside it.
  */
 
-import type { TableSize } from '../database/table/space.ts';
+import type { TableSize } from '../../database/table/space.ts';
+import type { Index, Lamport } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { extentVersion } from '../../protocol/formats/encodingVersions.ts';
 import type { Clock, Failpoints, LogLines } from '../ports.ts';
-import type { Index, Lamport } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import { extentVersion } from '../protocol/formats/encodingVersions.ts';
 import type { ReadReply, TableReport, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';

@@ -1,6 +1,6 @@
 /** Checks what applications give to a queue, so that a mistake is an error instead of a lost option or a damaged value. */
 
-import { queueNamePattern } from '../../actors/database/schema/jobNames.ts';
+import { queueNamePattern } from '../../database/schema/jobNames.ts';
 import { LogError } from '../common/errors.ts';
 import { tagOf } from '../runtime/realms.ts';
 import type { StandardSchema, Validation } from './types.ts';

@@ -1,5 +1,5 @@
 /** What the full client adds to a queue's calls. They work without it too, as they do in browsers. */
-import { defaultKeep } from '../../actors/database/schema/jobNames.ts';
+import { defaultKeep } from '../../database/schema/jobNames.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
 import type { CallOptions } from '../types.ts';
 import { type Adder, directAdder } from './adding/adder.ts';

@@ -1,5 +1,5 @@
 /** Words the errors of a queue's calls in terms of jobs. Their codes and fields stay. Pure. */
-import { inWordsOfJobs, wordingOf } from '../../actors/database/schema/jobWording.ts';
+import { inWordsOfJobs, wordingOf } from '../../database/schema/jobWording.ts';
 import { hintForSeveral, LogError } from '../common/errors.ts';
 
 const deadHint = 'Its status has the errors of its tries. Once the cause is mended, retry the job.';

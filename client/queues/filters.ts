@@ -1,5 +1,5 @@
 /** Checks the filters of the calls on many jobs. A mistake in one must never choose more jobs than were meant. Pure. */
-import { choicesFor, jobStates } from '../../actors/database/schema/jobNames.ts';
+import { choicesFor, jobStates } from '../../database/schema/jobNames.ts';
 import { checkKey, checkOptions } from './checks.ts';
 import type { JobFilter } from './types.ts';
 

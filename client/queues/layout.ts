@@ -1,5 +1,5 @@
 /**
- * The messages in the streams of a queue. actors/database/schema/jobNames.ts names and describes the streams. Pure.
+ * The messages in the streams of a queue. database/schema/jobNames.ts names and describes the streams. Pure.
  *
  * Most jobs are delivered from their record. If one is delayed or has a sequence, its record is *finished* from the start, so that the
  * group passes it (R86), and a copy is delivered instead. Every outcome finishes its stream too. That ends a lease on it, and lets the
@@ -7,7 +7,7 @@
  *
  * Other clients can write this format too, so docs/jobs-over-http.md describes it.
  */
-import { type Folder, prefixOf, streamOf } from '../../actors/database/schema/jobNames.ts';
+import { type Folder, prefixOf, streamOf } from '../../database/schema/jobNames.ts';
 import type { Append } from '../types.ts';
 
 export interface JobMessage {

@@ -5,7 +5,7 @@
  * and fails with `LETTER_LIMIT` once that step's timeout has passed.
  */
 
-import { jobStates } from '../../actors/database/schema/jobNames.ts';
+import { jobStates } from '../../database/schema/jobNames.ts';
 import { hintForSeveral, LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';

@@ -1,5 +1,5 @@
 /** Implements `schedules()`. A schedule is the timer of a stream, so this needs only the listing of streams. */
-import { keyOf, ownTimer } from '../../actors/database/schema/jobNames.ts';
+import { keyOf, ownTimer } from '../../database/schema/jobNames.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions, ListedStream } from '../types.ts';
 import type { TimerJson } from '../wire.ts';

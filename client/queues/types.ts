@@ -1,5 +1,5 @@
 /** The public types of job queues. ../types.ts exports them. See docs/jobs.md. */
-import type { JobState } from '../../actors/database/schema/jobNames.ts';
+import type { JobState } from '../../database/schema/jobNames.ts';
 import type { Append, CallOptions, Due, Schedule } from '../common/types.ts';
 import type { Consumer, StoredError, WorkerOptions } from '../workers/types.ts';
 

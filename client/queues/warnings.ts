@@ -1,6 +1,6 @@
 /** Warns a producer of options that do not have the effect that it expects. Only the full client has this. */
 
-import { keyOf, queueNameOf } from '../../actors/database/schema/jobNames.ts';
+import { keyOf, queueNameOf } from '../../database/schema/jobNames.ts';
 import { lacksRight, type StreamSource } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import { warnOfSchedules } from '../streams/scheduleWarnings.ts';

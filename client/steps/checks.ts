@@ -1,5 +1,5 @@
 /** Checks the arguments and the results of steps. Pure. */
-import { stepLimits } from '../../actors/database/schema/stepEntries.ts';
+import { stepLimits } from '../../database/schema/stepEntries.ts';
 import { PermanentFailure } from '../common/handlerErrors.ts';
 import { byteLength } from '../messages/write.ts';
 import { checkJson, checkKey, checkOptions } from '../queues/checks.ts';

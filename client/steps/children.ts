@@ -1,7 +1,7 @@
 /** Builds the writes of `call` and `callAll`. Each adds its children together with the message that names them, so they are added once. */
-import { queueNameOf } from '../../actors/database/schema/jobNames.ts';
-import { type Step, stepLimits } from '../../actors/database/schema/stepEntries.ts';
-import { sha256 } from '../../actors/protocol/formats/sha256.ts';
+import { queueNameOf } from '../../database/schema/jobNames.ts';
+import { type Step, stepLimits } from '../../database/schema/stepEntries.ts';
+import { sha256 } from '../../protocol/formats/sha256.ts';
 import { byteLength } from '../messages/write.ts';
 import { checkWithHints } from '../queues/optionHints.ts';
 import type { JobOptions, PreparedJob } from '../queues/types.ts';

@@ -1,5 +1,5 @@
 /** Finds the mistakes in a handler that would otherwise make its job hang, or lose an event without a word (R172). */
-import type { Step, StepFold } from '../../actors/database/schema/stepEntries.ts';
+import type { Step, StepFold } from '../../database/schema/stepEntries.ts';
 import { traceHere } from '../queues/working/deadlocks.ts';
 
 const frameName = 'functionOfStep';

@@ -1,6 +1,6 @@
 /** What a handler with steps gets. Each call says what to store if its step is new, and how to read its outcome. */
-import { queueNameOf } from '../../actors/database/schema/jobNames.ts';
-import { outcomeOfChild, type StepOutcome, stepKeyOf } from '../../actors/database/schema/stepEntries.ts';
+import { queueNameOf } from '../../database/schema/jobNames.ts';
+import { outcomeOfChild, type StepOutcome, stepKeyOf } from '../../database/schema/stepEntries.ts';
 import { checkOptions } from '../queues/checks.ts';
 import type { RunningJob } from '../queues/types.ts';
 import { ownIdWarning, streamsAfterAttaching } from '../queues/working/attachments.ts';

@@ -1,5 +1,5 @@
 /** Implements `stepQueue()`. It is an ordinary queue, whose worker wraps the handler in a `StepRun`. */
-import { streamOf } from '../../actors/database/schema/jobNames.ts';
+import { streamOf } from '../../database/schema/jobNames.ts';
 import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { sourceOf } from '../copies.ts';

@@ -5,8 +5,8 @@
  * - It sees only what is stored, except for a final failure. That is stored before anything that the handler begins afterwards (R169).
  * - A run that ends before its handler leaves the promises pending, so that no `catch` can take that end for a failure (R170).
  */
-import { streamOf } from '../../actors/database/schema/jobNames.ts';
-import { type EndEntry, orderOfFailure, type Step, type StepKind } from '../../actors/database/schema/stepEntries.ts';
+import { streamOf } from '../../database/schema/jobNames.ts';
+import { type EndEntry, orderOfFailure, type Step, type StepKind } from '../../database/schema/stepEntries.ts';
 import type { LogError } from '../common/errors.ts';
 import { PermanentFailure, RetryLater } from '../common/handlerErrors.ts';
 import { asJobError } from '../queues/failures.ts';

@@ -3,7 +3,7 @@
  *
  * Invariant: the copy is always a prefix of the stream. So the run learns of all messages in their order, whoever has written them.
  */
-import { type StepEntry, StepFold } from '../../actors/database/schema/stepEntries.ts';
+import { type StepEntry, StepFold } from '../../database/schema/stepEntries.ts';
 import { LogError } from '../common/errors.ts';
 import type { QueueContext } from '../queues/context.ts';
 import { declareQueue } from '../queues/declaring.ts';

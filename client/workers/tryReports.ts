@@ -1,5 +1,5 @@
 /** Notifies the application of how a try has gone: in reports (reporter.ts), and through the callbacks of its observer. */
-import { streamOf } from '../../actors/database/schema/jobNames.ts';
+import { streamOf } from '../../database/schema/jobNames.ts';
 import { cutWaitWarning, RetryLater } from '../common/handlerErrors.ts';
 import type { Held } from './context.ts';
 import type { Failure } from './settlement.ts';

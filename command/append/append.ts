@@ -1,7 +1,8 @@
 /** `distributed-log append`: appends lines as messages, in order. */
-import { nameError } from '../../actors/database/schema/limits.ts';
-import { defaultPriority, worstPriority } from '../../actors/database/schema/rows.ts';
+
 import { LogError } from '../../client/node.ts';
+import { nameError } from '../../database/schema/limits.ts';
+import { defaultPriority, worstPriority } from '../../database/schema/rows.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';

@@ -1,11 +1,11 @@
 /** `distributed-log archive restore [URL] DIR`: builds the data folder of a new cluster's first node from the archive (R69). */
 import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { maxNodeId, type NodeId } from '../../actors/protocol/epoch.ts';
 import { type Before, lastIdAt } from '../../actors/restore/points.ts';
 import { type Restored, restore } from '../../actors/restore/restore.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import { parseTime } from '../../http/request/times.ts';
+import { maxNodeId, type NodeId } from '../../protocol/epoch.ts';
 import { Reader } from '../../server/config/reader.ts';
 import { faultLines } from '../../server/config.ts';
 import { realRandom } from '../../server/node/realPorts.ts';

@@ -3,9 +3,9 @@
 import { Bucket } from '../../actors/archive/bucket.ts';
 import { ArchiveError, type Task, Tasks } from '../../actors/archive/tasks.ts';
 import type { ObjectStore, StoreCallback } from '../../actors/ports.ts';
-import { clusterOfTimeline } from '../../actors/protocol/archive/state.ts';
 import { firstWriteOf, PointRefused } from '../../actors/restore/points.ts';
 import { type Outline, outlineOf, type Source, timelinesIn } from '../../actors/restore/timelines.ts';
+import { clusterOfTimeline } from '../../protocol/archive/state.ts';
 import { messageOf } from '../../server/messageOf.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { writeVisibly } from '../../server/program/visible.ts';

@@ -1,7 +1,8 @@
 /** How `archive verify` and `archive restore` describe timelines and points in them. */
-import type { Boundary } from '../../actors/database/reading/archiveObject.ts';
+
 import { type Before, hasIds, lastIdAt } from '../../actors/restore/points.ts';
 import { hasCaughtUp, type Outline } from '../../actors/restore/timelines.ts';
+import type { Boundary } from '../../database/reading/archiveObject.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import { aligned } from '../shared/table.ts';
 

@@ -7,11 +7,11 @@
  * A job counts as added during the restore if it is larger than 512 KiB, or if the field would make it too large for its timer.
  */
 import { createHash } from 'node:crypto';
-import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
-import { placeOf } from '../../actors/database/schema/jobNames.ts';
-import { timerLimits } from '../../actors/database/schema/limits.ts';
-import { membersOf } from '../../actors/protocol/formats/json.ts';
 import { objectIn } from '../../client/raw.ts';
+import { deadLettersOf } from '../../database/schema/groupRows.ts';
+import { placeOf } from '../../database/schema/jobNames.ts';
+import { timerLimits } from '../../database/schema/limits.ts';
+import { membersOf } from '../../protocol/formats/json.ts';
 import { pieceBytes, type StreamPiece } from './streamsFile.ts';
 
 /** A copy in a sequence contains its job's id, so the sequence's name is not needed to tell it from others. */

@@ -8,9 +8,9 @@
  * times. In any run, a stream that is trimmed while it is being read is saved from its oldest remaining message.
  */
 import { existsSync, rmSync, statSync } from 'node:fs';
-import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
 import { type Log, LogError, type ReadOptions } from '../../client/node.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
+import { leapFrom } from '../../protocol/membership/rescue.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { clientFor } from '../shared/clientFor.ts';

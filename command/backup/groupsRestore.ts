@@ -13,10 +13,11 @@
  * A worker may have created a group already. That group gets the backup's settings and pause. If it reads other streams, the restore
  * exits with 1 and changes nothing.
  */
+
+import type { ListedGroup } from '../../api/groupStatus.ts';
+import { positionsInWrite } from '../../api/restore.ts';
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { groupPathOf } from '../../client/raw.ts';
-import type { ListedGroup } from '../../http/api/groupStatus.ts';
-import { positionsInWrite } from '../../http/api/restore.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { hasCode, isMissing, type StreamCalls } from '../shared/streamCalls.ts';

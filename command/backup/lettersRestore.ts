@@ -8,13 +8,13 @@
  * replay start again with all their tries, oldest first.
  */
 
-import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
-import { erasedLetter } from '../../actors/database/schema/letters.ts';
-import { streamLimits } from '../../actors/database/schema/limits.ts';
-import { bytesOf } from '../../actors/database/schema/steps.ts';
+import { lettersInWrite } from '../../api/deadLetters.ts';
+import type { ListedGroup } from '../../api/groupStatus.ts';
 import { groupPathOf, objectIn } from '../../client/raw.ts';
-import { lettersInWrite } from '../../http/api/deadLetters.ts';
-import type { ListedGroup } from '../../http/api/groupStatus.ts';
+import { deadLettersOf } from '../../database/schema/groupRows.ts';
+import { erasedLetter } from '../../database/schema/letters.ts';
+import { streamLimits } from '../../database/schema/limits.ts';
+import { bytesOf } from '../../database/schema/steps.ts';
 import type { RawMessage, StreamCalls } from '../shared/streamCalls.ts';
 import type { StreamPiece } from './streamsFile.ts';
 

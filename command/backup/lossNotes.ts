@@ -4,7 +4,7 @@
  * The old group would have written them at its next claim (R57). The restored group cannot, because its streams never had those messages.
  * The notes are restored as if they were in the file, so they are written once and verified like any message.
  */
-import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import { deadLettersOf } from '../../database/schema/groupRows.ts';
 import type { StreamSettings } from '../shared/streamCalls.ts';
 import type { StreamPiece } from './streamsFile.ts';
 

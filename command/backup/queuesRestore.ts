@@ -8,9 +8,9 @@
  * keeps a stream named `restore-…`, which lets it continue after an interruption.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { placeOf, prefixOf, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
+import type { ListedGroup } from '../../api/groupStatus.ts';
 import type { QueueJson } from '../../client/wire.ts';
-import type { ListedGroup } from '../../http/api/groupStatus.ts';
+import { placeOf, prefixOf, queueNamePattern } from '../../database/schema/jobNames.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { listQueues } from '../shared/queueCalls.ts';
 import type { Restoration, StreamCalls } from '../shared/streamCalls.ts';

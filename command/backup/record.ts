@@ -4,9 +4,9 @@
  * `backup` and `restore` share this parser, so `backup` never extends a file that `restore` would refuse.
  */
 
-import { minIdGap } from '../../actors/protocol/membership/configuration.ts';
 import type { Message } from '../../client/node.ts';
 import { encodeMessage } from '../../http/messages/encode.ts';
+import { minIdGap } from '../../protocol/membership/configuration.ts';
 import { InputFault, type Line } from '../shared/lines.ts';
 import { storable } from '../shared/texts.ts';
 

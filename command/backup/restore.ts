@@ -6,8 +6,8 @@
  */
 
 import { createHash, type Hash } from 'node:crypto';
-import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
 import { LogError, type Message } from '../../client/node.ts';
+import { leapFrom } from '../../protocol/membership/rescue.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { changeCluster, clusterNow, refuseOldNodes } from '../shared/clusterCalls.ts';

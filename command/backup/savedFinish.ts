@@ -9,8 +9,8 @@
  *   unless it is closed.
  */
 
-import { parseOffset } from '../../actors/database/schema/envelopes.ts';
 import type { ListedStream } from '../../client/node.ts';
+import { parseOffset } from '../../database/schema/envelopes.ts';
 import { finishLimitsOf } from '../../http/streams/finish.ts';
 
 export type KeepLimits = NonNullable<ListedStream['finish']>;

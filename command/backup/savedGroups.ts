@@ -5,8 +5,8 @@
  * A position keeps its failures, but not the crashes that have yet to cost its message a try (R70).
  */
 
-import { parseOffset } from '../../actors/database/schema/envelopes.ts';
-import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts';
+import type { ListedGroup, ListedPosition } from '../../api/groupStatus.ts';
+import { parseOffset } from '../../database/schema/envelopes.ts';
 
 /** A position, counted from the first message that the backup has of its stream. */
 export interface SavedPosition extends Omit<ListedPosition, 'unacknowledged'> {

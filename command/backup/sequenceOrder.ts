@@ -4,8 +4,9 @@
  * The file has their timers by name, but their records show when each was added. Timers of different writes fire in the order of
  * those writes, so a restore sets each such timer in a write of its own.
  */
-import { placeOf, prefixOf } from '../../actors/database/schema/jobNames.ts';
+
 import { objectIn } from '../../client/raw.ts';
+import { placeOf, prefixOf } from '../../database/schema/jobNames.ts';
 import { byDueTime, type SavedTimer } from '../shared/streamCalls.ts';
 import type { StreamPiece } from './streamsFile.ts';
 

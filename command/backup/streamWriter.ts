@@ -5,10 +5,10 @@
  * are set right after its messages, because they keep it from expiring.
  */
 
-import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
-import { isJson } from '../../actors/database/schema/envelopes.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { objectIn, pathOf } from '../../client/raw.ts';
+import { scheduleLimits } from '../../database/decide/streams/schedules.ts';
+import { isJson } from '../../database/schema/envelopes.ts';
 import {
   isMissing,
   isSchedule,

@@ -14,8 +14,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import type { ListedStream } from '../../client/node.ts';
+import { offsetText } from '../../database/schema/envelopes.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
 import { clusterSeenBy } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';

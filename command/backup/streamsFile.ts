@@ -13,12 +13,12 @@
  * and savedFinish.ts what a finish adds. The first message of a job's record also has its `time` (addedTimes.ts).
  */
 
-import { isJson } from '../../actors/database/schema/envelopes.ts';
-import { placeOf } from '../../actors/database/schema/jobNames.ts';
-import { nameError } from '../../actors/database/schema/limits.ts';
+import type { ListedGroup, ListedPosition } from '../../api/groupStatus.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { objectIn } from '../../client/raw.ts';
-import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts';
+import { isJson } from '../../database/schema/envelopes.ts';
+import { placeOf } from '../../database/schema/jobNames.ts';
+import { nameError } from '../../database/schema/limits.ts';
 import { routingOf } from '../../http/streams/routing.ts';
 import { timersIn } from '../../http/streams/timerFields.ts';
 import { counted } from '../shared/counted.ts';

@@ -1,9 +1,9 @@
 /** The listing that a backup works from: all streams, timers and groups at one commit. It can take a gigabyte, so it stays on disk. */
 
-import { offsetText } from '../../actors/database/schema/envelopes.ts';
+import type { ListedGroup, ListedPosition } from '../../api/groupStatus.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
 import { objectIn } from '../../client/raw.ts';
-import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts';
+import { offsetText } from '../../database/schema/envelopes.ts';
 import { linesOf, type Reading } from '../shared/inputs.ts';
 import { InputFault } from '../shared/lines.ts';
 import { storedIn } from '../shared/storedLines.ts';

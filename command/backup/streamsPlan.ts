@@ -1,7 +1,7 @@
 /** The first pass of a restore over `FILE.streams`, and what the later ones need to know from it. */
 import { existsSync } from 'node:fs';
-import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
 import type { ListedStream } from '../../client/node.ts';
+import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { called } from '../shared/called.ts';
 import { currentView, unchanged } from '../shared/clusterCalls.ts';
 import { ExitError } from '../shared/exitError.ts';

@@ -7,8 +7,8 @@
  * An interrupted restore can be run again. It succeeds only after it has read all streams back and found them equal to the file.
  */
 
-import { maxStreamsInWrite } from '../../actors/database/schema/limits.ts';
 import { LogError } from '../../client/node.ts';
+import { maxStreamsInWrite } from '../../database/schema/limits.ts';
 import { resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';

@@ -1,7 +1,7 @@
 /** The third pass of a restore. It reads the streams back, which also shows the new offsets for the positions of groups. */
 import { createHash, type Hash } from 'node:crypto';
-import { offsetText } from '../../actors/database/schema/envelopes.ts';
 import type { ListedStream } from '../../client/node.ts';
+import { offsetText } from '../../database/schema/envelopes.ts';
 import { ExitError } from '../shared/exitError.ts';
 import {
   isMissing,

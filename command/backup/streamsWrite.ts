@@ -3,8 +3,8 @@
  * messages, its timers and its finish. Any other gets a `StreamWriter`.
  */
 
-import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
-import { maxStreamsInWrite } from '../../actors/database/schema/limits.ts';
+import { scheduleLimits } from '../../database/decide/streams/schedules.ts';
+import { maxStreamsInWrite } from '../../database/schema/limits.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { parallelStreams } from '../shared/streamCalls.ts';
 import type { RestoreJob } from './jobs.ts';

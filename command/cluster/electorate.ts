@@ -4,11 +4,11 @@
  * A lost disk and its empty replacement have the same node id. The replacement is chosen only if the user passes `--new-disk`.
  */
 
-import { isNodeId } from '../../actors/protocol/epoch.ts';
-import type { VoterChoice } from '../../actors/protocol/membership/changes.ts';
-import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
 import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterView.ts';
+import { isNodeId } from '../../protocol/epoch.ts';
+import type { VoterChoice } from '../../protocol/membership/changes.ts';
+import { maxVoters } from '../../protocol/membership/configuration.ts';
 
 /** Parses a list such as `8001,8002 8004`. Returns an error message if it is invalid. */
 export function idsIn(words: readonly string[], name: string): readonly number[] | string {

@@ -1,7 +1,8 @@
 /** `distributed-log upgrade`: switches the cluster to the newest log format. */
-import { floorFormat, newestFormat } from '../../actors/protocol/formats/logFormats.ts';
+
 import { listed, named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import { floorFormat, newestFormat } from '../../protocol/formats/logFormats.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, clusterNow, unchanged } from '../shared/clusterCalls.ts';
 import { confirm } from '../shared/question.ts';

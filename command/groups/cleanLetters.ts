@@ -6,9 +6,10 @@
  *
  * It is safe while workers run. A finished letter is never opened again, and the letters after the tail that we read first are left alone.
  */
-import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';
-import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+
 import type { ListedStream } from '../../client/node.ts';
+import { offsetText, parseOffset } from '../../database/schema/envelopes.ts';
+import { deadLettersOf } from '../../database/schema/groupRows.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';

@@ -1,8 +1,8 @@
 /** The part of `distributed-log group NAME` that pauses and resumes, ends back-offs, and replays, discards or deletes dead letters. */
 
-import { parseOffset } from '../../actors/database/schema/envelopes.ts';
-import { nameError } from '../../actors/database/schema/limits.ts';
 import { groupPathOf, objectIn } from '../../client/raw.ts';
+import { parseOffset } from '../../database/schema/envelopes.ts';
+import { nameError } from '../../database/schema/limits.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';

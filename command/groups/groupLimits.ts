@@ -1,6 +1,7 @@
 /** A group's limits: the options of `group` that change them, and what `group` and `groups` say about them. */
-import { limitBounds } from '../../actors/database/schema/groupLimits.ts';
+
 import type { GroupSummary, LimitStatus, TenantStatus } from '../../client/node.ts';
+import { limitBounds } from '../../database/schema/groupLimits.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { counted } from '../shared/counted.ts';
 import { exactSpanOf, parseSpan } from '../shared/span.ts';

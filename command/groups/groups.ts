@@ -1,10 +1,10 @@
 /** `distributed-log groups`: shows how far behind consumer groups are. */
 
-import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import { nameAccepted, namePattern } from '../../api/names.ts';
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import type { GroupSettingsJson } from '../../client/wire.ts';
-import { nameAccepted, namePattern } from '../../http/api/names.ts';
+import { deadLettersOf } from '../../database/schema/groupRows.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';

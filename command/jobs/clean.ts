@@ -1,7 +1,8 @@
 /** `distributed-log jobs QUEUE --clean`: deletes finished jobs ahead of their cleanup. It needs no worker, and works on full disks. */
-import { prefixOf } from '../../actors/database/schema/jobNames.ts';
+
 import { objectIn } from '../../client/raw.ts';
 import type { DeletionBody, DeletionStep } from '../../client/wire.ts';
+import { prefixOf } from '../../database/schema/jobNames.ts';
 import { warnOfFinishedLetters } from '../groups/cleanLetters.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';

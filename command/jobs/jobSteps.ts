@@ -1,6 +1,6 @@
 /** The part of `distributed-log jobs` that lists a job's steps, or sends it an event. */
 
-import { stepLimits } from '../../actors/database/schema/stepEntries.ts';
+import { stepLimits } from '../../database/schema/stepEntries.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';

@@ -1,8 +1,8 @@
 /** Formats a job's status, for people and as JSON. Pure. */
 
-import { endOfTime } from '../../actors/database/schema/jobNames.ts';
 import type { DetailedJobStatus, JobAttempt, JobStatus } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
+import { endOfTime } from '../../database/schema/jobNames.ts';
 import { visible } from '../../server/program/visible.ts';
 import { counted } from '../shared/counted.ts';
 

@@ -1,6 +1,6 @@
 /** `distributed-log jobs`: its help, and which of its forms the arguments ask for. */
-import { jobStates, prefixOf, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
-import { worstPriority } from '../../actors/database/schema/rows.ts';
+import { jobStates, prefixOf, queueNamePattern } from '../../database/schema/jobNames.ts';
+import { worstPriority } from '../../database/schema/rows.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
 import { called } from '../shared/called.ts';

@@ -1,8 +1,8 @@
 /** The part of `distributed-log jobs` that adds a job, or shows, waits for or cancels one. */
 
-import { streamsOf } from '../../actors/database/schema/jobNames.ts';
 import type { Job } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
+import { streamsOf } from '../../database/schema/jobNames.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
 import { wordsOfStepsGate } from '../groups/groups.ts';

@@ -4,9 +4,10 @@
  * It prints how many jobs it has changed, even after a failure or Ctrl-C, and a second run does the rest. If it is given only ids, it
  * exits with 4 if some of those jobs could not be changed, and with 1 if none could.
  */
-import { choicesFor, prefixOf } from '../../actors/database/schema/jobNames.ts';
+
 import { LogError } from '../../client/node.ts';
 import type { JobFilterBody } from '../../client/wire.ts';
+import { choicesFor, prefixOf } from '../../database/schema/jobNames.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { warnOfFinishedLetters } from '../groups/cleanLetters.ts';
 import { called } from '../shared/called.ts';

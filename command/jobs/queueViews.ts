@@ -1,8 +1,8 @@
 /** The part of `distributed-log jobs` that counts and lists jobs. */
 
-import { jobStates } from '../../actors/database/schema/jobNames.ts';
-import { membersOf } from '../../actors/protocol/formats/json.ts';
 import type { JobJson, QueueJson } from '../../client/wire.ts';
+import { jobStates } from '../../database/schema/jobNames.ts';
+import { membersOf } from '../../protocol/formats/json.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
 import { wordsOfDeletions } from '../groups/groups.ts';

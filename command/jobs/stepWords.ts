@@ -1,8 +1,8 @@
 /** Formats a job's steps, and what a parked job waits for. Pure. */
 
-import { membersOf } from '../../actors/protocol/formats/json.ts';
-import type { step, wait } from '../../http/api/stepShapes.ts';
-import type { TypeOf } from '../../http/schema/shapes.ts';
+import type { TypeOf } from '../../api/schema/shapes.ts';
+import type { step, wait } from '../../api/stepShapes.ts';
+import { membersOf } from '../../protocol/formats/json.ts';
 import { visible } from '../../server/program/visible.ts';
 import type { StepFacts } from '../shared/queueCalls.ts';
 import { spanOf } from '../shared/span.ts';

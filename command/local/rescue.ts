@@ -3,7 +3,7 @@
  * surviving node the only voter (R42).
  */
 
-import { minIdGap } from '../../actors/protocol/membership/configuration.ts';
+import { minIdGap } from '../../protocol/membership/configuration.ts';
 import { Reader } from '../../server/config/reader.ts';
 import { tlsUses } from '../../server/config/variables.ts';
 import { loopbackSecret } from '../../server/config.ts';

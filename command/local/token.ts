@@ -4,9 +4,9 @@
  * The token itself is printed once, to standard output, and is never stored.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
-import { prefixWarning } from '../../http/api/covers.ts';
-import { nameAccepted, namePattern } from '../../http/api/names.ts';
-import { rights } from '../../http/api/rights.ts';
+import { prefixWarning } from '../../api/covers.ts';
+import { nameAccepted, namePattern } from '../../api/names.ts';
+import { rights } from '../../api/rights.ts';
 import { makeToken, rightsAccepted, rightsIn, tokensIn } from '../../http/auth/tokenFile.ts';
 import { messageOf } from '../../server/messageOf.ts';
 import { Arguments, reportFaults } from '../../server/program/arguments.ts';

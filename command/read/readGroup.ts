@@ -7,10 +7,10 @@
  */
 
 import { hostname } from 'node:os';
-import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
 import { type GroupStatus, LogError } from '../../client/node.ts';
 import { GroupCalls, type Lease, standardRuntime as runtime, sleep, within } from '../../client/raw.ts';
 import { envelopeOf } from '../../client/stored.ts';
+import { deadLettersOf } from '../../database/schema/groupRows.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { checkGroupName } from '../groups/groups.ts';
 import { called } from '../shared/called.ts';

@@ -1,6 +1,7 @@
 /** `distributed-log read --stream NAME`. */
-import { nameError } from '../../actors/database/schema/limits.ts';
+
 import { readStream, type StreamSource } from '../../client/raw.ts';
+import { nameError } from '../../database/schema/limits.ts';
 import { parsePosition } from '../../http/request/offsets.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
 import type { Arguments } from '../../server/program/arguments.ts';

@@ -1,9 +1,9 @@
 /** Opens the data directory of a stopped node, and holds its lock until `close` is called or the process exits. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityName } from '../../actors/protocol/formats/fileNames.ts';
-import { run, type Task } from '../../actors/protocol/task.ts';
 import { openSurvivor, type Survivor } from '../../actors/store/survivor.ts';
+import { identityName } from '../../protocol/formats/fileNames.ts';
+import { run, type Task } from '../../protocol/task.ts';
 import { realRandom } from '../../server/node/realPorts.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';

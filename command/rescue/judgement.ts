@@ -5,10 +5,10 @@
  * is refused, and no option overrides that.
  */
 
-import { comparePositions, type Position } from '../../actors/protocol/epoch.ts';
-import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
-import type { Configuration, Voter } from '../../actors/protocol/membership/configuration.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
+import { comparePositions, type Position } from '../../protocol/epoch.ts';
+import type { Identity } from '../../protocol/formats/identityRecord.ts';
+import type { Configuration, Voter } from '../../protocol/membership/configuration.ts';
 import type { Answer } from './voters.ts';
 
 export interface Survivor {

@@ -1,6 +1,7 @@
 /** Says what the rescue of a damaged or incomplete compacted log loses (R155). Pure. */
-import type { Index } from '../../actors/protocol/epoch.ts';
+
 import type { Loss, Losses } from '../../actors/store/salvage/salvage.ts';
+import type { Index } from '../../protocol/epoch.ts';
 
 const wordsOfRange = ({ from, to }: Losses['holes'][number]): string => (from === to ? `${from}` : `${from} to ${to}`);
 

@@ -6,12 +6,12 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../actors/ports.ts';
-import type { Position } from '../../actors/protocol/epoch.ts';
-import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
-import { type Hello, maxFrameBytes, protocolVersion } from '../../actors/protocol/formats/frames.ts';
-import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
-import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
-import type { Voter } from '../../actors/protocol/membership/configuration.ts';
+import type { Position } from '../../protocol/epoch.ts';
+import { decodeFrame, encodeFrame } from '../../protocol/formats/frameCodec.ts';
+import { type Hello, maxFrameBytes, protocolVersion } from '../../protocol/formats/frames.ts';
+import type { Identity } from '../../protocol/formats/identityRecord.ts';
+import { newestFormat } from '../../protocol/formats/logFormats.ts';
+import type { Voter } from '../../protocol/membership/configuration.ts';
 import { release } from '../../server/release.ts';
 import type { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 

@@ -1,11 +1,11 @@
 /** `GET /cluster` and `PATCH /cluster`, for commands that show or change the cluster. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { floorFormat, floorRelease } from '../../actors/protocol/formats/logFormats.ts';
-import type { Change } from '../../actors/protocol/membership/changes.ts';
+import type { AnswerOf } from '../../api/call.ts';
+import type { patchCluster } from '../../api/cluster.ts';
 import type { WireMessage } from '../../client/wire.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
-import type { AnswerOf } from '../../http/api/call.ts';
-import type { patchCluster } from '../../http/api/cluster.ts';
+import { floorFormat, floorRelease } from '../../protocol/formats/logFormats.ts';
+import type { Change } from '../../protocol/membership/changes.ts';
 import { called } from './called.ts';
 import { ExitError } from './exitError.ts';
 import { callNode, type Failure, type Reply } from './nodeCall.ts';

@@ -6,8 +6,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { identityName } from '../../actors/protocol/formats/fileNames.ts';
 import { LogError } from '../../client/node.ts';
+import { identityName } from '../../protocol/formats/fileNames.ts';
 import { type Access, isReady, readAccess } from '../../server/embedded/access.ts';
 import { silentOwner } from '../../server/embedded/obstacles.ts';
 import { type Owner, ownerOf } from '../../server/embedded/owner.ts';

@@ -2,8 +2,9 @@
  * Ids that have no message. Either the messages were trimmed, which only happens at the start of the log, or the ids are a gap
  * that a rescue or a restore skipped (R42).
  */
-import { minIdGap } from '../../actors/protocol/membership/configuration.ts';
+
 import { LogError, type Message, type ReadOptions, type Session } from '../../client/node.ts';
+import { minIdGap } from '../../protocol/membership/configuration.ts';
 
 type Reader = Pick<Session<string>, 'read'>;
 

@@ -4,9 +4,10 @@
  * Anything may answer at an address: a proxy, a login page, another service. So a reply counts as a result only if it has the
  * expected shape, and as a refusal only if it is a node's error object.
  */
+
+import type { errorShape } from '../../api/errorShape.ts';
+import type { TypeOf } from '../../api/schema/shapes.ts';
 import { objectIn } from '../../client/raw.ts';
-import type { errorShape } from '../../http/api/errorShape.ts';
-import type { TypeOf } from '../../http/schema/shapes.ts';
 import type { Target } from './target.ts';
 
 export interface NodeCall<T> {

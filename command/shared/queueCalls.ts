@@ -1,10 +1,10 @@
 /** The routes below `/v1/queues`, with the fields that a node sends. */
 
-import { elementsOf, membersOf, oneLine } from '../../actors/protocol/formats/json.ts';
+import type { AnswerOf } from '../../api/call.ts';
+import type { getJob } from '../../api/jobs.ts';
 import { askLines, objectIn } from '../../client/raw.ts';
 import type { JobCount, JobFilterBody, JobPage, QueueJson } from '../../client/wire.ts';
-import type { AnswerOf } from '../../http/api/call.ts';
-import type { getJob } from '../../http/api/jobs.ts';
+import { elementsOf, membersOf, oneLine } from '../../protocol/formats/json.ts';
 import type { StreamCalls } from './streamCalls.ts';
 
 export type JobFilter = Omit<JobFilterBody, 'cursor'>;

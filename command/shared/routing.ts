@@ -1,5 +1,5 @@
 /** The options `--tenant` and `--priority`, which `append` and `streams --change` share. */
-import { maxTenantBytes, type Routing, worstPriority } from '../../actors/database/schema/rows.ts';
+import { maxTenantBytes, type Routing, worstPriority } from '../../database/schema/rows.ts';
 import { routingOf } from '../../http/streams/routing.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 

@@ -1,7 +1,7 @@
 /** The messages of named streams as they were stored. Their JSON is not parsed, so large numbers stay exact. */
 
-import { elementsOf, membersOf, oneLine } from '../../actors/protocol/formats/json.ts';
 import type { Envelope } from '../../client/node.ts';
+import { elementsOf, membersOf, oneLine } from '../../protocol/formats/json.ts';
 
 /** The JSON text of a value, or the bytes of a message in any other stream. */
 export type Stored = string | Uint8Array;

@@ -3,8 +3,11 @@
  *
  * All calls are one session, so they go to one log: the first response names it, and nodes of any other log refuse.
  */
-import { offsetText } from '../../actors/database/schema/envelopes.ts';
-import type { Routing } from '../../actors/database/schema/rows.ts';
+
+import type { LineOf, SentBodyOf } from '../../api/call.ts';
+import type { restoreGroups } from '../../api/restore.ts';
+import type { TypeOf } from '../../api/schema/shapes.ts';
+import type { listTimers, newTimer } from '../../api/timers.ts';
 import {
   type DeadLetter,
   type GroupStatus,
@@ -33,10 +36,8 @@ import {
   truncateStream,
 } from '../../client/raw.ts';
 import type { GroupJson } from '../../client/wire.ts';
-import type { LineOf, SentBodyOf } from '../../http/api/call.ts';
-import type { restoreGroups } from '../../http/api/restore.ts';
-import type { listTimers, newTimer } from '../../http/api/timers.ts';
-import type { TypeOf } from '../../http/schema/shapes.ts';
+import { offsetText } from '../../database/schema/envelopes.ts';
+import type { Routing } from '../../database/schema/rows.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
 import { tokenAdvice } from './nodeCall.ts';

@@ -1,6 +1,6 @@
 /** Turns lines into messages. Plain text follows the rules of docs/append.mjs, and NDJSON those of `POST /messages`. */
 
-import { maxMessageBytes } from '../../http/api/messageShapes.ts';
+import { maxMessageBytes } from '../../api/messageShapes.ts';
 import { loneSurrogate } from '../../http/request/text.ts';
 import { InputFault, type Line } from './lines.ts';
 

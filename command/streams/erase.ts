@@ -16,9 +16,9 @@
  * For a job, the copies are its progress, its attempts, its steps, its timer, its dead letter, and its message in a sequence.
  */
 
-import { placeOf, siblingOf } from '../../actors/database/schema/jobNames.ts';
-import { nameError } from '../../actors/database/schema/limits.ts';
 import { readStream } from '../../client/raw.ts';
+import { placeOf, siblingOf } from '../../database/schema/jobNames.ts';
+import { nameError } from '../../database/schema/limits.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { called } from '../shared/called.ts';

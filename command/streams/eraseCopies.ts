@@ -5,10 +5,10 @@
  * jobs too, so it must wait until the queue has passed the copy.
  */
 
-import { offsetText } from '../../actors/database/schema/envelopes.ts';
-import { lastPartOf, placeOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { objectIn, readStream } from '../../client/raw.ts';
+import { offsetText } from '../../database/schema/envelopes.ts';
+import { lastPartOf, placeOf, streamOf } from '../../database/schema/jobNames.ts';
 import type { Stored } from '../shared/storedLines.ts';
 import { hasCode, isMissing, parallelStreams, type StreamCalls } from '../shared/streamCalls.ts';
 

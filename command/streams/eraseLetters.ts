@@ -9,10 +9,10 @@
  * `dead/GROUP`, and has not reached the truncated letters yet, gets a note about lost messages (R57).
  */
 
-import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';
-import { covers, deadLettersOf } from '../../actors/database/schema/groupRows.ts';
-import { placeOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import { objectIn, readStream } from '../../client/raw.ts';
+import { offsetText, parseOffset } from '../../database/schema/envelopes.ts';
+import { covers, deadLettersOf } from '../../database/schema/groupRows.ts';
+import { placeOf, streamOf } from '../../database/schema/jobNames.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';

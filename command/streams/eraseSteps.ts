@@ -1,10 +1,10 @@
 /** The part of `streams --erase` that finds a job's steps, and the copy of its outcome in the steps of its parent. */
 
-import { childLinkIn } from '../../actors/database/reading/children.ts';
-import { isStepEntry } from '../../actors/database/reading/jobSteps.ts';
-import { placeOf, siblingOf } from '../../actors/database/schema/jobNames.ts';
-import { nameError } from '../../actors/database/schema/limits.ts';
 import { objectIn, readStream } from '../../client/raw.ts';
+import { childLinkIn } from '../../database/reading/children.ts';
+import { isStepEntry } from '../../database/reading/jobSteps.ts';
+import { placeOf, siblingOf } from '../../database/schema/jobNames.ts';
+import { nameError } from '../../database/schema/limits.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { called } from '../shared/called.ts';
 import type { Stored } from '../shared/storedLines.ts';

@@ -1,7 +1,7 @@
 /** The part of `distributed-log streams` that changes, truncates and deletes. */
 
-import { parseOffset } from '../../actors/database/schema/envelopes.ts';
-import { nameError } from '../../actors/database/schema/limits.ts';
+import { parseOffset } from '../../database/schema/envelopes.ts';
+import { nameError } from '../../database/schema/limits.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';

@@ -1,9 +1,9 @@
 /** `distributed-log streams`: lists named streams, or changes, truncates or deletes them. */
 
-import { covers } from '../../actors/database/schema/groupRows.ts';
-import { queueNameOf } from '../../actors/database/schema/jobNames.ts';
-import { defaultPriority, worstPriority } from '../../actors/database/schema/rows.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
+import { covers } from '../../database/schema/groupRows.ts';
+import { queueNameOf } from '../../database/schema/jobNames.ts';
+import { defaultPriority, worstPriority } from '../../database/schema/rows.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import type { Seen } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';

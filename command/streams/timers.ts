@@ -1,7 +1,7 @@
 /** `distributed-log timers STREAM`: lists, sets or cancels the timers and schedules of a stream. */
 
-import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
-import { nameError, timerLimits } from '../../actors/database/schema/limits.ts';
+import { scheduleLimits } from '../../database/decide/streams/schedules.ts';
+import { nameError, timerLimits } from '../../database/schema/limits.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
 import { timersIn } from '../../http/streams/timerFields.ts';
 import { quoted } from '../../server/cluster/shell.ts';

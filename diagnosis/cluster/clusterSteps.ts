@@ -2,10 +2,10 @@
  * Suggests what an operator should do next, and with which command. Pure: `distributed-log status`, `/health`, the dashboard
  * and `npm run cloud` all give this advice.
  *
- * A command is suggested only if the leader would accept it (actors/protocol/membership/changes.ts), or if it waits until the leader does.
+ * A command is suggested only if the leader would accept it (protocol/membership/changes.ts), or if it waits until the leader does.
  */
 
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { ClusterView, MemberView } from './clusterView.ts';
 import { advisedLimitOf, advisedShare, retentionCommand, voterDisksOf } from './space/sizeLimit.ts';
 

@@ -1,8 +1,9 @@
 /** Turns the election's verdict on each node (R100) into what /health reports. Pure. */
-import type { Fitness } from '../../actors/protocol/election/fitness.ts';
-import { sayFitness, sayMs, saySlowDisks } from '../../actors/protocol/election/fitnessWords.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+
 import type { NodeStatus } from '../../actors/status.ts';
+import type { Fitness } from '../../protocol/election/fitness.ts';
+import { sayFitness, sayMs, saySlowDisks } from '../../protocol/election/fitnessWords.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { HealthProblem } from './healthProblem.ts';
 import { remedies, type Sickness, sicknessOf } from './sickness.ts';
 

@@ -3,10 +3,10 @@
  * warnings speak of jobs. /health needs no token, so they name no queue.
  */
 
-import { room } from '../../actors/database/decide/groups/room.ts';
-import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
-import { storedStates } from '../../actors/database/schema/jobMetadata.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { room } from '../../database/decide/groups/room.ts';
+import { deadLettersOf } from '../../database/schema/groupRows.ts';
+import { storedStates } from '../../database/schema/jobMetadata.ts';
 
 type Table = StreamsView['table'];
 

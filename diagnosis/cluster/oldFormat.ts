@@ -2,9 +2,10 @@
  * Detects a log that stays below the floor format. A leader of this release raises it by itself, but one of an earlier release does so
  * only when an operator runs `upgrade`. Pure: /health and the dashboard use it.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
+
 import type { ClusterStatus } from '../../actors/status.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import { floorFormat } from '../../protocol/formats/logFormats.ts';
 
 /** A new cluster passes through the formats up to this one, and its leader then raises the empty log without being asked. */
 const lastFoundingFormat = 2;

@@ -6,8 +6,8 @@
  */
 
 import type { NodeFacade } from '../../actors/facade.ts';
-import { floorRelease } from '../../actors/protocol/formats/logFormats.ts';
 import type { NodeStatus, RefusedPeer } from '../../actors/status.ts';
+import { floorRelease } from '../../protocol/formats/logFormats.ts';
 import { archiveProblem } from './archiveProblems.ts';
 import {
   absentVoters,

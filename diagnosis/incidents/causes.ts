@@ -8,7 +8,7 @@
  *
  * Peers cannot distinguish a dead process from a dead network, so without a node's own history we only say that it was silent.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { covers, eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsBetween, cutsOf, isAccountedFor, lengthOf, linkFailures, slackMs, sum, withoutMajority } from './reach.ts';
 import { type SickSpell, sickSpellsIn, tooFewDisks } from './sickSpells.ts';

@@ -5,7 +5,7 @@
  * happen again after a restart. The node that received the call also records its line of the audit log. A change and its call
  * have the same revision.
  */
-import { firstFormat } from '../../actors/protocol/formats/logFormats.ts';
+import { firstFormat } from '../../protocol/formats/logFormats.ts';
 import { unknown } from './causes.ts';
 import type { Incident, IncidentDetails, NodePast, PastEvent } from './view.ts';
 

@@ -9,7 +9,7 @@
  *
  * A node that is down during such a step does not move its records.
  */
-import { clockToleranceMs } from '../../actors/protocol/election/agreedTime.ts';
+import { clockToleranceMs } from '../../protocol/election/agreedTime.ts';
 
 export interface TimeSources {
   /** Returns milliseconds since the Unix epoch. Default: `Date.now`. */

@@ -14,8 +14,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
-import { clockToleranceMs } from '../../actors/protocol/election/agreedTime.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { clockToleranceMs } from '../../protocol/election/agreedTime.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { ClientWaits } from './clientWaits.ts';
 import { delayIn, usualIn } from './delays.ts';
 import { EventList } from './eventList.ts';

@@ -7,7 +7,7 @@
  * We never claim anything that an unreachable node could disprove when it returns. A cause without evidence is `unknown`. We
  * judge everything that the histories hold and select the requested period last, so that the period cannot affect an explanation.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { leaderlessCause, unknown } from './causes.ts';
 import { changesIn } from './changes.ts';
 import { isHeard, leaderTermsIn, overlap, pastOf, type Span } from './leaderTerms.ts';

@@ -3,8 +3,8 @@
  * history. Every line is passed on unchanged.
  */
 import type { LogFields, LogLines } from '../../actors/ports.ts';
-import type { Cause } from '../../actors/protocol/election/fitness.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { Cause } from '../../protocol/election/fitness.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { sicknessOf } from '../cluster/sickness.ts';
 import type { EventKind, PastEvent, Why } from './view.ts';
 

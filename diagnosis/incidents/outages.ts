@@ -8,7 +8,7 @@
  * Each wait of a client is attributed to one outage. If an outage has no waits of its own, it shows the longest wait of the outages that
  * overlap it.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { unheard, unknown } from './causes.ts';
 import { covers, overlap, type Span } from './leaderTerms.ts';
 import { slackMs, sum } from './reach.ts';

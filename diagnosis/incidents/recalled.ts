@@ -5,12 +5,12 @@
 import { deflateRaw, inflateRaw } from 'node:zlib';
 import type { PastOfPeer } from '../../actors/facade.ts';
 import type { Past } from '../../actors/ports.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { IncidentHistory, KeptPast } from './incidentHistory.ts';
 import type { Span } from './leaderTerms.ts';
 import type { NodePast } from './view.ts';
 
-/** The limit that `actors/` puts on a response (actors/protocol/formats/watching.ts). */
+/** The limit that `actors/` puts on a response (protocol/formats/watching.ts). */
 const maxPackedBytes = 128 * 1024;
 const maxBytes = 4 * 1024 * 1024;
 const nothing = Buffer.alloc(0);

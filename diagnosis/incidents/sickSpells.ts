@@ -3,8 +3,8 @@
  *
  * Every node records the verdict on every node, because a sick node may be unable to. Records that overlap make one spell.
  */
-import { cooldownMsAfter } from '../../actors/protocol/election/fitness.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { cooldownMsAfter } from '../../protocol/election/fitness.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { sicknesses } from '../cluster/sickness.ts';
 import { overlap, type Span, votersAt } from './leaderTerms.ts';
 import type { Cause, NodePast, OfKind, PastEvent } from './view.ts';

@@ -5,7 +5,7 @@
  * which its peers' times are converted. The names of durations end in `_ms`. Unknown values are absent, null or `unknown`, and
  * are never guessed.
  */
-import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
+import type { Epoch, NodeId } from '../../protocol/epoch.ts';
 import type { Sickness } from '../cluster/sickness.ts';
 
 export interface IncidentsView extends Judgement {

@@ -4,7 +4,7 @@
  *
  * If the known reasons together explain less than half of the wait, the cause is unknown.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { lasting, tooFewRunning, unknown, whyIsolated } from './causes.ts';
 import { eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsOf, linkFailures } from './reach.ts';

@@ -1,5 +1,5 @@
 /** Turns the incidents from judge.ts into sentences, on nodes and in browsers. To add a language, add another `Words`. */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { majorMs } from './outages.ts';
 import type { Cause, Incident, OfKind, Outage } from './view.ts';
 

@@ -9,7 +9,7 @@
  *   header leaves too, as docs/socket.md promises.
  */
 import type { NodeFacade } from '../../actors/facade.ts';
-import { sayFitness } from '../../actors/protocol/election/fitnessWords.ts';
+import { sayFitness } from '../../protocol/election/fitnessWords.ts';
 
 export interface Ailment {
   readonly words: string;

@@ -10,9 +10,9 @@
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { calls } from '../api/calls.ts';
-import { covers, prefixWarning } from '../api/covers.ts';
-import { type Caller, type Grant, rights, type TokenFor } from '../api/rights.ts';
+import { calls } from '../../api/calls.ts';
+import { covers, prefixWarning } from '../../api/covers.ts';
+import { type Caller, type Grant, rights, type TokenFor } from '../../api/rights.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import { type ClientRequest, opensWrites } from '../connections/upgrades.ts';
 import { HttpError } from '../errors.ts';

@@ -11,8 +11,8 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { calls } from '../api/calls.ts';
-import { keyHeaders, sessionHeaders } from '../api/headers.ts';
+import { calls } from '../../api/calls.ts';
+import { keyHeaders, sessionHeaders } from '../../api/headers.ts';
 import { opensReads } from '../connections/upgrades.ts';
 import { HttpError } from '../errors.ts';
 import type { Answer } from '../exchange.ts';

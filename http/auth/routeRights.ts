@@ -1,8 +1,8 @@
 /** Checks the rights of a valid token for each route. guards.ts has already refused callers without one. */
 
-import type { Need } from '../api/call.ts';
-import { covers } from '../api/covers.ts';
-import type { Grant } from '../api/rights.ts';
+import type { Need } from '../../api/call.ts';
+import { covers } from '../../api/covers.ts';
+import type { Grant } from '../../api/rights.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { type HttpError, orThrow } from '../errors.ts';

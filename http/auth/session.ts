@@ -1,6 +1,6 @@
 /** The routes for signing a browser in and out. */
 
-import * as api from '../api/session.ts';
+import * as api from '../../api/session.ts';
 import { HttpError } from '../errors.ts';
 import { route } from '../routing/route.ts';
 

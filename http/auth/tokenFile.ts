@@ -9,8 +9,8 @@
  * quote an invalid line, because it might contain a real token.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { nameAccepted, namePattern } from '../api/names.ts';
-import { type Grant, rights } from '../api/rights.ts';
+import { nameAccepted, namePattern } from '../../api/names.ts';
+import { type Grant, rights } from '../../api/rights.ts';
 import type { NamedToken } from './access.ts';
 
 const digestPattern = /^sha256:([\da-f]{64})$/i;

@@ -2,15 +2,15 @@
  * `GET /cluster` shows the membership and settings, and `PATCH /cluster` changes them (R28). The routes below that path report on
  * the archive and on disk space.
  *
- * The leader decides which changes are allowed, and when (actors/protocol/membership/changes.ts).
+ * The leader decides which changes are allowed, and when (protocol/membership/changes.ts).
  */
 import { isError, type OrderOutcome, type RequestError } from '../../actors/facade.ts';
+import * as api from '../../api/cluster.ts';
+import { covers, grantFor } from '../../api/covers.ts';
 import { archiveProgressOf } from '../../diagnosis/cluster/archiveProgress.ts';
 import { viewOf } from '../../diagnosis/cluster/clusterView.ts';
 import { spaceViewOf } from '../../diagnosis/cluster/space/facts.ts';
 import type { MayRead } from '../../diagnosis/cluster/space/keptPrefixes.ts';
-import * as api from '../api/cluster.ts';
-import { covers, grantFor } from '../api/covers.ts';
 import type { Access } from '../auth/access.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';

@@ -10,8 +10,8 @@
  */
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { NodeStatus } from '../../actors/status.ts';
+import type { NotReadyReason } from '../../api/health.ts';
 import { awaitsUpgrade, isBelowFloor } from '../../diagnosis/cluster/oldFormat.ts';
-import type { NotReadyReason } from '../api/health.ts';
 
 /** Shorter than a second, which is the default timeout of a Kubernetes probe. */
 const readTimeoutMs = 800;

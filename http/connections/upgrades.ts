@@ -14,8 +14,8 @@ import { IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Context } from 'koa';
 import { type Server as AnyWebSocketServer, WebSocket, WebSocketServer } from 'ws';
-import { calls } from '../api/calls.ts';
-import type { Grant } from '../api/rights.ts';
+import { calls } from '../../api/calls.ts';
+import type { Grant } from '../../api/rights.ts';
 import { answerDue } from './pendingResponses.ts';
 
 /** Whether opening each path counts as a read or a write. The guards treat a write like a POST. */

@@ -5,12 +5,12 @@
  * other files or other hosts, and its Content-Security-Policy allows only its own style sheet.
  */
 import type { Context } from 'koa';
+import { type Call, type Language, languages, type Topic, topics } from '../../api/call.ts';
+import { callsOf } from '../../api/calls.ts';
+import * as api from '../../api/description.ts';
 import { jsonType } from '../answer/answer.ts';
 import { type FixedAnswer, fixedAnswer, policyForData, policyForStyle, sendFixed } from '../answer/fixedAnswer.ts';
 import { html, Markup } from '../answer/markup.ts';
-import { type Call, type Language, languages, type Topic, topics } from '../api/call.ts';
-import { callsOf } from '../api/calls.ts';
-import * as api from '../api/description.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import type { Edge } from '../edge.ts';
 import { languageOf } from '../request/language.ts';

@@ -1,11 +1,11 @@
 /** Renders the parts of the page at /docs: calls, schemas and the error table. */
 
+import type { Call, Language, WebSocketTalk } from '../../api/call.ts';
+import { type Contents, mediaTypes } from '../../api/content.ts';
+import type { Example } from '../../api/examples.ts';
+import type { Schema } from '../../api/schema/jsonSchema.ts';
 import { html, type Markup, type Part, prose } from '../answer/markup.ts';
-import type { Call, Language, WebSocketTalk } from '../api/call.ts';
-import { type Contents, mediaTypes } from '../api/content.ts';
-import type { Example } from '../api/examples.ts';
 import { type ErrorCode, errors } from '../errors.ts';
-import type { Schema } from '../schema/jsonSchema.ts';
 import { curlOf, streamCommandOf } from './openapi/commands.ts';
 import { templateOf } from './openapi/document.ts';
 import { byStatus, errorValue, ownErrorsOf, rightsOf } from './openapi/errorAnswers.ts';

@@ -1,5 +1,5 @@
 /** The texts of the page at /docs. A key that is missing from a language is a compile error. */
-import type { Language } from '../api/call.ts';
+import type { Language } from '../../api/call.ts';
 
 const en = {
   title: 'distributed-log HTTP API',

@@ -3,7 +3,7 @@
  * read its messages faster. Its jobs would then start before more urgent ones.
  */
 import type { Clock } from '../../actors/ports.ts';
-import { type Task, wait } from '../../actors/protocol/task.ts';
+import { type Task, wait } from '../../protocol/task.ts';
 
 /** A read from the archive can take seconds, and must not hold up the worker's other work for that long. */
 const maxWaitMs = 250;

@@ -1,5 +1,5 @@
 /** Runs a task whose ports return promises. */
-import { type Task, wait } from '../../actors/protocol/task.ts';
+import { type Task, wait } from '../../protocol/task.ts';
 
 /** Resuming with a promise makes `runAsync` wait for it. */
 export const awaited = <T>(promise: Promise<T>): Task<T> => wait((resume) => resume(promise as T));

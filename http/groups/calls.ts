@@ -1,13 +1,13 @@
 /** What all calls to a consumer group have in common: finding the group, checking rights, and reporting a refusal. */
 
-import { type GroupRefusalReason, isGroupRefusal } from '../../actors/database/schema/groupOperations.ts';
-import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/database/schema/groupRows.ts';
-import { isBeingDeleted } from '../../actors/database/schema/jobMetadata.ts';
-import { shortened } from '../../actors/database/schema/limits.ts';
-import type { Refusal } from '../../actors/database/schema/operations.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
-import { grantFor } from '../api/covers.ts';
+import { grantFor } from '../../api/covers.ts';
+import { type GroupRefusalReason, isGroupRefusal } from '../../database/schema/groupOperations.ts';
+import { deadLettersOf, type GroupRow, groupLimits } from '../../database/schema/groupRows.ts';
+import { isBeingDeleted } from '../../database/schema/jobMetadata.ts';
+import { shortened } from '../../database/schema/limits.ts';
+import type { Refusal } from '../../database/schema/operations.ts';
+import type { Group } from '../../database/table/groups/group.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { type ErrorCode, HttpError, orThrow } from '../errors.ts';

@@ -5,12 +5,12 @@
  * on with the rest.
  */
 
-import { maxLetterBytes } from '../../actors/database/decide/groups/deadLetters.ts';
-import { claimBytes, type LeasedMessage } from '../../actors/database/decide/groups/delivery.ts';
-import { deadLettersOf, type GroupRow, type Position } from '../../actors/database/schema/groupRows.ts';
-import { bytesOf } from '../../actors/database/schema/steps.ts';
 import { isError, type RequestError, type StreamsView } from '../../actors/facade.ts';
-import { all, type Task } from '../../actors/protocol/task.ts';
+import { maxLetterBytes } from '../../database/decide/groups/deadLetters.ts';
+import { claimBytes, type LeasedMessage } from '../../database/decide/groups/delivery.ts';
+import { deadLettersOf, type GroupRow, type Position } from '../../database/schema/groupRows.ts';
+import { bytesOf } from '../../database/schema/steps.ts';
+import { all, type Task } from '../../protocol/task.ts';
 import { HttpError, refusalOf } from '../errors.ts';
 import { unreadable } from '../streams/reader.ts';
 import { errorFor } from './calls.ts';

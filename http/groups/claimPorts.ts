@@ -1,14 +1,14 @@
 /** A claim reaches the node and time only through these ports, so the HTTP route (claimRoute.ts) and the simulator run the same code. */
 
-import type { StreamRange } from '../../actors/database/reading/reading.ts';
-import type { ClaimRequest } from '../../actors/database/schema/groupRequests.ts';
-import type { Operation } from '../../actors/database/schema/operations.ts';
-import type { StreamRequest } from '../../actors/database/schema/requests.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { RangeResult, StreamsFacade } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
-import type { Task } from '../../actors/protocol/task.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
+import type { ClaimRequest } from '../../database/schema/groupRequests.ts';
+import type { Operation } from '../../database/schema/operations.ts';
+import type { StreamRequest } from '../../database/schema/requests.ts';
+import type { Step } from '../../database/schema/steps.ts';
+import type { Group } from '../../database/table/groups/group.ts';
+import type { Task } from '../../protocol/task.ts';
 import type { HttpError } from '../errors.ts';
 import type { ClaimQueue } from './claimQueue.ts';
 

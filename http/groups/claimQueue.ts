@@ -7,10 +7,10 @@
  * Only the leader knows when a limit lets a lease through (R84), so a claim that has met a limit waits there too.
  */
 
-import { isClosedToWorkersWithoutSteps } from '../../actors/database/reading/jobSteps.ts';
-import type { GroupId } from '../../actors/database/schema/groupRows.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
-import { type Task, wait } from '../../actors/protocol/task.ts';
+import { isClosedToWorkersWithoutSteps } from '../../database/reading/jobSteps.ts';
+import type { GroupId } from '../../database/schema/groupRows.ts';
+import { type Task, wait } from '../../protocol/task.ts';
 import { AnswerOrder } from './answerOrder.ts';
 
 /** The leader looks at each claim that waits there whenever its group changes. */

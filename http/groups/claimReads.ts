@@ -3,9 +3,9 @@
  * whose range is in the archive goes its own way, so that a slow bucket holds up no other.
  */
 
-import type { StreamRange } from '../../actors/database/reading/reading.ts';
 import { isError, type RequestError } from '../../actors/facade.ts';
-import { all, type Task } from '../../actors/protocol/task.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
+import { all, type Task } from '../../protocol/task.ts';
 import { beginsInArchive } from '../load/archiveWait.ts';
 import type { ClaimPorts } from './claimPorts.ts';
 import type { Found, GrantedLease } from './leases.ts';

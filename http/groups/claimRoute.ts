@@ -1,12 +1,12 @@
 /** `POST /v1/groups/NAME/claim` runs a claim (claim.ts) on the node's facade and real timers, and `…/end-wait` ends its wait. */
 
-import { claimBytes } from '../../actors/database/decide/groups/delivery.ts';
-import { isClosedToWorkersWithoutSteps } from '../../actors/database/reading/jobSteps.ts';
-import type { Position } from '../../actors/database/schema/groupRows.ts';
-import { shortened } from '../../actors/database/schema/limits.ts';
 import type { RangeResult } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
-import * as api from '../api/claims.ts';
+import * as api from '../../api/claims.ts';
+import { claimBytes } from '../../database/decide/groups/delivery.ts';
+import { isClosedToWorkersWithoutSteps } from '../../database/reading/jobSteps.ts';
+import type { Position } from '../../database/schema/groupRows.ts';
+import { shortened } from '../../database/schema/limits.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow } from '../errors.ts';

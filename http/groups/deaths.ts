@@ -5,10 +5,10 @@
  * far. If none is committed within its timeout, it fails with `LOG_NOT_CAUGHT_UP`, which the library retries.
  */
 
-import type { GroupId } from '../../actors/database/schema/groupRows.ts';
-import type { StreamId } from '../../actors/database/schema/rows.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { NodeFacade, StreamsFacade } from '../../actors/facade.ts';
+import type { GroupId } from '../../database/schema/groupRows.ts';
+import type { StreamId } from '../../database/schema/rows.ts';
+import type { Group } from '../../database/table/groups/group.ts';
 import { HttpError } from '../errors.ts';
 
 /** On a full disk, the leader's background tasks can take arbitrarily long. */

@@ -1,10 +1,11 @@
 /** Finds the job of a lease in an active queue, so that its worker need not read anything (R89). */
 
-import type { LeasedMessage } from '../../actors/database/decide/groups/delivery.ts';
-import { noCleanup } from '../../actors/database/decide/jobs/lifecycle.ts';
-import { routingOf } from '../../actors/database/decide/jobs/lines.ts';
-import { isWake, textOf } from '../../actors/database/reading/jobMessages.ts';
-import { asOpenJob, isActive, jobAt } from '../../actors/database/reading/jobState.ts';
+import { isError, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
+import type { LeasedMessage } from '../../database/decide/groups/delivery.ts';
+import { noCleanup } from '../../database/decide/jobs/lifecycle.ts';
+import { routingOf } from '../../database/decide/jobs/lines.ts';
+import { isWake, textOf } from '../../database/reading/jobMessages.ts';
+import { asOpenJob, isActive, jobAt } from '../../database/reading/jobState.ts';
 import {
   hasGapBefore,
   isOutdated,
@@ -12,16 +13,15 @@ import {
   rangeFor,
   type StreamMessage,
   type StreamRange,
-} from '../../actors/database/reading/reading.ts';
-import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
-import type { Position } from '../../actors/database/schema/groupRows.ts';
-import { folderOf, streamOf } from '../../actors/database/schema/jobNames.ts';
-import { nameError } from '../../actors/database/schema/limits.ts';
-import { keptAppend, type StreamRequest } from '../../actors/database/schema/requests.ts';
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
-import { isError, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
-import { objectIn } from '../../actors/protocol/formats/json.ts';
+} from '../../database/reading/reading.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
+import type { Position } from '../../database/schema/groupRows.ts';
+import { folderOf, streamOf } from '../../database/schema/jobNames.ts';
+import { nameError } from '../../database/schema/limits.ts';
+import { keptAppend, type StreamRequest } from '../../database/schema/requests.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import type { Step } from '../../database/schema/steps.ts';
+import { objectIn } from '../../protocol/formats/json.ts';
 
 /** Yields each range that must be read, and is resumed with what was found there. So a claim can read for all its leases at once. */
 export type Reading<Result> = Generator<StreamRange, Result, readonly StreamChunk[]>;

@@ -1,16 +1,16 @@
 /** `GET /v1/groups/NAME/dead`, and `POST …/replay` and `…/discard`. */
 
-import type { Letter } from '../../actors/database/decide/groups/deadLetters.ts';
-import { deadJobIn } from '../../actors/database/decide/jobs/letters.ts';
-import { keepsJobs } from '../../actors/database/reading/jobState.ts';
-import { offsetText } from '../../actors/database/schema/envelopes.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsFacade } from '../../actors/facade.ts';
-import { oneLine } from '../../actors/protocol/formats/json.ts';
+import type { BodyOf } from '../../api/call.ts';
+import { mediaTypes } from '../../api/content.ts';
+import * as api from '../../api/deadLetters.ts';
+import type { Letter } from '../../database/decide/groups/deadLetters.ts';
+import { deadJobIn } from '../../database/decide/jobs/letters.ts';
+import { keepsJobs } from '../../database/reading/jobState.ts';
+import { offsetText } from '../../database/schema/envelopes.ts';
+import type { Group } from '../../database/table/groups/group.ts';
+import { oneLine } from '../../protocol/formats/json.ts';
 import { send } from '../answer/answer.ts';
-import type { BodyOf } from '../api/call.ts';
-import { mediaTypes } from '../api/content.ts';
-import * as api from '../api/deadLetters.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
 import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';

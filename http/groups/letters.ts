@@ -1,14 +1,14 @@
 /** Reads a group's open dead letters, and prepares the writes that replay or discard them (R74). The simulator runs this too. */
 
-import { type Letter, letterOf, originalOf } from '../../actors/database/decide/groups/deadLetters.ts';
-import type { StreamMessage } from '../../actors/database/reading/reading.ts';
-import type { LettersRequest } from '../../actors/database/schema/groupRequests.ts';
-import { covers, deadLettersOf } from '../../actors/database/schema/groupRows.ts';
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { lettersInWrite } from '../api/deadLetters.ts';
+import { lettersInWrite } from '../../api/deadLetters.ts';
+import { type Letter, letterOf, originalOf } from '../../database/decide/groups/deadLetters.ts';
+import type { StreamMessage } from '../../database/reading/reading.ts';
+import type { LettersRequest } from '../../database/schema/groupRequests.ts';
+import { covers, deadLettersOf } from '../../database/schema/groupRows.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import type { Group } from '../../database/table/groups/group.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { HttpError } from '../errors.ts';
 import { type Reading, SkippingReader } from '../streams/reader.ts';
 

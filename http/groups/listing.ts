@@ -1,22 +1,22 @@
 /** `GET /v1/groups` and `GET /v1/groups/NAME`: the settings of consumer groups, and how far behind they are. */
 
-import { offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
-import { covers, isParked, type Position } from '../../actors/database/schema/groupRows.ts';
-import { workerOf } from '../../actors/database/schema/holders.ts';
-import { hasRouting } from '../../actors/database/schema/rows.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
-import { tenantWaitOf } from '../../actors/database/table/groups/waits.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import { send } from '../answer/answer.ts';
-import { mediaTypes } from '../api/content.ts';
+import { mediaTypes } from '../../api/content.ts';
 import {
   type GroupPosition,
   type GroupSummary,
   type GroupTenant,
   shownPositions,
   shownStreams,
-} from '../api/groupStatus.ts';
-import * as api from '../api/groups.ts';
+} from '../../api/groupStatus.ts';
+import * as api from '../../api/groups.ts';
+import { offsetText, timeText } from '../../database/schema/envelopes.ts';
+import { covers, isParked, type Position } from '../../database/schema/groupRows.ts';
+import { workerOf } from '../../database/schema/holders.ts';
+import { hasRouting } from '../../database/schema/rows.ts';
+import type { Group } from '../../database/table/groups/group.ts';
+import { tenantWaitOf } from '../../database/table/groups/waits.ts';
+import { send } from '../answer/answer.ts';
 import type { Edge } from '../edge.ts';
 import { answered, route } from '../routing/route.ts';
 import { viewToRead } from '../streams/views.ts';

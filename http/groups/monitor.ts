@@ -5,10 +5,10 @@
  * All of this is in memory, so it starts again with the node.
  */
 
-import { rangeFor } from '../../actors/database/reading/reading.ts';
-import { isInChosenWait } from '../../actors/database/schema/groupRows.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { rangeFor } from '../../database/reading/reading.ts';
+import { isInChosenWait } from '../../database/schema/groupRows.ts';
+import type { Group } from '../../database/table/groups/group.ts';
 import type { GroupHistory, GroupStall } from '../live/protocol.ts';
 import { limitCauseOf } from './limitStatus.ts';
 

@@ -1,12 +1,12 @@
 /** The progress of consumer groups, as `GET /v1/streams?groups=true` lists it for a backup. Pure. */
 
-import { offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
-import { covers, type Position } from '../../actors/database/schema/groupRows.ts';
-import { noStream } from '../../actors/database/schema/letters.ts';
-import type { Stream } from '../../actors/database/schema/packing.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
-import type { GroupsSnapshot } from '../../actors/database/table/groups/table.ts';
-import type { ListedGroup, ListedPosition } from '../api/groupStatus.ts';
+import type { ListedGroup, ListedPosition } from '../../api/groupStatus.ts';
+import { offsetText, timeText } from '../../database/schema/envelopes.ts';
+import { covers, type Position } from '../../database/schema/groupRows.ts';
+import { noStream } from '../../database/schema/letters.ts';
+import type { Stream } from '../../database/schema/packing.ts';
+import type { Group } from '../../database/table/groups/group.ts';
+import type { GroupsSnapshot } from '../../database/table/groups/table.ts';
 import { isDying } from './listing.ts';
 import { queueFieldsOf } from './queueSettings.ts';
 import { settingsOf } from './settings.ts';

@@ -1,10 +1,10 @@
 /** Explains why the cluster has no capacity for another queue, in terms of queues. */
 
-import { wouldCrowd } from '../../actors/database/decide/groups/decide.ts';
-import { room } from '../../actors/database/decide/groups/room.ts';
-import { groupLimits } from '../../actors/database/schema/groupRows.ts';
-import { streamsOf } from '../../actors/database/schema/jobNames.ts';
 import { isError } from '../../actors/facade.ts';
+import { wouldCrowd } from '../../database/decide/groups/decide.ts';
+import { room } from '../../database/decide/groups/room.ts';
+import { groupLimits } from '../../database/schema/groupRows.ts';
+import { streamsOf } from '../../database/schema/jobNames.ts';
 import { queueCountOf, remedyForQueues } from '../../diagnosis/cluster/limitUse.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, refusalOf } from '../errors.ts';

@@ -1,18 +1,18 @@
 /** `ack`, `fail` and `renew`. Each part of such a call is one write, together with its results (R54). */
 
-import { outcomeFor } from '../../actors/database/reading/jobMessages.ts';
-import { type GroupId, groupLimits } from '../../actors/database/schema/groupRows.ts';
-import { prefixOf, queueNameOf } from '../../actors/database/schema/jobNames.ts';
 import type { Part } from '../../actors/facade.ts';
-import { rightsToUse } from '../api/groupSettings.ts';
-import * as api from '../api/leases.ts';
+import { rightsToUse } from '../../api/groupSettings.ts';
+import * as api from '../../api/leases.ts';
+import type { Field } from '../../api/schema/fields.ts';
+import { parseBody } from '../../api/schema/parse.ts';
+import { outcomeFor } from '../../database/reading/jobMessages.ts';
+import { type GroupId, groupLimits } from '../../database/schema/groupRows.ts';
+import { prefixOf, queueNameOf } from '../../database/schema/jobNames.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import { HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { answered, type Input, route } from '../routing/route.ts';
-import type { Field } from '../schema/fields.ts';
-import { parseBody } from '../schema/parse.ts';
 import type { Result, WriteNeeds } from '../streams/calls.ts';
 import { answerParts, type Each, mapParts, partsIn, writeParts } from '../streams/parts.ts';
 import { type Shortcuts, shortcutsOf } from '../streams/shortcuts.ts';

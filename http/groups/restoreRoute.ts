@@ -1,12 +1,12 @@
 /** `POST /v1/restore`: sets the positions of paused groups, and resumes groups, in one write (R82). It also begins and ends the restore of queues. */
 
-import type { GroupRequest } from '../../actors/database/schema/groupRequests.ts';
-import type { GroupId } from '../../actors/database/schema/groupRows.ts';
-import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.ts';
-import { shortened } from '../../actors/database/schema/limits.ts';
-import type { RefusalReason } from '../../actors/database/schema/operations.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import * as api from '../api/restore.ts';
+import * as api from '../../api/restore.ts';
+import type { GroupRequest } from '../../database/schema/groupRequests.ts';
+import type { GroupId } from '../../database/schema/groupRows.ts';
+import type { PutQueueRequest } from '../../database/schema/jobRequests.ts';
+import { shortened } from '../../database/schema/limits.ts';
+import type { RefusalReason } from '../../database/schema/operations.ts';
 import { refusalIn } from '../cluster/clusterRoutes.ts';
 import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';

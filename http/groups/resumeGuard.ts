@@ -2,8 +2,8 @@
  * Keeps operators from resuming a group whose positions a restore has not set yet, because its workers would get finished messages again.
  * Nor may they resume a queue that is partly deleted.
  */
-import { unfinishedRestoreIn } from '../../actors/database/reading/restores.ts';
-import type { GroupId } from '../../actors/database/schema/groupRows.ts';
+import { unfinishedRestoreIn } from '../../database/reading/restores.ts';
+import type { GroupId } from '../../database/schema/groupRows.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow } from '../errors.ts';
 import type { WriteOptions } from '../request/writes.ts';

@@ -4,11 +4,11 @@
  * Many back-offs take several writes. Each write leaves out the streams that have run again since, so the call does not chase them.
  */
 
-import type { ControlRequest } from '../../actors/database/schema/groupRequests.ts';
-import type { Position } from '../../actors/database/schema/groupRows.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
-import type * as api from '../api/groups.ts';
+import type * as api from '../../api/groups.ts';
+import type { ControlRequest } from '../../database/schema/groupRequests.ts';
+import type { Position } from '../../database/schema/groupRows.ts';
+import type { Step } from '../../database/schema/steps.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
 import { nextToken } from '../request/lamportTime.ts';

@@ -1,7 +1,7 @@
 /** Bounds the error that a worker reports for a job's try. Pure. */
 
-import { maxThrownBytes } from '../../actors/database/reading/jobMessages.ts';
-import { noReason } from '../../actors/database/schema/groupRows.ts';
+import { maxThrownBytes } from '../../database/reading/jobMessages.ts';
+import { noReason } from '../../database/schema/groupRows.ts';
 
 interface Thrown {
   readonly name: string;

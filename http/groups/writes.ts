@@ -1,10 +1,11 @@
 /** Creating, changing, pausing and deleting a group. */
-import { queueOfDeadGroup } from '../../actors/database/decide/jobs/migration/deadGroup.ts';
-import type { ControlRequest, PutGroupRequest } from '../../actors/database/schema/groupRequests.ts';
-import type { GroupId } from '../../actors/database/schema/groupRows.ts';
-import { streamsOf } from '../../actors/database/schema/jobNames.ts';
-import type { StreamRequest } from '../../actors/database/schema/requests.ts';
-import * as api from '../api/groups.ts';
+
+import * as api from '../../api/groups.ts';
+import { queueOfDeadGroup } from '../../database/decide/jobs/migration/deadGroup.ts';
+import type { ControlRequest, PutGroupRequest } from '../../database/schema/groupRequests.ts';
+import type { GroupId } from '../../database/schema/groupRows.ts';
+import { streamsOf } from '../../database/schema/jobNames.ts';
+import type { StreamRequest } from '../../database/schema/requests.ts';
 import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import type { WriteOptions } from '../request/writes.ts';

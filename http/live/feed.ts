@@ -9,8 +9,8 @@
  */
 import type { NodeFacade, Watching } from '../../actors/facade.ts';
 import type { NodeView, SeenView } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Waits } from '../../diagnosis/incidents/view.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { Chaos } from '../chaos.ts';
 import { openCountOf } from '../groups/letters.ts';
 import { failingCountOf, type GroupMonitor } from '../groups/monitor.ts';

@@ -5,7 +5,7 @@
  * recorded while there are viewers.
  */
 import type { EventView, MessageView, NodeView, TraceEvent } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { isViolation, newest, rareFirst } from './newest.ts';
 import { packedMessages } from './packedMessages.ts';
 import { packed } from './packedTrace.ts';

@@ -3,7 +3,7 @@
  * get 404.
  */
 
-import * as api from '../api/sockets.ts';
+import * as api from '../../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
 import { HttpError } from '../errors.ts';

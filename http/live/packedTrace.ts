@@ -6,7 +6,7 @@
  * record such names.
  */
 import type { TraceEvent } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 
 type EventKind = Omit<TraceEvent, 'seq' | 'lamport' | 'wallMs' | 'frame' | 'ids'>;
 /** `sentBefore` is the event's Lamport time minus the time at which its frame was sent, or null if it has no frame. */

@@ -13,8 +13,8 @@
  * The client sends `want` whenever what it shows changes. A hidden page subscribes to nothing.
  */
 import type { ChartView, EventView, NodeView, Wanted } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../../actors/status.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { PackedMessage } from './packedMessages.ts';
 import type { PackedEvents } from './packedTrace.ts';
 

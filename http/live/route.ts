@@ -1,6 +1,6 @@
 /** The WebSocket at `GET /live`: turns a handshake into a viewer, and validates what the viewer sends. */
 
-import * as api from '../api/sockets.ts';
+import * as api from '../../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
 import { HttpError } from '../errors.ts';

@@ -6,7 +6,7 @@
  * notified of how many it missed.
  */
 import type { NodeView, Wanted } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { mergeViews } from './mergeViews.ts';
 import { packedMessages } from './packedMessages.ts';
 import { packed } from './packedTrace.ts';

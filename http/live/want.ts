@@ -3,7 +3,7 @@
  *
  * These messages decide how much work a node does for its viewers, so every field is bounded and unknown fields are refused.
  */
-import { maxOneOf } from '../../actors/protocol/formats/watching.ts';
+import { maxOneOf } from '../../protocol/formats/watching.ts';
 import type { Want } from './protocol.ts';
 
 /** A `want` is normally about 100 bytes. */

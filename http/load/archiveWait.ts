@@ -1,11 +1,11 @@
 /** Bounds how long a request waits for the archive, so that a bucket which hangs gives the same 503 as one that fails (R67). */
 
-import type { StreamRange } from '../../actors/database/reading/reading.ts';
-import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
-import { bytesOf } from '../../actors/database/schema/steps.ts';
 import { errorKind, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
+import { bytesOf } from '../../database/schema/steps.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import { ArchivePacing } from './archivePacing.ts';
 
 /** A request's own timeout may be meant for the cluster, and be far too short for any object store. */

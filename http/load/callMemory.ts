@@ -9,8 +9,9 @@
  *
  * With a heap of 4 GB, all 1,500 calls to `outcomes` can wait for 1,000 jobs each. With 384 MB, about 360 can.
  */
-import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { type Call, waitsForNews, writesToLog } from '../api/call.ts';
+
+import { type Call, waitsForNews, writesToLog } from '../../api/call.ts';
+import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
 import { HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 

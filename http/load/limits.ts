@@ -1,6 +1,6 @@
 /** The bounds on what clients can make a node hold or wait for. */
 import { getHeapStatistics } from 'node:v8';
-import { maxUrlBytes } from '../api/common.ts';
+import { maxUrlBytes } from '../../api/common.ts';
 
 export interface HttpLimits {
   readonly maxConnections: number;

@@ -1,7 +1,7 @@
 /** The WebSocket route `GET /append`. It validates the upgrade request, runs an append stream, and records how that ended. */
 import type { IncomingMessage } from 'node:http';
-import type { QueryOf } from '../api/call.ts';
-import * as api from '../api/messages.ts';
+import type { QueryOf } from '../../api/call.ts';
+import * as api from '../../api/messages.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensWrites } from '../connections/upgrades.ts';

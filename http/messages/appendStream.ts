@@ -12,10 +12,10 @@
  * - Large frames take turns with large request bodies to be read and parsed. Whatever follows such a frame waits behind it.
  */
 import { type Appended, isError, type RequestError, type RunOutcomes } from '../../actors/facade.ts';
-import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { maxMessageBytes } from '../api/messageShapes.ts';
+import { maxMessageBytes } from '../../api/messageShapes.ts';
+import { bodyHashOf, keyIn } from '../../protocol/dedup/keys.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
+import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
 import { bytesUnderWay } from '../connections/liveness.ts';
 import type { ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';

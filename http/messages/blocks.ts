@@ -1,6 +1,6 @@
 /** A block is the part of the log that is read for a client at once. It is encoded piece by piece, as the client consumes it. */
 import type { NodeFacade } from '../../actors/facade.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import { type HttpError, refusalOf } from '../errors.ts';
 import { archiveRead } from '../load/archiveWait.ts';
 import type { LimitedReads } from '../load/limitedReads.ts';

@@ -4,7 +4,7 @@
  * A piece holds at most `pieceBytes`, or a single message, so even a very large batch never becomes one huge buffer.
  */
 import type { Message } from '../../actors/facade.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 
 /** A response format: the text that surrounds and separates the messages. */
 export interface Form {

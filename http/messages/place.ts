@@ -8,8 +8,8 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade, ReadPoint } from '../../actors/facade.ts';
-import type { QueryOf } from '../api/call.ts';
-import type { listMessages } from '../api/messages.ts';
+import type { QueryOf } from '../../api/call.ts';
+import type { listMessages } from '../../api/messages.ts';
 import { HttpError, invalid } from '../errors.ts';
 import { parseInteger } from '../request/query.ts';
 import type { Range } from './encode.ts';

@@ -1,11 +1,11 @@
 /** `GET /messages`, `/messages/:id` and `/messages/:a/relation/:b`. They serve committed messages in log order. */
 import type { Context } from 'koa';
 import { isError, type Message, type NodeFacade, type ReadPoint } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
+import type { AnswerOf } from '../../api/call.ts';
+import type { ReadQuery } from '../../api/common.ts';
+import * as api from '../../api/messages.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { sendMessages } from '../answer/answer.ts';
-import type { AnswerOf } from '../api/call.ts';
-import type { ReadQuery } from '../api/common.ts';
-import * as api from '../api/messages.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { archiveRead, archiveWaitFor } from '../load/archiveWait.ts';

@@ -7,10 +7,10 @@
  * - No body can block the process for long: one that is cheap to send but slow to parse is refused without parsing.
  */
 
-import { elementsOf, namesOf } from '../../actors/protocol/formats/json.ts';
-import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { maxBodyBytes } from '../api/content.ts';
-import { maxMessageBytes } from '../api/messageShapes.ts';
+import { maxBodyBytes } from '../../api/content.ts';
+import { maxMessageBytes } from '../../api/messageShapes.ts';
+import { elementsOf, namesOf } from '../../protocol/formats/json.ts';
+import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
 import { type ErrorFields, HttpError, invalid } from '../errors.ts';
 import { hasMorePunctuationThan, jsonFaultAt } from '../request/jsonFault.ts';
 import { ampersandAdvice, nameIn, parseForm } from '../request/query.ts';

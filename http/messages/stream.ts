@@ -9,7 +9,7 @@
  */
 import type { Context } from 'koa';
 import type { ReadPoint } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { begin, refuse, send } from '../answer/answer.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';

@@ -1,10 +1,10 @@
 /** `POST /` and `POST /messages`. Each turns a request into one write, and the write's outcome into a response. */
 import { type Appended, isError } from '../../actors/facade.ts';
-import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
+import { maxBodyBytes } from '../../api/content.ts';
+import { maxMessageBytes, maxSingleBodyBytes } from '../../api/messageShapes.ts';
+import * as api from '../../api/messages.ts';
+import { bodyHashOf } from '../../protocol/dedup/keys.ts';
 import { refuse, sendMessages } from '../answer/answer.ts';
-import { maxBodyBytes } from '../api/content.ts';
-import { maxMessageBytes, maxSingleBodyBytes } from '../api/messageShapes.ts';
-import * as api from '../api/messages.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, invalid, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';

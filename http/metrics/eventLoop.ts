@@ -8,7 +8,7 @@
  * A pause of an idle node can look up to a second shorter than it was, in the metrics and in the node's incident history.
  */
 import { performance } from 'node:perf_hooks';
-import { msUntilPulse } from '../../actors/protocol/pulse.ts';
+import { msUntilPulse } from '../../protocol/pulse.ts';
 import { Durations } from './durations.ts';
 
 const everyMs = 20;

@@ -1,12 +1,12 @@
 /** `GET /metrics`, as the JSON of the original plan or as text for Prometheus, and `POST /metrics/reset` for tests. */
 import type { MetricsReading } from '../../actors/facade.ts';
 import type { ClusterStatus, NodeStatus, Role } from '../../actors/status.ts';
+import type { AnswerOf } from '../../api/call.ts';
+import * as chaosApi from '../../api/chaos.ts';
+import * as api from '../../api/metrics.ts';
 import { roundedLag } from '../../diagnosis/cluster/clusterView.ts';
 import type { Validity } from '../../diagnosis/cluster/validity.ts';
 import { send } from '../answer/answer.ts';
-import type { AnswerOf } from '../api/call.ts';
-import * as chaosApi from '../api/chaos.ts';
-import * as api from '../api/metrics.ts';
 import { isLeader } from '../cluster/status.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError } from '../errors.ts';

@@ -1,8 +1,8 @@
 /** The metrics of job queues. Every node knows the jobs by state, but a node counts outcomes and times only while it leads. */
 
-import { countsOf, isActive } from '../../actors/database/reading/jobState.ts';
-import { QueueStats } from '../../actors/database/table/jobs/stats.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
+import { countsOf, isActive } from '../../database/reading/jobState.ts';
+import { QueueStats } from '../../database/table/jobs/stats.ts';
 import type { Family } from './prometheus.ts';
 
 interface QueueFigures {

@@ -1,8 +1,8 @@
 /** The metrics of named streams and consumer groups. No label holds a stream's name, because there can be millions. */
 
-import { isInChosenWait } from '../../actors/database/schema/groupRows.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
 import type { MetricsReading, StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { isInChosenWait } from '../../database/schema/groupRows.ts';
+import type { Group } from '../../database/table/groups/group.ts';
 import { type LimitUse, limitUses } from '../../diagnosis/cluster/limitUse.ts';
 import { openCountOf } from '../groups/letters.ts';
 import { limitCauseOf, rateUseOf } from '../groups/limitStatus.ts';

@@ -1,13 +1,13 @@
 /** `POST /v1/queues/NAME/retry`, `…/cancel` and `…/job/cancel` (R92). */
 
-import { asJob, isActive, queueNamed } from '../../actors/database/reading/jobState.ts';
-import { streamOf } from '../../actors/database/schema/jobNames.ts';
-import type { ActionRequest } from '../../actors/database/schema/jobRequests.ts';
-import { shortened } from '../../actors/database/schema/limits.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
-import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
-import { objectIn } from '../../actors/protocol/formats/json.ts';
-import * as api from '../api/jobs.ts';
+import * as api from '../../api/jobs.ts';
+import { asJob, isActive, queueNamed } from '../../database/reading/jobState.ts';
+import { streamOf } from '../../database/schema/jobNames.ts';
+import type { ActionRequest } from '../../database/schema/jobRequests.ts';
+import { shortened } from '../../database/schema/limits.ts';
+import type { Group } from '../../database/table/groups/group.ts';
+import { bodyHashOf } from '../../protocol/dedup/keys.ts';
+import { objectIn } from '../../protocol/formats/json.ts';
 import { HttpError, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { errorFor } from '../groups/calls.ts';

@@ -1,15 +1,15 @@
 /** `GET /v1/queues/NAME/activity`: how many jobs have ended lately, how long they took, and the newest failures. */
 
-import { timeText } from '../../actors/database/schema/envelopes.ts';
-import { deadLettersOf } from '../../actors/database/schema/groupRows.ts';
+import type { AnswerOf } from '../../api/call.ts';
+import * as api from '../../api/queues.ts';
+import { timeText } from '../../database/schema/envelopes.ts';
+import { deadLettersOf } from '../../database/schema/groupRows.ts';
 import {
   type ActivityRange,
   ActivityStep,
   activityRanges,
   type Durations,
-} from '../../actors/database/table/jobs/activity.ts';
-import type { AnswerOf } from '../api/call.ts';
-import * as api from '../api/queues.ts';
+} from '../../database/table/jobs/activity.ts';
 import { route } from '../routing/route.ts';
 import type { Queue } from './calls.ts';
 import { newestFailures } from './failures.ts';

@@ -1,7 +1,7 @@
 /** `POST /v1/queues/NAME/jobs`: adds a job, and declares its queue if necessary. */
 import { createHash, randomBytes } from 'node:crypto';
-import { keyOf, streamOf } from '../../actors/database/schema/jobNames.ts';
-import * as api from '../api/jobs.ts';
+import * as api from '../../api/jobs.ts';
+import { keyOf, streamOf } from '../../database/schema/jobNames.ts';
 import type { Edge } from '../edge.ts';
 import { orThrow } from '../errors.ts';
 import { errorFor } from '../groups/calls.ts';

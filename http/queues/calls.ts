@@ -1,11 +1,11 @@
 /** What the calls to a queue have in common: checking rights, and finding or declaring the queue. */
 
-import { newGroupOf } from '../../actors/database/decide/jobs/declaring.ts';
-import { isActive, queueNamed } from '../../actors/database/reading/jobState.ts';
-import { prefixOf } from '../../actors/database/schema/jobNames.ts';
-import type { StreamRequest } from '../../actors/database/schema/requests.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
 import { isError, type StreamsView } from '../../actors/facade.ts';
+import { newGroupOf } from '../../database/decide/jobs/declaring.ts';
+import { isActive, queueNamed } from '../../database/reading/jobState.ts';
+import { prefixOf } from '../../database/schema/jobNames.ts';
+import type { StreamRequest } from '../../database/schema/requests.ts';
+import type { Group } from '../../database/table/groups/group.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';

@@ -1,27 +1,20 @@
 /** Chooses the jobs for one step of a call on many jobs, from this node's table (R92). The leader checks each of them again. */
 
-import { isChosen } from '../../actors/database/decide/jobs/actions.ts';
-import { areTied, jobDelayedBy } from '../../actors/database/decide/jobs/dueOrder.ts';
-import { type DeadJob, deadJobIn } from '../../actors/database/decide/jobs/letters.ts';
-import { asListed, plainRecordOf, recordOfLetter } from '../../actors/database/decide/jobs/replay.ts';
-import {
-  asJob,
-  type JobRow,
-  openLetterOf,
-  recordsIn,
-  type Table,
-  tenantOf,
-} from '../../actors/database/reading/jobState.ts';
-import type { StreamMessage } from '../../actors/database/reading/reading.ts';
-import { keyOf, prefixOf } from '../../actors/database/schema/jobNames.ts';
-import { type ChosenLetter, jobsInStep } from '../../actors/database/schema/jobRequests.ts';
-import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
-import type { Timer } from '../../actors/database/schema/timers.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
-import { nextAfter, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { recordToFind } from '../api/jobs.ts';
+import { recordToFind } from '../../api/jobs.ts';
+import { isChosen } from '../../database/decide/jobs/actions.ts';
+import { areTied, jobDelayedBy } from '../../database/decide/jobs/dueOrder.ts';
+import { type DeadJob, deadJobIn } from '../../database/decide/jobs/letters.ts';
+import { asListed, plainRecordOf, recordOfLetter } from '../../database/decide/jobs/replay.ts';
+import { asJob, type JobRow, openLetterOf, recordsIn, type Table, tenantOf } from '../../database/reading/jobState.ts';
+import type { StreamMessage } from '../../database/reading/reading.ts';
+import { keyOf, prefixOf } from '../../database/schema/jobNames.ts';
+import { type ChosenLetter, jobsInStep } from '../../database/schema/jobRequests.ts';
+import type { StreamId, StreamRow } from '../../database/schema/rows.ts';
+import type { Timer } from '../../database/schema/timers.ts';
+import type { Group } from '../../database/table/groups/group.ts';
+import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { orThrow } from '../errors.ts';
 import { deadRowOf } from '../groups/letters.ts';
 import { SkippingReader } from '../streams/reader.ts';

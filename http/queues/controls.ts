@@ -1,8 +1,9 @@
 /** Declaring, changing, pausing and resuming a queue. */
-import { prefixOf } from '../../actors/database/schema/jobNames.ts';
-import type { StreamRequest } from '../../actors/database/schema/requests.ts';
-import type { BodyOf } from '../api/call.ts';
-import * as api from '../api/queueControls.ts';
+
+import type { BodyOf } from '../../api/call.ts';
+import * as api from '../../api/queueControls.ts';
+import { prefixOf } from '../../database/schema/jobNames.ts';
+import type { StreamRequest } from '../../database/schema/requests.ts';
 import { sayFormat } from '../groups/calls.ts';
 import { queueSettingsOf } from '../groups/queueSettings.ts';
 import { putRequestOf } from '../groups/settings.ts';

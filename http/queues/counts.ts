@@ -1,10 +1,10 @@
 /** `GET /v1/queues` and `GET /v1/queues/NAME`: the settings of queues, and how many jobs they have in each state. */
 
-import { countsOf, isActive } from '../../actors/database/reading/jobState.ts';
+import type { AnswerOf } from '../../api/call.ts';
+import { mediaTypes } from '../../api/content.ts';
+import * as api from '../../api/queues.ts';
+import { countsOf, isActive } from '../../database/reading/jobState.ts';
 import { send } from '../answer/answer.ts';
-import type { AnswerOf } from '../api/call.ts';
-import { mediaTypes } from '../api/content.ts';
-import * as api from '../api/queues.ts';
 import { denialToLook } from '../groups/calls.ts';
 import { summaryBytes } from '../groups/listing.ts';
 import { queueSettingsOf } from '../groups/queueSettings.ts';

@@ -10,13 +10,13 @@
  * The leader also refuses the progress of a job that has no record, so a late handler cannot bring back a part of a deleted queue.
  */
 
-import { partsOf, type QueueSize, sizeOf, streamsIn } from '../../actors/database/reading/queueParts.ts';
-import type { GroupId } from '../../actors/database/schema/groupRows.ts';
-import { deletionMark, isBeingDeleted } from '../../actors/database/schema/jobMetadata.ts';
-import { jobsInStep } from '../../actors/database/schema/jobRequests.ts';
-import type { StreamRequest } from '../../actors/database/schema/requests.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import * as api from '../api/queueDeletion.ts';
+import * as api from '../../api/queueDeletion.ts';
+import { partsOf, type QueueSize, sizeOf, streamsIn } from '../../database/reading/queueParts.ts';
+import type { GroupId } from '../../database/schema/groupRows.ts';
+import { deletionMark, isBeingDeleted } from '../../database/schema/jobMetadata.ts';
+import { jobsInStep } from '../../database/schema/jobRequests.ts';
+import type { StreamRequest } from '../../database/schema/requests.ts';
 import { writeAuditLog } from '../auth/auditLog.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow } from '../errors.ts';

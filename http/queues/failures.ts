@@ -5,20 +5,20 @@
  * retrying jobs and the newest dead letters are read too.
  */
 
-import { deadJobIn } from '../../actors/database/decide/jobs/letters.ts';
-import { asListed, recordOfLetter } from '../../actors/database/decide/jobs/replay.ts';
-import { textOf } from '../../actors/database/reading/jobMessages.ts';
-import { recordsIn } from '../../actors/database/reading/jobState.ts';
-import { timeText } from '../../actors/database/schema/envelopes.ts';
-import { noReason } from '../../actors/database/schema/groupRows.ts';
-import { keyOf, siblingOf } from '../../actors/database/schema/jobNames.ts';
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import { maxRecentFailures } from '../../actors/database/table/jobs/activity.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
-import { objectIn, parsed } from '../../actors/protocol/formats/json.ts';
-import type { recentFailure } from '../api/queues.ts';
+import type { recentFailure } from '../../api/queues.ts';
+import type { TypeOf } from '../../api/schema/shapes.ts';
+import { deadJobIn } from '../../database/decide/jobs/letters.ts';
+import { asListed, recordOfLetter } from '../../database/decide/jobs/replay.ts';
+import { textOf } from '../../database/reading/jobMessages.ts';
+import { recordsIn } from '../../database/reading/jobState.ts';
+import { timeText } from '../../database/schema/envelopes.ts';
+import { noReason } from '../../database/schema/groupRows.ts';
+import { keyOf, siblingOf } from '../../database/schema/jobNames.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import { maxRecentFailures } from '../../database/table/jobs/activity.ts';
+import { objectIn, parsed } from '../../protocol/formats/json.ts';
 import { deadRowOf, openCountOf } from '../groups/letters.ts';
-import type { TypeOf } from '../schema/shapes.ts';
 import type { Queue } from './calls.ts';
 import { lastOf } from './snapshots.ts';
 

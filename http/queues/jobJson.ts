@@ -1,15 +1,15 @@
 /** Shows a job, from its record or from its dead letter. Pure. */
 
-import type { DeadJob } from '../../actors/database/decide/jobs/letters.ts';
-import { type Outcome, originOf, textOf } from '../../actors/database/reading/jobMessages.ts';
-import type { JobRow, JobStatus } from '../../actors/database/reading/jobState.ts';
-import { isJson, offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
-import { noReason } from '../../actors/database/schema/groupRows.ts';
-import { folderOf, keyOf, placeOf } from '../../actors/database/schema/jobNames.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { membersIn, membersOf, parsed } from '../../actors/protocol/formats/json.ts';
-import type { job as jobShape } from '../api/jobStatus.ts';
-import type { TypeOf } from '../schema/shapes.ts';
+import type { job as jobShape } from '../../api/jobStatus.ts';
+import type { TypeOf } from '../../api/schema/shapes.ts';
+import type { DeadJob } from '../../database/decide/jobs/letters.ts';
+import { type Outcome, originOf, textOf } from '../../database/reading/jobMessages.ts';
+import type { JobRow, JobStatus } from '../../database/reading/jobState.ts';
+import { isJson, offsetText, timeText } from '../../database/schema/envelopes.ts';
+import { noReason } from '../../database/schema/groupRows.ts';
+import { folderOf, keyOf, placeOf } from '../../database/schema/jobNames.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
+import { membersIn, membersOf, parsed } from '../../protocol/formats/json.ts';
 import { objectJson, type TextsOf } from './objectJson.ts';
 import type { Contents, Snapshot } from './snapshots.ts';
 

@@ -5,15 +5,15 @@
  * has died since the listing began comes from its record, so that none is listed twice. Each page examines a bounded number of records or letters, however many the queue has.
  */
 
-import { deadJobIn } from '../../actors/database/decide/jobs/letters.ts';
-import { asListed, recordOfLetter } from '../../actors/database/decide/jobs/replay.ts';
-import { asJob, type JobRow, openLetterOf, recordsIn, tenantOf } from '../../actors/database/reading/jobState.ts';
-import { prefixOf } from '../../actors/database/schema/jobNames.ts';
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import { nextAfter, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import * as api from '../api/jobs.ts';
+import * as api from '../../api/jobs.ts';
+import { deadJobIn } from '../../database/decide/jobs/letters.ts';
+import { asListed, recordOfLetter } from '../../database/decide/jobs/replay.ts';
+import { asJob, type JobRow, openLetterOf, recordsIn, tenantOf } from '../../database/reading/jobState.ts';
+import { prefixOf } from '../../database/schema/jobNames.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { invalid, orThrow } from '../errors.ts';
 import { waitForAllLetters } from '../groups/deaths.ts';
 import { deadRowOf, openCountOf } from '../groups/letters.ts';

@@ -1,15 +1,15 @@
 /** Turns a new job into the appends that the library would send for it. Pure. */
 
-import { timeText } from '../../actors/database/schema/envelopes.ts';
-import { lastPartOf, ownTimer, streamOf } from '../../actors/database/schema/jobNames.ts';
-import { maxTextBytes, nameError, timerLimits } from '../../actors/database/schema/limits.ts';
-import { type AppendRequest, noMessage } from '../../actors/database/schema/requests.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
-import { noTimers, type TimerRequest } from '../../actors/database/schema/timers.ts';
-import { oneLine } from '../../actors/protocol/formats/json.ts';
-import type { BodyOf } from '../api/call.ts';
-import { maxBodyBytes } from '../api/content.ts';
-import type { addJob } from '../api/jobs.ts';
+import type { BodyOf } from '../../api/call.ts';
+import { maxBodyBytes } from '../../api/content.ts';
+import type { addJob } from '../../api/jobs.ts';
+import { timeText } from '../../database/schema/envelopes.ts';
+import { lastPartOf, ownTimer, streamOf } from '../../database/schema/jobNames.ts';
+import { maxTextBytes, nameError, timerLimits } from '../../database/schema/limits.ts';
+import { type AppendRequest, noMessage } from '../../database/schema/requests.ts';
+import type { Step } from '../../database/schema/steps.ts';
+import { noTimers, type TimerRequest } from '../../database/schema/timers.ts';
+import { oneLine } from '../../protocol/formats/json.ts';
 import { HttpError } from '../errors.ts';
 import { objectJson } from './objectJson.ts';
 

@@ -1,14 +1,14 @@
 /** Turns a new step or an event into the appends that the library would send for it, so that either can continue the other's job. Pure. */
 
-import { timeText } from '../../actors/database/schema/envelopes.ts';
-import { siblingOf } from '../../actors/database/schema/jobNames.ts';
-import { nameError, shortened } from '../../actors/database/schema/limits.ts';
-import { keptAppend } from '../../actors/database/schema/requests.ts';
-import type { CallEntry, EndEntry, EventEntry, WaitEntry } from '../../actors/database/schema/stepEntries.ts';
-import { noTimers, type TimerRequest } from '../../actors/database/schema/timers.ts';
-import { oneLine } from '../../actors/protocol/formats/json.ts';
-import type { BodyOf } from '../api/call.ts';
-import type { sendEvent, storeStep } from '../api/steps.ts';
+import type { BodyOf } from '../../api/call.ts';
+import type { sendEvent, storeStep } from '../../api/steps.ts';
+import { timeText } from '../../database/schema/envelopes.ts';
+import { siblingOf } from '../../database/schema/jobNames.ts';
+import { nameError, shortened } from '../../database/schema/limits.ts';
+import { keptAppend } from '../../database/schema/requests.ts';
+import type { CallEntry, EndEntry, EventEntry, WaitEntry } from '../../database/schema/stepEntries.ts';
+import { noTimers, type TimerRequest } from '../../database/schema/timers.ts';
+import { oneLine } from '../../protocol/formats/json.ts';
 import { HttpError } from '../errors.ts';
 import { thrownOf } from '../groups/thrown.ts';
 import type { AppendStep, Appends } from '../streams/appends.ts';

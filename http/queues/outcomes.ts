@@ -1,18 +1,18 @@
 /** `POST /v1/queues/NAME/outcomes`: a read that waits until some of many jobs have finished. */
 
-import { outcomeIn } from '../../actors/database/reading/jobMessages.ts';
-import { isOpen } from '../../actors/database/schema/jobMetadata.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
-import type { ReadQuery } from '../api/common.ts';
-import type { outcome as outcomeShape } from '../api/jobStatus.ts';
-import * as api from '../api/jobs.ts';
+import type { ReadQuery } from '../../api/common.ts';
+import type { outcome as outcomeShape } from '../../api/jobStatus.ts';
+import * as api from '../../api/jobs.ts';
+import type { TypeOf } from '../../api/schema/shapes.ts';
+import { outcomeIn } from '../../database/reading/jobMessages.ts';
+import { isOpen } from '../../database/schema/jobMetadata.ts';
 import { requireNeeds } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
-import type { TypeOf } from '../schema/shapes.ts';
 import { readyQueue } from './calls.ts';
 import { endingOf } from './jobJson.ts';
 import { type FinishedJob, JobWait } from './jobWait.ts';

@@ -3,8 +3,8 @@
  * that they keep half their rate.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Table } from '../../actors/database/reading/jobState.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
+import type { Table } from '../../database/reading/jobState.ts';
+import type { Group } from '../../database/table/groups/group.ts';
 
 /** Followers are still applying a step when it is answered, so the pause is longer than the step. */
 const pausePerStep = 2;

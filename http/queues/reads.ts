@@ -1,8 +1,8 @@
 /** How every read of a queue begins and ends. */
 
 import { isError, type StreamsFacade } from '../../actors/facade.ts';
-import type { ReadQuery } from '../api/common.ts';
-import { recordToFind } from '../api/jobs.ts';
+import type { ReadQuery } from '../../api/common.ts';
+import { recordToFind } from '../../api/jobs.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, refusalOf } from '../errors.ts';
 import type { Exchange, LiveExchange } from '../exchange.ts';

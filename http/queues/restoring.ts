@@ -1,6 +1,6 @@
 /** Suspends queues while a restore writes their streams, and releases them afterwards (R93). */
 
-import type { PutQueueRequest } from '../../actors/database/schema/jobRequests.ts';
+import type { PutQueueRequest } from '../../database/schema/jobRequests.ts';
 import type { Exchange } from '../exchange.ts';
 import { errorFor } from '../groups/calls.ts';
 import { noRoomForQueue } from '../groups/queueRoom.ts';

@@ -5,26 +5,19 @@
  * up to their tails, so later commits do not show. If a cleanup removes the messages first, the snapshot is *outdated*.
  */
 
+import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import {
   attemptsOf,
   maxAttempts,
   type Outcome,
   outcomeIn,
   outcomeStateOf,
-} from '../../actors/database/reading/jobMessages.ts';
-import {
-  asJob,
-  type JobRow,
-  type JobStatus,
-  statusOf,
-  stepsOf,
-  tenantOf,
-} from '../../actors/database/reading/jobState.ts';
-import { isOutdated, type StreamMessage } from '../../actors/database/reading/reading.ts';
-import { isOpen } from '../../actors/database/schema/jobMetadata.ts';
-import { siblingOf } from '../../actors/database/schema/jobNames.ts';
-import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
-import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
+} from '../../database/reading/jobMessages.ts';
+import { asJob, type JobRow, type JobStatus, statusOf, stepsOf, tenantOf } from '../../database/reading/jobState.ts';
+import { isOutdated, type StreamMessage } from '../../database/reading/reading.ts';
+import { isOpen } from '../../database/schema/jobMetadata.ts';
+import { siblingOf } from '../../database/schema/jobNames.ts';
+import type { StreamId, StreamRow } from '../../database/schema/rows.ts';
 import { type ErrorCode, HttpError, orThrow, refusalOf } from '../errors.ts';
 import { messagesBefore } from '../streams/scrollback.ts';
 import type { Queue } from './calls.ts';

@@ -1,6 +1,7 @@
 /** `GET /v1/queues/NAME/job`: the status of one job. */
-import { siblingOf } from '../../actors/database/schema/jobNames.ts';
-import * as api from '../api/jobs.ts';
+
+import * as api from '../../api/jobs.ts';
+import { siblingOf } from '../../database/schema/jobNames.ts';
 import type { Edge } from '../edge.ts';
 import { invalid, orThrow } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';

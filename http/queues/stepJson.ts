@@ -1,10 +1,10 @@
 /** Shows the steps of a job. Results and the data of events stay text on their way through the fold, so that they keep all their digits. Pure. */
 
-import { timeText } from '../../actors/database/schema/envelopes.ts';
-import type { Step, StepFold } from '../../actors/database/schema/stepEntries.ts';
-import { membersIn, membersOf, objectIn } from '../../actors/protocol/formats/json.ts';
-import type { step as stepShape, wait as waitShape } from '../api/stepShapes.ts';
-import type { TypeOf } from '../schema/shapes.ts';
+import type { TypeOf } from '../../api/schema/shapes.ts';
+import type { step as stepShape, wait as waitShape } from '../../api/stepShapes.ts';
+import { timeText } from '../../database/schema/envelopes.ts';
+import type { Step, StepFold } from '../../database/schema/stepEntries.ts';
+import { membersIn, membersOf, objectIn } from '../../protocol/formats/json.ts';
 import { objectJson } from './objectJson.ts';
 
 export type Wait = TypeOf<typeof waitShape>;

@@ -1,11 +1,11 @@
 /** `GET /v1/queues/NAME/steps`, `POST …/step` and `POST …/send`. Parking a job is one way to release it (workers.ts). */
 
-import { isActive, stepsOf } from '../../actors/database/reading/jobState.ts';
-import { streamOf } from '../../actors/database/schema/jobNames.ts';
-import { nameError } from '../../actors/database/schema/limits.ts';
 import { isError } from '../../actors/facade.ts';
-import { recordToFind } from '../api/jobs.ts';
-import * as api from '../api/steps.ts';
+import { recordToFind } from '../../api/jobs.ts';
+import * as api from '../../api/steps.ts';
+import { isActive, stepsOf } from '../../database/reading/jobState.ts';
+import { streamOf } from '../../database/schema/jobNames.ts';
+import { nameError } from '../../database/schema/limits.ts';
 import { HttpError, orThrow } from '../errors.ts';
 import { errorFor } from '../groups/calls.ts';
 import { renewalWith } from '../groups/settlements.ts';

@@ -1,12 +1,12 @@
 /** Reads the stream of a job's steps. */
 
-import { type JobRow, stepsOf } from '../../actors/database/reading/jobState.ts';
-import { timerLimits } from '../../actors/database/schema/limits.ts';
-import { keptAppend } from '../../actors/database/schema/requests.ts';
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import { StepFold } from '../../actors/database/schema/stepEntries.ts';
-import { timersOf } from '../../actors/database/schema/timers.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { type JobRow, stepsOf } from '../../database/reading/jobState.ts';
+import { timerLimits } from '../../database/schema/limits.ts';
+import { keptAppend } from '../../database/schema/requests.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import { StepFold } from '../../database/schema/stepEntries.ts';
+import { timersOf } from '../../database/schema/timers.ts';
 import { HttpError } from '../errors.ts';
 import type { Appends } from '../streams/appends.ts';
 import { SkippingReader } from '../streams/reader.ts';

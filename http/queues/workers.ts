@@ -1,13 +1,13 @@
 /** The calls of a worker that knows nothing of streams. Each becomes the matching request to the queue's group. */
 
-import { isActive, type JobRow, jobAt } from '../../actors/database/reading/jobState.ts';
-import { limitsConcurrency, type Position, type Receipt } from '../../actors/database/schema/groupRows.ts';
-import { folderOf, isOrderedFolder, siblingOf } from '../../actors/database/schema/jobNames.ts';
-import { nameError } from '../../actors/database/schema/limits.ts';
-import { keptAppend } from '../../actors/database/schema/requests.ts';
-import { oneLine } from '../../actors/protocol/formats/json.ts';
-import { defaultLeaseMessages } from '../api/claims.ts';
-import * as api from '../api/workers.ts';
+import { defaultLeaseMessages } from '../../api/claims.ts';
+import * as api from '../../api/workers.ts';
+import { isActive, type JobRow, jobAt } from '../../database/reading/jobState.ts';
+import { limitsConcurrency, type Position, type Receipt } from '../../database/schema/groupRows.ts';
+import { folderOf, isOrderedFolder, siblingOf } from '../../database/schema/jobNames.ts';
+import { nameError } from '../../database/schema/limits.ts';
+import { keptAppend } from '../../database/schema/requests.ts';
+import { oneLine } from '../../protocol/formats/json.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow } from '../errors.ts';
 import { runClaim } from '../groups/claimRoute.ts';

@@ -14,7 +14,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { errorKind, isError, type NodeFacade, type RequestError } from '../../actors/facade.ts';
-import { type Lamport, lamportGuard } from '../../actors/protocol/epoch.ts';
+import { type Lamport, lamportGuard } from '../../protocol/epoch.ts';
 import { HttpError } from '../errors.ts';
 import { parseInteger } from './query.ts';
 

@@ -1,7 +1,7 @@
 /** Parses the offsets in requests. */
 
-import { parseOffset } from '../../actors/database/schema/envelopes.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { parseOffset } from '../../database/schema/envelopes.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 
 /**
  * Parses the position after which a read or a fork continues. Some clients, such as the protocol's Yjs server, add 1 to the second

@@ -6,10 +6,11 @@
  * So a caller who lacks a right that follows from the path cannot make the node read a body.
  */
 
-import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
+import { type Call, writesToLog } from '../../api/call.ts';
+import { maxBodyBytes } from '../../api/content.ts';
+import { parseParameters } from '../../api/schema/parse.ts';
+import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { abandon, jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
-import { type Call, writesToLog } from '../api/call.ts';
-import { maxBodyBytes } from '../api/content.ts';
 import { writeAuditLog } from '../auth/auditLog.ts';
 import { isLocal } from '../auth/guards.ts';
 import { requireNeeds, requireRights } from '../auth/routeRights.ts';
@@ -20,7 +21,6 @@ import { AnswerTurn } from '../load/answerTurn.ts';
 import { Holding } from '../load/callMemory.ts';
 import { parametersOf, parseQuery, type Query, withOnly } from '../request/query.ts';
 import { type Write, type WriteOptions, writeOptionsOf } from '../request/writes.ts';
-import { parseParameters } from '../schema/parse.ts';
 import { bodyOf } from './body.ts';
 import { wordedFor } from './jobWording.ts';
 import { optionCheck } from './options.ts';

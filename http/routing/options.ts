@@ -4,9 +4,9 @@
  * A plain GET is not checked for headers: the official Durable Streams client repeats those of its PUT on every later request.
  */
 import type { IncomingMessage } from 'node:http';
-import type { Call } from '../api/call.ts';
-import { calls } from '../api/calls.ts';
-import { keyHeaders } from '../api/headers.ts';
+import type { Call } from '../../api/call.ts';
+import { calls } from '../../api/calls.ts';
+import { keyHeaders } from '../../api/headers.ts';
 import { HttpError } from '../errors.ts';
 import { nameIn } from '../request/query.ts';
 

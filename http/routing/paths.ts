@@ -1,6 +1,6 @@
 /** Matches paths against those of the calls, where Koa's router is not used. Unlike that, it minds case and a final slash. Pure. */
 import type { IncomingMessage } from 'node:http';
-import type { Call } from '../api/call.ts';
+import type { Call } from '../../api/call.ts';
 
 export interface PathMatcher {
   matches(path: string): boolean;

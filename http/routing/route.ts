@@ -1,8 +1,8 @@
 /** Joins a declared call with its handler. A handler gets checked, typed input, and returns its response or throws an `HttpError`. */
 
 import type { Context } from 'koa';
-import type { BodyOf, Call, ParamsOf, QueryOf } from '../api/call.ts';
-import type { JsonAnswer } from '../api/content.ts';
+import type { BodyOf, Call, ParamsOf, QueryOf } from '../../api/call.ts';
+import type { JsonAnswer } from '../../api/content.ts';
 import type { Edge } from '../edge.ts';
 import type { Exchange, LiveExchange } from '../exchange.ts';
 import type { AnswerTurn } from '../load/answerTurn.ts';

@@ -1,8 +1,8 @@
 /** The WebSocket route `GET /v1/socket`, and the calls that it carries. */
 
 import type { IncomingMessage } from 'node:http';
+import * as api from '../../api/sockets.ts';
 import { refuse } from '../answer/answer.ts';
-import * as api from '../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';

@@ -1,12 +1,12 @@
 /** The responses of stream calls. */
 
-import { offsetText } from '../../actors/database/schema/envelopes.ts';
-import type { GroupRefusalReason } from '../../actors/database/schema/groupOperations.ts';
-import { streamLimits } from '../../actors/database/schema/limits.ts';
-import type { Refusal, RefusalReason } from '../../actors/database/schema/operations.ts';
-import type { Producer, StreamRow } from '../../actors/database/schema/rows.ts';
-import { stepLimits } from '../../actors/database/schema/stepEntries.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { offsetText } from '../../database/schema/envelopes.ts';
+import type { GroupRefusalReason } from '../../database/schema/groupOperations.ts';
+import { streamLimits } from '../../database/schema/limits.ts';
+import type { Refusal, RefusalReason } from '../../database/schema/operations.ts';
+import type { Producer, StreamRow } from '../../database/schema/rows.ts';
+import { stepLimits } from '../../database/schema/stepEntries.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { type ErrorCode, HttpError } from '../errors.ts';
 import type { Exchange, LiveExchange } from '../exchange.ts';
 

@@ -1,16 +1,16 @@
 /** Parses a list of appends to several streams, which a transaction or an acknowledgement of a group carries. Pure. */
 
-import { scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
-import { textOf } from '../../actors/database/reading/jobMessages.ts';
-import { parseOffset } from '../../actors/database/schema/envelopes.ts';
-import type { FinishLimits } from '../../actors/database/schema/finish.ts';
-import { folderOf, queueNameOf, queueNamePattern } from '../../actors/database/schema/jobNames.ts';
-import { maxStreamsInWrite, maxTextBytes, nameError, timerLimits } from '../../actors/database/schema/limits.ts';
-import { type AppendRequest, noMessage } from '../../actors/database/schema/requests.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
-import { noTimers } from '../../actors/database/schema/timers.ts';
-import { elementsOf, membersOf, objectIn, parsed } from '../../actors/protocol/formats/json.ts';
-import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
+import { scheduleLimits } from '../../database/decide/streams/schedules.ts';
+import { textOf } from '../../database/reading/jobMessages.ts';
+import { parseOffset } from '../../database/schema/envelopes.ts';
+import type { FinishLimits } from '../../database/schema/finish.ts';
+import { folderOf, queueNameOf, queueNamePattern } from '../../database/schema/jobNames.ts';
+import { maxStreamsInWrite, maxTextBytes, nameError, timerLimits } from '../../database/schema/limits.ts';
+import { type AppendRequest, noMessage } from '../../database/schema/requests.ts';
+import type { Step } from '../../database/schema/steps.ts';
+import { noTimers } from '../../database/schema/timers.ts';
+import { elementsOf, membersOf, objectIn, parsed } from '../../protocol/formats/json.ts';
+import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
 import { HttpError, invalid } from '../errors.ts';
 import { checkedJson } from '../request/json.ts';
 import { finishLimitsOf } from './finish.ts';

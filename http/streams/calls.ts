@@ -1,9 +1,5 @@
 /** Sends a write to streams or groups to the leader. */
 
-import { deletingQueueOf } from '../../actors/database/reading/jobState.ts';
-import type { Operation } from '../../actors/database/schema/operations.ts';
-import type { StreamRequest } from '../../actors/database/schema/requests.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
 import {
   type Appended,
   isError,
@@ -11,7 +7,11 @@ import {
   type RequestError,
   type StreamWriteOptions,
 } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { deletingQueueOf } from '../../database/reading/jobState.ts';
+import type { Operation } from '../../database/schema/operations.ts';
+import type { StreamRequest } from '../../database/schema/requests.ts';
+import type { Step } from '../../database/schema/steps.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';

@@ -1,10 +1,10 @@
 /** What a write's node checks in its own table, before or after the leader decides. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { streamLimits } from '../../actors/database/schema/limits.ts';
-import type { StreamId } from '../../actors/database/schema/rows.ts';
 import { isError, type NodeFacade, type StreamsView } from '../../actors/facade.ts';
-import { settingHeaders } from '../api/streamHeaders.ts';
+import { settingHeaders } from '../../api/streamHeaders.ts';
+import { streamLimits } from '../../database/schema/limits.ts';
+import type { StreamId } from '../../database/schema/rows.ts';
 import { HttpError, orThrow } from '../errors.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
 import type { Result } from './calls.ts';

@@ -1,15 +1,10 @@
 /** Parses the headers of a stream call into requests for the leader. Pure. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { parseOffset } from '../../actors/database/schema/envelopes.ts';
-import { maxTextBytes } from '../../actors/database/schema/limits.ts';
-import {
-  type AppendRequest,
-  type CreateRequest,
-  type ForkRequest,
-  noMessage,
-} from '../../actors/database/schema/requests.ts';
-import type { Producer } from '../../actors/database/schema/rows.ts';
-import { decodedName } from '../api/streamPath.ts';
+import { decodedName } from '../../api/streamPath.ts';
+import { parseOffset } from '../../database/schema/envelopes.ts';
+import { maxTextBytes } from '../../database/schema/limits.ts';
+import { type AppendRequest, type CreateRequest, type ForkRequest, noMessage } from '../../database/schema/requests.ts';
+import type { Producer } from '../../database/schema/rows.ts';
 import { HttpError } from '../errors.ts';
 import { parsePosition } from '../request/offsets.ts';
 import { parseInteger } from '../request/query.ts';

@@ -1,14 +1,14 @@
 /** The calls that decide how long messages stay: `PATCH /v1/stream/NAME`, `POST /v1/truncate` and `POST /v1/delete` (R77). */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { isIdle } from '../../actors/database/decide/streams/lifetime.ts';
-import { finishOf } from '../../actors/database/schema/finish.ts';
-import { streamSizes } from '../../actors/database/schema/limits.ts';
-import type { Stream } from '../../actors/database/schema/packing.ts';
-import type { StreamRequest } from '../../actors/database/schema/requests.ts';
-import { type NameRange, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import * as api from '../api/streams.ts';
+import * as api from '../../api/streams.ts';
+import { isIdle } from '../../database/decide/streams/lifetime.ts';
+import { finishOf } from '../../database/schema/finish.ts';
+import { streamSizes } from '../../database/schema/limits.ts';
+import type { Stream } from '../../database/schema/packing.ts';
+import type { StreamRequest } from '../../database/schema/requests.ts';
+import { type NameRange, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';

@@ -3,12 +3,12 @@
  * are deleted or truncated a moment later (R141). Messages that the node cannot read from its disk are left out, so a client must count what it gets.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { StreamMessage } from '../../actors/database/reading/reading.ts';
-import { offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
-import type { TableSnapshot } from '../../actors/database/table/table.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import type { Envelope } from '../api/envelopes.ts';
+import type { Envelope } from '../../api/envelopes.ts';
+import type { StreamMessage } from '../../database/reading/reading.ts';
+import { offsetText, timeText } from '../../database/schema/envelopes.ts';
+import type { TableSnapshot } from '../../database/table/table.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { HttpError } from '../errors.ts';
 import { indexAt, messagesBelow } from './prefixReader.ts';
 import { pieceBytes } from './reader.ts';

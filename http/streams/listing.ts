@@ -1,19 +1,19 @@
 /** `GET /v1/streams`: lists the streams by name, a page at a time. A page shows the table at one commit, however long it is. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { limitsOf, queueOfRecord } from '../../actors/database/reading/jobCleanup.ts';
-import { offsetText, timeText } from '../../actors/database/schema/envelopes.ts';
-import { type FinishLimits, finishOf } from '../../actors/database/schema/finish.ts';
-import type { Stream } from '../../actors/database/schema/packing.ts';
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import { timerCountOf, timersOf } from '../../actors/database/schema/timers.ts';
-import type { GroupsSnapshot } from '../../actors/database/table/groups/table.ts';
-import type { StreamTable, TableSnapshot } from '../../actors/database/table/table.ts';
+import { mediaTypes } from '../../api/content.ts';
+import type { ListedPosition } from '../../api/groupStatus.ts';
+import * as api from '../../api/streamReads.ts';
+import { limitsOf, queueOfRecord } from '../../database/reading/jobCleanup.ts';
+import { offsetText, timeText } from '../../database/schema/envelopes.ts';
+import { type FinishLimits, finishOf } from '../../database/schema/finish.ts';
+import type { Stream } from '../../database/schema/packing.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import { timerCountOf, timersOf } from '../../database/schema/timers.ts';
+import type { GroupsSnapshot } from '../../database/table/groups/table.ts';
+import type { StreamTable, TableSnapshot } from '../../database/table/table.ts';
 import { begin, send } from '../answer/answer.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
-import { mediaTypes } from '../api/content.ts';
-import type { ListedPosition } from '../api/groupStatus.ts';
-import * as api from '../api/streamReads.ts';
 import type { Edge } from '../edge.ts';
 import { invalid } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';

@@ -1,9 +1,9 @@
 /** Live reads of a stream: long-polling and server-sent events. Both follow this node's commit, and end after a while. */
 
-import type { StreamMessage } from '../../actors/database/reading/reading.ts';
-import { isJson, offsetText } from '../../actors/database/schema/envelopes.ts';
-import { mediaTypeOf } from '../../actors/database/schema/rows.ts';
 import { isError } from '../../actors/facade.ts';
+import type { StreamMessage } from '../../database/reading/reading.ts';
+import { isJson, offsetText } from '../../database/schema/envelopes.ts';
+import { mediaTypeOf } from '../../database/schema/rows.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';

@@ -4,14 +4,14 @@
  * would have returned. Truncated messages are left out, like those of deleted streams.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { readableWritesOf } from '../../actors/database/reading/readableWrites.ts';
-import { hasGapBefore, isOutdated, messagesIn, type StreamMessage } from '../../actors/database/reading/reading.ts';
-import { streamSizes } from '../../actors/database/schema/limits.ts';
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import { type NameRange, rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
-import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import { readableWritesOf } from '../../database/reading/readableWrites.ts';
+import { hasGapBefore, isOutdated, messagesIn, type StreamMessage } from '../../database/reading/reading.ts';
+import { streamSizes } from '../../database/schema/limits.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import { type NameRange, rangeBelow } from '../../database/table/streams/streamMap.ts';
+import type { Index, Lamport } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import { HttpError, refusalOf } from '../errors.ts';
 import { firstPiece, offsetGone, pieceBytes, type Reader, unreadable } from './reader.ts';
 

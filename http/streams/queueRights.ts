@@ -7,15 +7,13 @@
  * the right pay for no read.
  */
 
-import {
-  queueOfDeadGroup,
-  type WantedGroup,
-  wouldDeclare,
-} from '../../actors/database/decide/jobs/migration/deadGroup.ts';
-import { childLinkIn } from '../../actors/database/reading/children.ts';
-import { queueNamed } from '../../actors/database/reading/jobState.ts';
-import { isEvent, isReservedForSteps } from '../../actors/database/reading/jobSteps.ts';
-import { deadLettersOf, type GroupRow } from '../../actors/database/schema/groupRows.ts';
+import type { Part, StreamsView } from '../../actors/facade.ts';
+import type { Grant } from '../../api/rights.ts';
+import { queueOfDeadGroup, type WantedGroup, wouldDeclare } from '../../database/decide/jobs/migration/deadGroup.ts';
+import { childLinkIn } from '../../database/reading/children.ts';
+import { queueNamed } from '../../database/reading/jobState.ts';
+import { isEvent, isReservedForSteps } from '../../database/reading/jobSteps.ts';
+import { deadLettersOf, type GroupRow } from '../../database/schema/groupRows.ts';
 import {
   folderOf,
   isOrderedFolder,
@@ -24,11 +22,9 @@ import {
   queueOfDeathsGroup,
   recordOfSteps,
   streamsOf,
-} from '../../actors/database/schema/jobNames.ts';
-import type { StreamRequest } from '../../actors/database/schema/requests.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
-import type { Part, StreamsView } from '../../actors/facade.ts';
-import type { Grant } from '../api/rights.ts';
+} from '../../database/schema/jobNames.ts';
+import type { StreamRequest } from '../../database/schema/requests.ts';
+import type { Step } from '../../database/schema/steps.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError } from '../errors.ts';

@@ -1,7 +1,8 @@
 /** Checks which parameters of a stream read go together. Pure. */
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import type { QueryOf } from '../api/call.ts';
-import type { readStream } from '../api/streamReads.ts';
+
+import type { QueryOf } from '../../api/call.ts';
+import type { readStream } from '../../api/streamReads.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { invalid } from '../errors.ts';
 
 export interface ReadQuery {

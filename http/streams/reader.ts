@@ -1,5 +1,6 @@
 /** One client's position in a stream. It returns every message once and in order, or says that some are gone (R50). */
 
+import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import {
   hasGapBefore,
   isOutdated,
@@ -10,13 +11,12 @@ import {
   type StreamMessage,
   type StreamRange,
   upToGap,
-} from '../../actors/database/reading/reading.ts';
-import { lastOffsetOf, type StreamChunk } from '../../actors/database/schema/chunks.ts';
-import { offsetText } from '../../actors/database/schema/envelopes.ts';
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import { bytesOf } from '../../actors/database/schema/steps.ts';
-import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
+} from '../../database/reading/reading.ts';
+import { lastOffsetOf, type StreamChunk } from '../../database/schema/chunks.ts';
+import { offsetText } from '../../database/schema/envelopes.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import { bytesOf } from '../../database/schema/steps.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { HttpError, refusalOf } from '../errors.ts';
 import { beginsInArchive } from '../load/archiveWait.ts';
 import { failureOf } from './answers.ts';

@@ -1,7 +1,7 @@
 /** Reads the leader's reply to a request (R92). If the request has repeated a key, the reply is read from the log again. */
 
-import { rangeOfPart } from '../../actors/database/reading/reading.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { rangeOfPart } from '../../database/reading/reading.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import type { Edge } from '../edge.ts';
 import { HttpError } from '../errors.ts';
 import { archiveWaitFor, readWithArchiveWait } from '../load/archiveWait.ts';

@@ -1,5 +1,5 @@
 /** Parses a stream's `tenant` and `priority`. Pure. */
-import { maxTenantBytes, type Routing, worstPriority } from '../../actors/database/schema/rows.ts';
+import { maxTenantBytes, type Routing, worstPriority } from '../../database/schema/rows.ts';
 
 /** Returns the fields that are given, undefined if there are none, or what is wrong with them. */
 export function routingOf(tenant: unknown, priority: unknown): Routing | undefined | string {

@@ -5,11 +5,11 @@
  * result is remembered. That is still complete if each of its timers is still a schedule, and the table counts no more than those.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { SortedMap } from '../../actors/database/collections/packedMap.ts';
-import { type Timer, timerKeyOf } from '../../actors/database/schema/timers.ts';
+import { mediaTypes } from '../../api/content.ts';
+import * as api from '../../api/timers.ts';
+import type { SortedMap } from '../../database/collections/packedMap.ts';
+import { type Timer, timerKeyOf } from '../../database/schema/timers.ts';
 import { send } from '../answer/answer.ts';
-import { mediaTypes } from '../api/content.ts';
-import * as api from '../api/timers.ts';
 import { invalid } from '../errors.ts';
 import { answered, route } from '../routing/route.ts';
 import { lineBytesOf, timerLineOf } from './timers.ts';

@@ -5,11 +5,11 @@
  * number. If the stream has changed meanwhile, the node releases the lease instead of returning it.
  */
 
-import type { ShortcutRequest } from '../../actors/database/schema/groupRequests.ts';
-import { deadLettersOf, type GroupId } from '../../actors/database/schema/groupRows.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
 import type { StreamsView } from '../../actors/facade.ts';
-import { grantFor } from '../api/covers.ts';
+import { grantFor } from '../../api/covers.ts';
+import type { ShortcutRequest } from '../../database/schema/groupRequests.ts';
+import { deadLettersOf, type GroupId } from '../../database/schema/groupRows.ts';
+import type { Step } from '../../database/schema/steps.ts';
 import type { Exchange } from '../exchange.ts';
 import { GrantedLease, giveBackOf } from '../groups/leases.ts';
 import { defaultTimeoutMs } from '../request/query.ts';

@@ -6,12 +6,12 @@
  * truncated messages begin and end, so that choice does not decide whether a read is refused for them (R146).
  */
 
-import { cutOf, partsOf } from '../../actors/database/reading/reading.ts';
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
-import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import type { CompactedBody } from '../../actors/protocol/formats/compactedBatch.ts';
+import { cutOf, partsOf } from '../../database/reading/reading.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import type { Index, Lamport } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type { CompactedBody } from '../../protocol/formats/compactedBatch.ts';
 import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import { offsetGone, SkippingReader, unreadable } from './reader.ts';
 import type { ReadQuery } from './readQuery.ts';

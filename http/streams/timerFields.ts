@@ -1,9 +1,9 @@
 /** Parses the `timers` of an append. Pure. */
 
-import { cronError, scheduleLimits } from '../../actors/database/decide/streams/schedules.ts';
-import { maxTextBytes, timerLimits } from '../../actors/database/schema/limits.ts';
-import type { Schedule, TimerRequest } from '../../actors/database/schema/timers.ts';
-import { membersOf, oneLine, parsed } from '../../actors/protocol/formats/json.ts';
+import { cronError, scheduleLimits } from '../../database/decide/streams/schedules.ts';
+import { maxTextBytes, timerLimits } from '../../database/schema/limits.ts';
+import type { Schedule, TimerRequest } from '../../database/schema/timers.ts';
+import { membersOf, oneLine, parsed } from '../../protocol/formats/json.ts';
 import { nameIn } from '../request/query.ts';
 import { aTime, parseTime } from '../request/times.ts';
 

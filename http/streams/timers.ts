@@ -1,11 +1,11 @@
 /** `GET /v1/timers/NAME`: the pending timers of a stream, by name, a page at a time. */
 
-import { timeText } from '../../actors/database/schema/envelopes.ts';
-import { type Repetition, type Timer, timersOf } from '../../actors/database/schema/timers.ts';
-import { nextAfter } from '../../actors/database/table/streams/streamMap.ts';
+import { mediaTypes } from '../../api/content.ts';
+import * as api from '../../api/timers.ts';
+import { timeText } from '../../database/schema/envelopes.ts';
+import { type Repetition, type Timer, timersOf } from '../../database/schema/timers.ts';
+import { nextAfter } from '../../database/table/streams/streamMap.ts';
 import { send } from '../answer/answer.ts';
-import { mediaTypes } from '../api/content.ts';
-import * as api from '../api/timers.ts';
 import { orThrow } from '../errors.ts';
 import { answered, route } from '../routing/route.ts';
 import { rowIn, viewToRead } from './views.ts';

@@ -1,8 +1,8 @@
 /** Reports reads of streams that have a time to live to the leader, at most once within each stream's slack (R47). */
 
-import { slackMsOf } from '../../actors/database/decide/streams/expiry.ts';
-import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
 import { errorKind, type StreamsFacade } from '../../actors/facade.ts';
+import { slackMsOf } from '../../database/decide/streams/expiry.ts';
+import type { StreamId, StreamRow } from '../../database/schema/rows.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
 
 const maxRemembered = 100_000;

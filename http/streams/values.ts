@@ -1,9 +1,9 @@
 /** Turns a request body into a stream's messages, and messages back into a response body. */
 
-import type { StreamMessage } from '../../actors/database/reading/reading.ts';
-import { envelopeFieldsOf, isJson } from '../../actors/database/schema/envelopes.ts';
-import { elementsOf } from '../../actors/protocol/formats/json.ts';
-import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
+import type { StreamMessage } from '../../database/reading/reading.ts';
+import { envelopeFieldsOf, isJson } from '../../database/schema/envelopes.ts';
+import { elementsOf } from '../../protocol/formats/json.ts';
+import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
 import { HttpError } from '../errors.ts';
 import { checkedJson } from '../request/json.ts';
 

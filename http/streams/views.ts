@@ -1,9 +1,9 @@
 /** Waits until this node may answer a stream call from its table (R46). */
 
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
 import { isError, type NodeFacade, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
-import type { ReadQuery } from '../api/common.ts';
+import type { ReadQuery } from '../../api/common.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { type HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { lamportTimeOf, nextToken } from '../request/lamportTime.ts';

@@ -2,7 +2,7 @@
  * Finds the LaTeX commands with which the report's text requests content from the build. Pure.
  *
  *   \dato{local.concurrency.latencyMs.average}{1}      a number and its format (data.ts)
- *   \codigo{actors/protocol/epoch.ts}{nextEpoch}       a source excerpt (excerpt.ts); separate several with ` ; `
+ *   \codigo{protocol/epoch.ts}{nextEpoch}       a source excerpt (excerpt.ts); separate several with ` ; `
  *   \figura{failover}{leader-failure-local-failover}   a picture, by the name of its SVG; only the text uses the first argument
  */
 export interface Asked {

@@ -4,7 +4,7 @@
  *
  * A pattern that no longer matches is an error, which names the file to check.
  */
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
+import { defaultTiming } from '../../protocol/election/timing.ts';
 import { publishedLinks } from '../wan/regions.ts';
 import { campaignFile, campaignIn, coreMinutesOf } from './campaign.ts';
 import { DataFault, trialMark } from './data.ts';

@@ -6,9 +6,10 @@
  *   node --order--> cluster script --answer--> that node
  *                   cluster script --active, cut, mend--> every affected node
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+
 import type { ChaosOrder } from '../../http/chaos.ts';
 import type { ActiveFault } from '../../http/live/protocol.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { Cut } from '../cuttableLinks.ts';
 import type { NodeReport } from './leader.ts';
 

@@ -4,9 +4,10 @@
  * - Every injected fault heals after its duration. A node that exited for another reason stays down until it is revived.
  * - A node, or a pair of nodes, has at most one fault of each kind. A new fault replaces the old one.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+
 import type { ChaosOrder } from '../../http/chaos.ts';
 import type { ActiveFault } from '../../http/live/protocol.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 
 /** Applies faults. A method that can fail returns the reason, or undefined on success. */
 export interface FaultInjector {

@@ -3,10 +3,10 @@
  * the table in docs/configuration.md from them.
  */
 
-import { streamLimits } from '../../actors/database/schema/limits.ts';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import type { TokenFor } from '../../http/api/rights.ts';
+import type { TokenFor } from '../../api/rights.ts';
+import { streamLimits } from '../../database/schema/limits.ts';
 import { defaultLimits } from '../../http/load/limits.ts';
+import { defaultTiming } from '../../protocol/election/timing.ts';
 import { archiveUrlForms } from '../../storage/archive/location.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';

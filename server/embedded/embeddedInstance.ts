@@ -11,7 +11,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { identityName } from '../../actors/protocol/formats/fileNames.ts';
+import { identityName } from '../../protocol/formats/fileNames.ts';
 import { realClock } from '../node/realPorts.ts';
 import { type Access, pidOf } from './access.ts';
 import { HeldLeases, type LeaseReport } from './heldLeases.ts';

@@ -1,8 +1,8 @@
 /** Ends leases that nobody holds any more, so that their jobs need not wait until those run out. */
 
-import type { GroupRequest } from '../../actors/database/schema/groupRequests.ts';
-import type { Lease, Position } from '../../actors/database/schema/groupRows.ts';
 import { isError, type StreamsFacade } from '../../actors/facade.ts';
+import type { GroupRequest } from '../../database/schema/groupRequests.ts';
+import type { Lease, Position } from '../../database/schema/groupRows.ts';
 
 const writeTimeoutMs = 10_000;
 const maxWritesInFlight = 500;

@@ -2,7 +2,7 @@
  * The leases that an embedded instance holds. The application's thread reports each change to the instance's own thread
  * (leaseReports.ts), which keeps the sum. So it can report them to a new node while the application stands at a breakpoint. Pure.
  */
-import { parseReceipt } from '../../http/api/receipts.ts';
+import { parseReceipt } from '../../api/receipts.ts';
 
 /** A change, with the leases as their receipts. */
 export interface LeaseReport {

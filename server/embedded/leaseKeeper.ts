@@ -9,10 +9,10 @@
  * It uses only ports, so the simulator runs it too.
  */
 
-import type { Lease } from '../../actors/database/schema/groupRows.ts';
-import { openingOf } from '../../actors/database/schema/holders.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { Clock, LeaseHolders } from '../../actors/ports.ts';
+import type { Lease } from '../../database/schema/groupRows.ts';
+import { openingOf } from '../../database/schema/holders.ts';
 import { endLeases, leasesIn, mayHaveLease } from './goneLeases.ts';
 import type { HeldLeases } from './heldLeases.ts';
 

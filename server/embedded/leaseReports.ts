@@ -3,8 +3,9 @@
  * which is sent before any of its handlers can block. The news that a lease has ended in the log is never urgent, so it goes with the
  * next message.
  */
-import { holderName } from '../../actors/database/schema/holders.ts';
+
 import type { LeaseHost, Runtime } from '../../client/host.ts';
+import { holderName } from '../../database/schema/holders.ts';
 import type { LeaseReport } from './heldLeases.ts';
 
 /** After this time with a new node, the responses of the old one have been read. */

@@ -1,6 +1,7 @@
 /** The options of `openLog`, and their checks. Pure. */
-import type { Keep } from '../../actors/protocol/membership/changes.ts';
+
 import type { Options } from '../../client/node.ts';
+import type { Keep } from '../../protocol/membership/changes.ts';
 import { blockedPortWarning } from '../portAdvice.ts';
 
 /** A limit that is left out is removed. */

@@ -2,8 +2,9 @@
  * Recognises an *outdated* owner of a folder: one whose release is too old, or whose log is below the floor and will not be raised. Its
  * node lacks what this library needs, so a guest waits for it to end, and then opens the folder itself.
  */
-import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
+
 import { release } from '../../client/copies.ts';
+import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { type Access, isReady, type Starting } from './access.ts';
 import { Loopback } from './loopback.ts';
 import { inUse, type Obstacle, silentOwner, unreachableOwner } from './obstacles.ts';

@@ -6,11 +6,11 @@
  */
 import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { identityName } from '../../actors/protocol/formats/fileNames.ts';
-import type { Keep } from '../../actors/protocol/membership/changes.ts';
 import { release } from '../../client/copies.ts';
 import { type LeaseHost, nodeRuntime } from '../../client/host.ts';
 import { LogError } from '../../client/node.ts';
+import { identityName } from '../../protocol/formats/fileNames.ts';
+import type { Keep } from '../../protocol/membership/changes.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { problemsOnStderr } from '../logging/problemsOnStderr.ts';
 import { messageOf } from '../messageOf.ts';

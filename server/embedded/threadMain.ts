@@ -1,6 +1,6 @@
 /** The program of an embedded log's worker thread. sharedNode.ts starts it, and embeddedInstance.ts does its work. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Keep } from '../../actors/protocol/membership/changes.ts';
+import type { Keep } from '../../protocol/membership/changes.ts';
 import { answerCalls, notify } from '../thread/answerCalls.ts';
 import type { Access } from './access.ts';
 import { EmbeddedInstance } from './embeddedInstance.ts';

@@ -1,7 +1,7 @@
 /** What a program that uses `openLog` receives from its node. It has no environment variables to set, and no other node to turn to. */
 import { statfsSync } from 'node:fs';
-import { sayMs } from '../../actors/protocol/election/fitnessWords.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
+import { sayMs } from '../../protocol/election/fitnessWords.ts';
 import type { Logger } from '../logging/logger.ts';
 import { problemsOnStderr, withoutPeers } from '../logging/problemsOnStderr.ts';
 

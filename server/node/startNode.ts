@@ -10,12 +10,12 @@
 import { randomInt } from 'node:crypto';
 import { accessSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { streamSizes } from '../../actors/database/schema/limits.ts';
 import type { NodeFacade } from '../../actors/facade.ts';
 import { createNode } from '../../actors/node.ts';
 import { inspectActors } from '../../actors/observer/inspection.ts';
 import type { Clock, LeaseHolders } from '../../actors/ports.ts';
 import type { AgreedClock } from '../../actors/runtime/agreedClock.ts';
+import { streamSizes } from '../../database/schema/limits.ts';
 import { IncidentHistory } from '../../diagnosis/incidents/incidentHistory.ts';
 import { historyResponder } from '../../diagnosis/incidents/recalled.ts';
 import { createHttpServer } from '../../http/server.ts';

@@ -9,8 +9,8 @@
 import { randomInt } from 'node:crypto';
 import { type BigIntStats, closeSync, fstatSync, ftruncateSync, futimes, futimesSync, openSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
-import { pulseMs } from '../../actors/protocol/pulse.ts';
+import { slotBytes } from '../../protocol/formats/identityRecord.ts';
+import { pulseMs } from '../../protocol/pulse.ts';
 
 const plainBytes = 2 * slotBytes;
 const stampBytesMax = 4095;

@@ -25,7 +25,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogLines } from '../../actors/ports.ts';
-import { msUntilPulse } from '../../actors/protocol/pulse.ts';
+import { msUntilPulse } from '../../protocol/pulse.ts';
 import { kindOf } from '../diskErrors.ts';
 import type { Fence } from '../fence.ts';
 import { Anchor, attributeCacheMs } from './anchor.ts';

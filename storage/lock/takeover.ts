@@ -8,7 +8,7 @@
  */
 import { readdir } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { unfinishedRewriteName } from '../../actors/protocol/formats/fileNames.ts';
+import { unfinishedRewriteName } from '../../protocol/formats/fileNames.ts';
 import { syncNames } from '../fileSystem.ts';
 import type { Tenure } from './tenure.ts';
 

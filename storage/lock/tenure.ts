@@ -28,7 +28,7 @@
 import { fstatSync, lstatSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { link, mkdir, rename, rm, rmdir, truncate, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { identityName, stagedIdentityName } from '../../actors/protocol/formats/fileNames.ts';
+import { identityName, stagedIdentityName } from '../../protocol/formats/fileNames.ts';
 import { type Done, type Fence, unfinishedName, unfinishedPrefix } from '../fence.ts';
 import { syncNames } from '../fileSystem.ts';
 import { giveToFolderOwner } from '../folderOwner.ts';

@@ -2,8 +2,8 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { openFolder } from '../../command/rescue/folder.ts';
+import type { Change } from '../../protocol/membership/changes.ts';
 import type { TestCluster, TestClusterOptions, TestNode, TestNodeOptions } from '../../testing/cluster.ts';
 import { aTestCluster } from '../support/testCluster.ts';
 

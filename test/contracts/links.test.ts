@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { CloseReason, Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { type PeerAddress, WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { SeededRandom } from '../support/seededRandom.ts';

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { NumberMap } from '../../actors/database/collections/numberMap.ts';
-import { PackedMap, type Packing } from '../../actors/database/collections/packedMap.ts';
-import { compareTextAt } from '../../actors/database/schema/packing.ts';
-import { ByteReader, ByteWriter } from '../../actors/protocol/formats/bytes.ts';
+import { NumberMap } from '../../database/collections/numberMap.ts';
+import { PackedMap, type Packing } from '../../database/collections/packedMap.ts';
+import { compareTextAt } from '../../database/schema/packing.ts';
+import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 
 const Packed = suite('a packed map');

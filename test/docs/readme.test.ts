@@ -4,7 +4,7 @@ import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { calls } from '../../http/api/calls.ts';
+import { calls } from '../../api/calls.ts';
 import { errors } from '../../http/errors.ts';
 import { argumentsOf } from '../../server/cluster/plan.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
@@ -201,9 +201,20 @@ function sources(folder: string): string[] {
     return entry.name.endsWith('.ts') ? [path.split(sep).join('/')] : [];
   });
 }
-const code = ['actors', 'transport', 'storage', 'diagnosis', 'http', 'server', 'command', 'scripts', 'client'].flatMap(
-  sources,
-);
+const code = [
+  'protocol',
+  'database',
+  'api',
+  'actors',
+  'transport',
+  'storage',
+  'diagnosis',
+  'http',
+  'server',
+  'command',
+  'scripts',
+  'client',
+].flatMap(sources);
 const howItWorks = textOf('docs/how-it-works.md');
 /** A short rule is a row: `| R10a | what | where |`. */
 const ruleAsRow = /^\| (R(?:-D)?\d+[a-z]?) \| (.*) \| (.*) \|$/gm;

@@ -2,9 +2,9 @@
 import type { RequestListener } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { stepKeyOf } from '../../actors/database/schema/stepEntries.ts';
 import { connect } from '../../client/node.ts';
 import { stepQueue } from '../../client/steps/index.ts';
+import { stepKeyOf } from '../../database/schema/stepEntries.ts';
 import { withLocalNode } from '../command/localNode.ts';
 import { behindProxy } from '../command/proxy.ts';
 import { asUser } from '../command/user.ts';

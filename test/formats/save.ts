@@ -17,12 +17,12 @@ import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import * as assert from 'uvu/assert';
 import { keyMemory } from '../../actors/node.ts';
-import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
-import { floorFormat, newestFormat } from '../../actors/protocol/formats/logFormats.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 import { connect } from '../../client/node.ts';
 import { entriesIn } from '../../diagnosis/incidents/historyFormat.ts';
+import { ByteWriter } from '../../protocol/formats/bytes.ts';
+import { floorFormat, newestFormat } from '../../protocol/formats/logFormats.ts';
 import { inProcess } from '../support/inProcessCluster.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
 import {

@@ -1,9 +1,9 @@
 /** Tells which of the things that log format 10 stores are really in a data folder. */
-import type { JobMetadata } from '../../actors/database/schema/jobMetadata.ts';
-import type { Operation } from '../../actors/database/schema/operations.ts';
-import { isShortLived } from '../../actors/protocol/dedup/keyPolicy.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { decodeSegmentHeader } from '../../actors/protocol/formats/record.ts';
+import type { JobMetadata } from '../../database/schema/jobMetadata.ts';
+import type { Operation } from '../../database/schema/operations.ts';
+import { isShortLived } from '../../protocol/dedup/keyPolicy.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { decodeSegmentHeader } from '../../protocol/formats/record.ts';
 import { batchesIn, segmentsIn, writesInFolder } from '../support/storedLog.ts';
 
 const jobFields: readonly (keyof JobMetadata)[] = [

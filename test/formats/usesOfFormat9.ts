@@ -2,9 +2,9 @@
  * Tells from a node's files which features of log format 9 were really used. No response of a node shows that, because
  * they only save work.
  */
-import { isBulkOperation } from '../../actors/database/schema/bulkOperations.ts';
-import { openingOf } from '../../actors/database/schema/holders.ts';
-import type { LoggedWrite } from '../../actors/database/schema/loggedWrites.ts';
+import { isBulkOperation } from '../../database/schema/bulkOperations.ts';
+import { openingOf } from '../../database/schema/holders.ts';
+import type { LoggedWrite } from '../../database/schema/loggedWrites.ts';
 import { writesInFolder } from '../support/storedLog.ts';
 
 function* usesOf({ storedSteps, steps, firstAt }: LoggedWrite): Iterable<string> {

@@ -18,17 +18,17 @@ import {
   decodeHead,
   headEndOf,
   ObjectBuilder,
-} from '../../actors/database/reading/archiveObject.ts';
-import type { StreamRange } from '../../actors/database/reading/reading.ts';
-import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
-import { nameOfChunk, nameOfDelta, parseChunkName, parseDeltaName } from '../../actors/protocol/archive/names.ts';
-import { Batch, batchHeaderBytes, decodeBatch } from '../../actors/protocol/formats/batch.ts';
+} from '../../database/reading/archiveObject.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
+import { nameOfChunk, nameOfDelta, parseChunkName, parseDeltaName } from '../../protocol/archive/names.ts';
+import { Batch, batchHeaderBytes, decodeBatch } from '../../protocol/formats/batch.ts';
 import {
   Configuration,
   decodeConfiguration,
   encodeConfiguration,
   formedWith,
-} from '../../actors/protocol/membership/configuration.ts';
+} from '../../protocol/membership/configuration.ts';
 import { aDiskWorld, BatchGenerator, call } from '../support/logWorld.ts';
 import { SimulatedBucket } from '../support/simulatedBucket.ts';
 import { SimulatedProcess } from '../support/simulatedProcess.ts';

@@ -3,12 +3,12 @@ import { crc32 } from 'node:zlib';
 import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decodeBatch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { ByteReader, ByteWriter } from '../../actors/protocol/formats/bytes.ts';
-import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
-import type { Frame } from '../../actors/protocol/formats/frames.ts';
-import { decodeSlot, encodeSlot, type Identity, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
-import { encodeWrite, readWrite } from '../../actors/protocol/formats/write.ts';
+import { decodeBatch, encodeBatch } from '../../protocol/formats/batch.ts';
+import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { decodeFrame, encodeFrame } from '../../protocol/formats/frameCodec.ts';
+import type { Frame } from '../../protocol/formats/frames.ts';
+import { decodeSlot, encodeSlot, type Identity, slotBytes } from '../../protocol/formats/identityRecord.ts';
+import { encodeWrite, readWrite } from '../../protocol/formats/write.ts';
 import { dataBatch, encodedWrite, frameDraw, frameOf, kinds, nodeId, whole, writeDraw } from './frameDraws.ts';
 import { anyDamage, damaged, damageInPlace, holds, record } from './property.ts';
 

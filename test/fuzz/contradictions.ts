@@ -1,12 +1,12 @@
 /** Tells whether the stream table stopped because drawn operations contradict each other, as no leader's do. */
 
-import type { Operation } from '../../actors/database/schema/operations.ts';
-import { packedIn } from '../../actors/database/schema/packing.ts';
-import type { StreamId, StreamRow } from '../../actors/database/schema/rows.ts';
-import { streamWritesOf } from '../../actors/database/table/committed.ts';
-import type { StreamTable } from '../../actors/database/table/table.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { InvariantViolation } from '../../actors/protocol/logicalLog.ts';
+import type { Operation } from '../../database/schema/operations.ts';
+import { packedIn } from '../../database/schema/packing.ts';
+import type { StreamId, StreamRow } from '../../database/schema/rows.ts';
+import { streamWritesOf } from '../../database/table/committed.ts';
+import type { StreamTable } from '../../database/table/table.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { InvariantViolation } from '../../protocol/logicalLog.ts';
 
 const namedContradictions = /the same name$|a stream lost messages|beyond the tail|out of order$/;
 

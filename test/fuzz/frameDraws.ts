@@ -1,9 +1,9 @@
 /** Generators for frames, batches and writes. They cover every kind, and the full range of every field. */
 import * as fc from 'fast-check';
-import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
-import { causes, symptomCauses } from '../../actors/protocol/election/fitness.ts';
-import type { Position } from '../../actors/protocol/epoch.ts';
-import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { bodyHashBytes } from '../../protocol/dedup/keys.ts';
+import { causes, symptomCauses } from '../../protocol/election/fitness.ts';
+import type { Position } from '../../protocol/epoch.ts';
+import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
 import {
   type Frame,
   type FrameKind,
@@ -11,16 +11,16 @@ import {
   probeNoReasons,
   refusals,
   unelectableReasons,
-} from '../../actors/protocol/formats/frames.ts';
-import { maxOneOf } from '../../actors/protocol/formats/watching.ts';
+} from '../../protocol/formats/frames.ts';
+import { maxOneOf } from '../../protocol/formats/watching.ts';
 import {
   defaultStream,
   type EncodedWrite,
   encodeWrite,
   streamsMark,
   type Write,
-} from '../../actors/protocol/formats/write.ts';
-import { emptyConfiguration, maxVoters } from '../../actors/protocol/membership/configuration.ts';
+} from '../../protocol/formats/write.ts';
+import { emptyConfiguration, maxVoters } from '../../protocol/membership/configuration.ts';
 import { record } from './property.ts';
 
 /** Non-negative integers, biased towards small values and boundaries. */

@@ -1,16 +1,11 @@
 /** Generates a log of appends in several parts, which become segments or chunks, and forges their stream indexes. */
 import { crc32 } from 'node:zlib';
 import * as fc from 'fast-check';
-import type { StreamRange } from '../../actors/database/reading/reading.ts';
-import {
-  type Block,
-  decodeDirectory,
-  directoryEndOf,
-  indexHeaderBytes,
-} from '../../actors/database/reading/segmentIndex.ts';
-import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
+import { type Block, decodeDirectory, directoryEndOf, indexHeaderBytes } from '../../database/reading/segmentIndex.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { ByteWriter } from '../../protocol/formats/bytes.ts';
 import { type Damage, damaged, part, record, someDamages } from './property.ts';
 import { streamsBatch } from './streamDraws.ts';
 

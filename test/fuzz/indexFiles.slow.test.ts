@@ -3,16 +3,16 @@ import { deepStrictEqual } from 'node:assert';
 import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { StreamRange } from '../../actors/database/reading/reading.ts';
-import { type Block, decodeDirectory, SegmentIndex } from '../../actors/database/reading/segmentIndex.ts';
-import type { StreamChunk } from '../../actors/database/schema/chunks.ts';
 import type { Disk } from '../../actors/ports.ts';
-import { maxBatchBytes } from '../../actors/protocol/formats/batch.ts';
 import { Exchanges } from '../../actors/store/segments/exchanges.ts';
 import type { SegmentReader } from '../../actors/store/segments/reader.ts';
 import type { ChunksOutcome } from '../../actors/store/streams/chunkReader.ts';
 import { IndexFiles } from '../../actors/store/streams/indexFiles.ts';
 import { type BuiltIndex, StreamStore } from '../../actors/store/streams/streamStore.ts';
+import type { StreamRange } from '../../database/reading/reading.ts';
+import { type Block, decodeDirectory, SegmentIndex } from '../../database/reading/segmentIndex.ts';
+import type { StreamChunk } from '../../database/schema/chunks.ts';
+import { maxBatchBytes } from '../../protocol/formats/batch.ts';
 import { memoryDisk } from '../../storage/memoryDisk.ts';
 import {
   areWritesOf,

@@ -5,13 +5,13 @@
 import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Position } from '../../actors/protocol/epoch.ts';
-import { type Batch, decodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { identityName } from '../../actors/protocol/formats/fileNames.ts';
-import { type Identity, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
-import { findFrames, frameHeaderBytes, segmentHeaderBytes } from '../../actors/protocol/formats/record.ts';
 import { IdentityFile, type IdentityOutcome, type SaveOutcome } from '../../actors/store/identityFile.ts';
 import type { LogItem, WriteOutcome } from '../../actors/store/segments/segments.ts';
+import type { Position } from '../../protocol/epoch.ts';
+import { type Batch, decodeBatch } from '../../protocol/formats/batch.ts';
+import { identityName } from '../../protocol/formats/fileNames.ts';
+import { type Identity, slotBytes } from '../../protocol/formats/identityRecord.ts';
+import { findFrames, frameHeaderBytes, segmentHeaderBytes } from '../../protocol/formats/record.ts';
 import {
   aDiskWorld,
   BatchGenerator,

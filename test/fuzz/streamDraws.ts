@@ -1,21 +1,21 @@
 /** Generates every kind of stream operation and request, with fields that reach the limits of their encodings. */
 
 import * as fc from 'fast-check';
-import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';
-import { holdScopes } from '../../actors/database/schema/groupLimits.ts';
-import { controlActions } from '../../actors/database/schema/groupRequests.ts';
-import { crashError, groupLimits, sharings } from '../../actors/database/schema/groupRows.ts';
-import { jobStates, storedStates } from '../../actors/database/schema/jobMetadata.ts';
-import { jobActions } from '../../actors/database/schema/jobRequests.ts';
-import { maxTextBytes } from '../../actors/database/schema/limits.ts';
-import { type Operation, operationCodec, refusalReasons } from '../../actors/database/schema/operations.ts';
-import { atTailOf, streamPacking } from '../../actors/database/schema/packing.ts';
-import { noMessage, type StreamRequest } from '../../actors/database/schema/requests.ts';
-import { uncut, writeProducerRow } from '../../actors/database/schema/rows.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
-import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { ByteWriter, writeList } from '../../actors/protocol/formats/bytes.ts';
-import { encodeWrite } from '../../actors/protocol/formats/write.ts';
+import { offsetText, parseOffset } from '../../database/schema/envelopes.ts';
+import { holdScopes } from '../../database/schema/groupLimits.ts';
+import { controlActions } from '../../database/schema/groupRequests.ts';
+import { crashError, groupLimits, sharings } from '../../database/schema/groupRows.ts';
+import { jobStates, storedStates } from '../../database/schema/jobMetadata.ts';
+import { jobActions } from '../../database/schema/jobRequests.ts';
+import { maxTextBytes } from '../../database/schema/limits.ts';
+import { type Operation, operationCodec, refusalReasons } from '../../database/schema/operations.ts';
+import { atTailOf, streamPacking } from '../../database/schema/packing.ts';
+import { noMessage, type StreamRequest } from '../../database/schema/requests.ts';
+import { uncut, writeProducerRow } from '../../database/schema/rows.ts';
+import type { Step } from '../../database/schema/steps.ts';
+import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
+import { ByteWriter, writeList } from '../../protocol/formats/bytes.ts';
+import { encodeWrite } from '../../protocol/formats/write.ts';
 import { anyBytes, record, wholeText } from './property.ts';
 
 const largest = Number.MAX_SAFE_INTEGER;

@@ -3,12 +3,12 @@ import { deepStrictEqual } from 'node:assert';
 import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { offsetText, parseOffset } from '../../actors/database/schema/envelopes.ts';
-import { failure } from '../../http/api/leases.ts';
-import { parseReceipt, receiptText } from '../../http/api/receipts.ts';
+import { failure } from '../../api/leases.ts';
+import { parseReceipt, receiptText } from '../../api/receipts.ts';
+import { parseBody } from '../../api/schema/parse.ts';
+import { offsetText, parseOffset } from '../../database/schema/envelopes.ts';
 import { HttpError } from '../../http/errors.ts';
 import { failureOf } from '../../http/groups/settlements.ts';
-import { parseBody } from '../../http/schema/parse.ts';
 import { anyBytes, anyText, damaged, holds, part, someDamages } from './property.ts';
 import { number, receipt } from './streamDraws.ts';
 

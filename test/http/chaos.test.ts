@@ -1,6 +1,6 @@
 /** The chaos (fault injection) routes: when they exist, who may call them, and what they accept. */
 import * as assert from 'uvu/assert';
-import { faultMsMax } from '../../http/api/chaos.ts';
+import { faultMsMax } from '../../api/chaos.ts';
 import type { Chaos, ChaosOrder } from '../../http/chaos.ts';
 import type { ActiveFault } from '../../http/live/protocol.ts';
 import { paths } from '../../ui/chaos/orders.ts';

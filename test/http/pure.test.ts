@@ -1,9 +1,6 @@
 /** The pure parts of the HTTP layer: integers, queries, Accept, JSON error positions and message bodies. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
-import { encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { defaultStream, encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { HttpError } from '../../http/errors.ts';
 import { encodePieces, jsonArray } from '../../http/messages/encode.ts';
 import { bodyTypeOf, parseBatch, parseMessage } from '../../http/messages/requests.ts';
@@ -11,6 +8,9 @@ import { negotiate } from '../../http/request/accept.ts';
 import { jsonFaultAt } from '../../http/request/jsonFault.ts';
 import { parseForm, parseInteger, parseQuery } from '../../http/request/query.ts';
 import { checkKey } from '../../http/request/writes.ts';
+import { bodyHashOf } from '../../protocol/dedup/keys.ts';
+import { encodeBatch } from '../../protocol/formats/batch.ts';
+import { defaultStream, encodeWrite } from '../../protocol/formats/write.ts';
 
 const Numbers = suite('http integers');
 

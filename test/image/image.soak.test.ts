@@ -136,10 +136,13 @@ run('holds what a node needs in production, and nothing else', async () => {
   assert.equal(readdirSync(join(folder, 'app')).sort(), ['bin', 'dist', 'node_modules', 'package.json']);
   assert.equal(readdirSync(join(folder, 'app/dist')).sort(), [
     'actors',
+    'api',
     'client',
     'command',
+    'database',
     'diagnosis',
     'http',
+    'protocol',
     'scripts',
     'server',
     'storage',

@@ -1,7 +1,7 @@
-/** The rules for `actors/database/`: the order of its folders, how consensus may reach it, and the secrets of its modules. */
+/** The rules for `database/`: the order of its folders, how consensus may reach it, and the secrets of its modules. */
 import { folderOf, importedBy, withoutText } from './scanner.ts';
 
-const database = 'actors/database/';
+const database = 'database/';
 
 // ------------------------------------------------------------------------------------------ the order of its folders
 
@@ -39,14 +39,14 @@ const decider = `${leaderStreams}decider.ts`;
 /** Consensus must be readable without the database. The leader's subfolders are not part of it, because they work on the table. */
 const isConsensus = (file: string): boolean =>
   file === 'actors/clock.ts' ||
-  ['protocol/', 'election/', 'membership/', 'peers/'].some((folder) => file.startsWith(`actors/${folder}`)) ||
+  ['protocol/', 'actors/election/', 'actors/membership/', 'actors/peers/'].some((folder) => file.startsWith(folder)) ||
   ['actors/replication/', 'actors/replication/leader/'].includes(folderOf(file));
 
 /** The files of consensus that cross the seam, each with the file or folder that it may import. */
 const crossings: ReadonlyMap<string, string> = new Map([
   // A node checks operations on arrival, so that no malformed one enters its log.
-  ['actors/protocol/formats/batch.ts', `${database}schema/`],
-  ['actors/protocol/formats/write.ts', `${database}schema/`],
+  ['protocol/formats/batch.ts', `${database}schema/`],
+  ['protocol/formats/write.ts', `${database}schema/`],
   // The disk reserve depends on the table's size (R38).
   ['actors/replication/clusterRoom.ts', `${database}table/space.ts`],
   // The applier and the decider are the seam itself.
@@ -68,7 +68,7 @@ export function importsAcrossSeam(file: string, source: string): string[] {
 
 const inDatabase = (...names: string[]): string[] => names.map((name) => `${database}${name}.ts`);
 const packedJobs = [
-  'actors/database/table/packed/',
+  'database/table/packed/',
   ...inDatabase('schema/bulkOperations', 'schema/folding', 'schema/packedJob', 'table/packedJobChanges'),
 ];
 const streamTable = inDatabase('table/streams/streamMap', 'table/streams/draftStreams', 'table/table');
@@ -79,31 +79,31 @@ const logReaders = inDatabase(
   'reading/segmentIndex',
   'reading/entries',
 );
-const followUps = 'actors/database/decide/jobs/followUpWrites.ts';
+const followUps = 'database/decide/jobs/followUpWrites.ts';
 /**
  * How the table stores streams, and how the log holds their operations, are secrets of a few modules (R96, R97). All others read
  * streams through `StreamMap`, leases through `Group`, and logged operations through `LoggedWrite.steps`, and so cannot miss a packed job.
  */
 const secrets: readonly { readonly of: string; readonly knownTo: readonly string[] }[] = [
   {
-    of: 'actors/database/schema/bulkOperations.ts',
+    of: 'database/schema/bulkOperations.ts',
     knownTo: [...packedJobs, ...logReaders, ...inDatabase('table/table')],
   },
   {
-    of: 'actors/database/schema/folding.ts',
+    of: 'database/schema/folding.ts',
     knownTo: [...packedJobs, ...inDatabase('schema/loggedWrites', 'compaction/judge', 'table/table'), followUps],
   },
   ...packedJobs.map((of) => ({
     of,
     knownTo: [...packedJobs, ...streamTable, ...inDatabase('table/streams/storedStreams', 'table/image')],
   })),
-  { of: 'actors/database/table/streams/storedStreams.ts', knownTo: streamTable },
-  { of: 'actors/database/table/streams/cachedRows.ts', knownTo: inDatabase('table/streams/storedStreams') },
+  { of: 'database/table/streams/storedStreams.ts', knownTo: streamTable },
+  { of: 'database/table/streams/cachedRows.ts', knownTo: inDatabase('table/streams/storedStreams') },
 ];
 const readersOfBulkOperations = [
   ...logReaders,
   ...inDatabase('table/committed'),
-  ...['actors/protocol/formats/batch.ts', 'actors/protocol/formats/write.ts', followUps],
+  ...['protocol/formats/batch.ts', 'protocol/formats/write.ts', followUps],
 ];
 
 export function leaksOfSecrets(file: string, source: string): string[] {

@@ -1,7 +1,7 @@
 /**
  * Which layer of the project may import which:
  *
- *   protocol, database <- actors <- transport, storage, diagnosis <- http <- server <- command <- scripts
+ *   protocol, database <- actors <- transport, storage, diagnosis <- api <- http <- server <- command <- scripts
  *
  * The last three also use the client, but like all code outside `client/` and `test/`, only through the modules in `library`.
  * The rules between `protocol/` and `database/` are in database.ts.
@@ -21,16 +21,16 @@ const library = [
   ...['host', 'copies', 'raw', 'stored', 'types', 'wire', 'workflows/inspection'].map((name) => `client/${name}.ts`),
 ];
 /** The one module that the nodes, the library and the dashboard share. */
-const jobNames = 'actors/database/schema/jobNames.ts';
-const jobWording = 'actors/database/schema/jobWording.ts';
-const stepEntries = 'actors/database/schema/stepEntries.ts';
-const sha256 = 'actors/protocol/formats/sha256.ts';
-const logFormats = 'actors/protocol/formats/logFormats.ts';
-const pure = ['actors/protocol/', 'actors/database/'];
+const jobNames = 'database/schema/jobNames.ts';
+const jobWording = 'database/schema/jobWording.ts';
+const stepEntries = 'database/schema/stepEntries.ts';
+const sha256 = 'protocol/formats/sha256.ts';
+const logFormats = 'protocol/formats/logFormats.ts';
+const pure = ['protocol/', 'database/'];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', ...pure];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
-  ...['http/api/', 'http/schema/'],
+  'api/',
   ...['actors/status.ts', 'actors/observation.ts', ...pure],
   ...['http/live/protocol.ts', 'diagnosis/incidents/view.ts'],
 ];
@@ -41,10 +41,10 @@ const atBothEnds = [
   logFormats,
   stepEntries,
   sha256,
-  'http/api/covers.ts',
+  'api/covers.ts',
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts', 'diagnosis/cluster/oldFormat.ts'],
-  ...['actors/protocol/election/fitness.ts', 'diagnosis/cluster/sickness.ts', 'diagnosis/incidents/sickSpells.ts'],
+  ...['protocol/election/fitness.ts', 'diagnosis/cluster/sickness.ts', 'diagnosis/incidents/sickSpells.ts'],
   ...['compaction', 'size', 'sizeLimit', 'spaceView', 'words'].map((name) => `diagnosis/cluster/space/${name}.ts`),
   ...['judge', 'leaderTerms', 'causes', 'steps', 'waits', 'problems', 'changes', 'outages', 'reach', 'words'].map(
     (name) => `diagnosis/incidents/${name}.ts`,
@@ -56,12 +56,12 @@ const branches = ['ingress', 'reads', 'election', 'membership', 'replication', '
 );
 const belowBranches = [...edge, 'actors/runtime/', 'xstate-pinned', 'node:buffer', 'node:zlib'];
 const belowDeclarations = [
-  ...['http/schema/', 'http/errors.ts', ...edge],
+  ...['api/schema/', 'http/errors.ts', ...edge],
   ...['json', 'offsets', 'query', 'span', 'times'].map((name) => `http/request/${name}.ts`),
 ];
 const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
 const building = ['node:', 'esbuild', 'elkjs'];
-const belowServer = ['actors/', 'transport/', 'storage/', 'diagnosis/', 'http/', 'client/', 'node:'];
+const belowServer = [...pure, 'api/', 'actors/', 'transport/', 'storage/', 'diagnosis/', 'http/', 'client/', 'node:'];
 const fromOutside = ['scripts/', 'server/', 'command/', 'client/'];
 /** The first rule that matches a file applies. */
 const rules: readonly Rule[] = [
@@ -70,8 +70,8 @@ const rules: readonly Rule[] = [
   { of: jobWording, may: [jobNames] },
   { of: sha256, may: [] },
   { of: stepEntries, may: [jobNames, sha256] },
-  { of: 'actors/protocol/dedup/keys.ts', may: [...pure, 'node:crypto'] }, // For hashing, never for randomness.
-  { of: 'actors/database/decide/streams/schedules.ts', may: [...pure, 'croner'] }, // It is given the time, and sets no timer.
+  { of: 'protocol/dedup/keys.ts', may: [...pure, 'node:crypto'] }, // For hashing, never for randomness.
+  { of: 'database/decide/streams/schedules.ts', may: [...pure, 'croner'] }, // It is given the time, and sets no timer.
   ...pure.map((of) => ({ of, may: [...pure, 'node:buffer', 'node:zlib'] })),
   { of: 'actors/ports.ts', may: [...pure] },
   { of: 'actors/status.ts', may: [...pure] },
@@ -79,15 +79,15 @@ const rules: readonly Rule[] = [
   { of: 'actors/facade.ts', may: [...pure, 'actors/status.ts', 'actors/observation.ts'] },
   ...branches.map((branch) => ({ of: branch, may: [branch, ...belowBranches] })),
   { of: 'actors/runtime/', may: belowBranches },
-  { of: 'actors/', may: ['actors/', 'xstate-pinned', 'node:buffer', 'node:zlib'] },
+  { of: 'actors/', may: ['actors/', ...pure, 'xstate-pinned', 'node:buffer', 'node:zlib'] },
   { of: 'transport/', may: ['transport/', 'actors/ports.ts', ...pure, 'node:', 'ws'] },
   { of: 'storage/archive/s3.ts', may: ['storage/archive/', 'aws4fetch'] },
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', ...pure, 'node:'] },
   { of: 'diagnosis/', may: ['diagnosis/', ...edge, 'node:timers/promises', 'node:zlib'] },
   // The declarations do no I/O and know no handler, so that the clients can take their types from them.
-  { of: 'http/schema/', may: belowDeclarations },
-  { of: 'http/api/', may: ['http/api/', 'http/live/protocol.ts', 'diagnosis/', ...belowDeclarations] },
-  { of: 'http/', may: ['http/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
+  { of: 'api/schema/', may: belowDeclarations },
+  { of: 'api/', may: ['api/', 'http/live/protocol.ts', 'diagnosis/', ...belowDeclarations] },
+  { of: 'http/', may: ['http/', 'api/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
   { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
   { of: 'client/runtime/reloads.ts', may: ['client/', 'node:fs'] },
@@ -98,7 +98,7 @@ const rules: readonly Rule[] = [
   { of: 'client/workflows/xstateVersion.ts', may: ['xstate'] },
   { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
   { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
-  { of: 'client/wire.ts', may: ['client/', 'http/api/', 'http/schema/'] },
+  { of: 'client/wire.ts', may: ['client/', 'api/'] },
   { of: 'client/queues/', may: ['client/', jobNames, jobWording] },
   { of: 'client/steps/', may: ['client/', jobNames, stepEntries, sha256] },
   { of: 'client/workers/tryReports.ts', may: ['client/', jobNames] },
@@ -155,6 +155,6 @@ export function importsThatRun(file: string, source: string): string[] {
   if (!/^(?:ui|client)\//.test(file) && !atBothEnds.includes(file)) return [];
   const code = withoutComments(source).replace(/\b(?:import|export)\s+type\b[^'"]*?\bfrom\s*['"][^'"]+['"]/g, ' ');
   return importedBy(file, code)
-    .filter((name) => /^(?:actors|diagnosis|http)\//.test(name) && !atBothEnds.includes(name))
+    .filter((name) => /^(?:protocol|database|actors|diagnosis|api|http)\//.test(name) && !atBothEnds.includes(name))
     .map((name) => `${file} must import only types of ${name}`);
 }

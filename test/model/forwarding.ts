@@ -7,7 +7,7 @@
  * P3. A write reported as done is committed, with the reported id.
  * P4. Once the faults stop, every send is eventually resolved (checked only with `settles`).
  */
-import { ownerOf } from '../../actors/protocol/epoch.ts';
+import { ownerOf } from '../../protocol/epoch.ts';
 import type { Model, Take } from './checker.ts';
 import { clusterSteps } from './forwarding/cluster.ts';
 import { gatewaySteps } from './forwarding/gateway.ts';

@@ -10,12 +10,12 @@
  *   resulting log. The models report it as a violation.
  */
 
-import { type Epoch, ownerOf, type Position, roundOf } from '../../actors/protocol/epoch.ts';
-import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { encodeWrite } from '../../actors/protocol/formats/write.ts';
-import { InvariantViolation, LogicalLog, logStart } from '../../actors/protocol/logicalLog.ts';
-import type { Configuration } from '../../actors/protocol/membership/configuration.ts';
-import type { Configurations } from '../../actors/protocol/membership/configurations.ts';
+import { type Epoch, ownerOf, type Position, roundOf } from '../../protocol/epoch.ts';
+import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
+import { encodeWrite } from '../../protocol/formats/write.ts';
+import { InvariantViolation, LogicalLog, logStart } from '../../protocol/logicalLog.ts';
+import type { Configuration } from '../../protocol/membership/configuration.ts';
+import type { Configurations } from '../../protocol/membership/configurations.ts';
 
 export type LogId = number;
 export const emptyLogId: LogId = 0;

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Ballot } from '../../actors/protocol/election/ballot.ts';
-import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import { ReadRounds } from '../../actors/replication/leader/readRounds.ts';
+import { Ballot } from '../../protocol/election/ballot.ts';
+import { LogicalLog } from '../../protocol/logicalLog.ts';
 import { endsOf } from '../support/seeds.ts';
 import { check, describe } from './checker.ts';
 import { brokenReplications } from './replication/cases.ts';

@@ -7,7 +7,7 @@
  * (whether to promise, who has won, which log is best), the logical log (the predecessor check, truncation and appending), and
  * the read index rounds.
  */
-import { ownerOf } from '../../actors/protocol/epoch.ts';
+import { ownerOf } from '../../protocol/epoch.ts';
 import type { Model, Take } from './checker.ts';
 import { replicationSteps } from './replication/copying.ts';
 import { electionSteps } from './replication/elections.ts';

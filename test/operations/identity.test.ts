@@ -2,9 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLines } from '../../actors/ports.ts';
-import { encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { type LogItem, SegmentedLog } from '../../actors/store/segments/segments.ts';
+import { encodeBatch } from '../../protocol/formats/batch.ts';
+import { encodeWrite } from '../../protocol/formats/write.ts';
 import { memoryDisk } from '../../storage/memoryDisk.ts';
 import type { TestNode } from '../../testing/cluster.ts';
 import { call } from '../support/httpCall.ts';

@@ -3,7 +3,7 @@
 import { renameSync, rmSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
+import { newestFormat } from '../../protocol/formats/logFormats.ts';
 import { run } from '../command/running.ts';
 import { inProcess, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { commandIn, healthSays, hearsAll, problemsAt, statusSays, succeeds, urlsOf } from '../support/operator.ts';

@@ -180,7 +180,7 @@ Package('gives browsers a client without dependencies, of at most 30 KB', async 
     absWorkingDir: root,
   });
   const foreign = Object.keys(metafile.inputs).filter((path) => path !== '<stdin>' && !path.startsWith('dist/client/'));
-  assert.equal(foreign, ['dist/actors/database/schema/jobNames.js']);
+  assert.equal(foreign, ['dist/database/schema/jobNames.js']);
   assert.not.ok(metafile.inputs['dist/client/node.js']);
   const { contents, text } = outputFiles[0] ?? { contents: new Uint8Array(), text: '' };
   assert.not.match(text, /\bnode:|\brequire\(/);

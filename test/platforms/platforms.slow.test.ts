@@ -149,7 +149,20 @@ test(
 );
 
 Platforms('cover every place where shipped code reads the platform', () => {
-  const folders = ['actors', 'client', 'command', 'diagnosis', 'http', 'server', 'storage', 'testing', 'transport'];
+  const folders = [
+    'protocol',
+    'database',
+    'api',
+    'actors',
+    'client',
+    'command',
+    'diagnosis',
+    'http',
+    'server',
+    'storage',
+    'testing',
+    'transport',
+  ];
   const files = [...folders, 'scripts'].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: folder !== 'scripts', encoding: 'utf8' })
       .filter((name) => /\.(?:ts|mjs)$/.test(name))

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
+import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { hearsAll, problemsAt, succeeds } from '../support/operator.ts';
 import {
   longTimeouts,

@@ -1,9 +1,9 @@
 /** Sends every OpenAPI example to a real node, in page order, and checks that the responses match the description. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Call } from '../../http/api/call.ts';
-import { callsOf } from '../../http/api/calls.ts';
-import type { Example } from '../../http/api/examples.ts';
+import type { Call } from '../../api/call.ts';
+import { callsOf } from '../../api/calls.ts';
+import type { Example } from '../../api/examples.ts';
 import { openApiOf, templateOf } from '../../http/docs/openapi/document.ts';
 import { itemsOf, type OpenApi, OpenApiValidator } from '../support/describedApi.ts';
 import { type HttpAnswer, type RealNode, withRunningCluster } from '../support/realCluster.ts';

@@ -5,8 +5,8 @@
 
 import { readFileSync } from 'node:fs';
 import * as assert from 'uvu/assert';
-import { floorFormat } from '../../actors/protocol/formats/logFormats.ts';
 import type { Log } from '../../client/node.ts';
+import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { accessFileIn } from '../../server/embedded/access.ts';
 import { all, failureOf } from '../client/outcomes.ts';
 import {

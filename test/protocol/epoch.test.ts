@@ -12,7 +12,7 @@ import {
   roundOf,
   samePosition,
   start,
-} from '../../actors/protocol/epoch.ts';
+} from '../../protocol/epoch.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 
 const Epochs = suite('epochs (PROTOCOL §2)');

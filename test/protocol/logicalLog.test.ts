@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Epoch, type Position, start } from '../../actors/protocol/epoch.ts';
-import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { InvariantViolation, LogicalLog, logStart } from '../../actors/protocol/logicalLog.ts';
-import { Configuration, formedWith } from '../../actors/protocol/membership/configuration.ts';
+import { type Epoch, type Position, start } from '../../protocol/epoch.ts';
+import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
+import { InvariantViolation, LogicalLog, logStart } from '../../protocol/logicalLog.ts';
+import { Configuration, formedWith } from '../../protocol/membership/configuration.ts';
 import { aBatch, aLogOf, at, aWrite, type Before, e, emptyLog, nothingBefore } from '../support/actorWorld.ts';
 import { runsOf } from '../support/pipelineWorld.ts';
 import { SeededRandom } from '../support/seededRandom.ts';

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SortedNumberMap } from '../../actors/protocol/numbered.ts';
+import { SortedNumberMap } from '../../protocol/numbered.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 
 const Things = suite('Numbered');

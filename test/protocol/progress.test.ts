@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Progress } from '../../actors/protocol/progress.ts';
-import { windowBytesMin } from '../../actors/protocol/window.ts';
+import { Progress } from '../../protocol/progress.ts';
+import { windowBytesMin } from '../../protocol/window.ts';
 
 const Sending = suite('progress of a follower (R8, R9)');
 

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { firstWindowBytes, Window, windowBytesMax, windowBytesMin } from '../../actors/protocol/window.ts';
+import { firstWindowBytes, Window, windowBytesMax, windowBytesMin } from '../../protocol/window.ts';
 
 const Windows = suite('the flow control window');
 

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { calm } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';

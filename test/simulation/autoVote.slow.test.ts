@@ -1,7 +1,7 @@
 /** Tests automatic voting while clients write (R59). The random runs are in autoVoting.ts. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 
 const AutoVote = suite('automatic voting');

@@ -4,7 +4,7 @@
  * majority of them. Such a cluster must heal by itself while a majority of the voters' disks is left, and otherwise stay down.
  */
 
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import type { FaultContext } from './faults.ts';
 

@@ -1,8 +1,8 @@
 /** When a node compacts its files, and what is left on its disk (R143, R149, R150). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { CompactionStatus } from '../../actors/status.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 import { append, remove } from '../support/streamWorld.ts';
 import { ifMissing, nodes, World } from './namedStreamsWorld.ts';

@@ -7,7 +7,7 @@
  *   once the other nodes are gone: after a rescue, the ids would refer to that leader's messages.
  * - With named streams, it is not in the middle of copying a trimmed or compacted log. Such a rescue loses older streams too (namedStreams.slow.test.ts).
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { FaultContext } from './faults.ts';
 
 /** The first rescue attempts are interrupted by a power cut. The time allowed starts here and doubles with each attempt. */

@@ -1,7 +1,7 @@
 /** Tests duplicate nodes: a copy of a running node's data directory is started on another machine. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busy, three } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';

@@ -1,8 +1,8 @@
 /** A running node saves its log's extent in the background, so that a lost end counts as damage after a crash too (R-D3). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { findFrames } from '../../actors/protocol/formats/record.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
+import { findFrames } from '../../protocol/formats/record.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, doneOf, errorOf, serves } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';

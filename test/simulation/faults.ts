@@ -15,7 +15,7 @@
  * The leader is the victim more often than other nodes, because many bugs show only when it dies or is partitioned.
  */
 import type { FailpointName } from '../../actors/ports.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { loseDisks } from './autoVoting.ts';

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import { newestFormat } from '../../protocol/formats/logFormats.ts';
 import { Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds } from '../support/seeds.ts';

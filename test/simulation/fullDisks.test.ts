@@ -1,8 +1,8 @@
 /** Tests a node whose disk filled up before a trim, so that it has no space for the entry that announces the trim (R35). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { decodeSlot, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import { decodeSlot, slotBytes } from '../../protocol/formats/identityRecord.ts';
 import { Scenario } from '../support/scenario.ts';
 import { seeds, slow, someOf } from '../support/seeds.ts';
 

@@ -1,7 +1,7 @@
 /** Tests clusters that keep their log in memory and have changed their voters. A lost log knows only the founders (R25). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { codeOf, doneOf, errorOf, three } from '../support/scenes.ts';
 import { order } from './orders.ts';

@@ -1,8 +1,8 @@
 /** The simulator's own bookkeeping of disks and machines: it must raise no false alarm, and must not miss a real one. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Index, NodeId } from '../../actors/protocol/epoch.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
+import type { Index, NodeId } from '../../protocol/epoch.ts';
 import { isSummary } from '../support/crashDisk.ts';
 import { PlatterAudit } from '../support/platterAudit.ts';
 import { Scenario } from '../support/scenario.ts';

@@ -2,7 +2,7 @@
  * The end of a run, after all faults have ended: the cluster must make progress, and its logs must fit the responses
  * that clients received.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { judge } from '../history/checkers.ts';
 import { judgeGroups } from '../history/groupCheckers.ts';
 import type { ShownMessage } from '../history/history.ts';

@@ -1,8 +1,8 @@
 /** Violates each invariant on purpose with a forged sequence of events, to check that the violation is reported. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Epoch, epochOf } from '../../actors/protocol/epoch.ts';
-import { Configuration, formedWith } from '../../actors/protocol/membership/configuration.ts';
+import { type Epoch, epochOf } from '../../protocol/epoch.ts';
+import { Configuration, formedWith } from '../../protocol/membership/configuration.ts';
 import { type InvariantNumber, Invariants, invariants, type Written } from '../support/invariants.ts';
 import { seededBugs } from './bugs/table.ts';
 import { slotBugs } from './slots/seededBugs.ts';

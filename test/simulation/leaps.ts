@@ -1,5 +1,5 @@
 /** Moves a simulated log to where its Lamport times, and the distances between them, no longer fit into 31 or 32 bits. */
-import type { Lamport } from '../../actors/protocol/epoch.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 

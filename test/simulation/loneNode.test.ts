@@ -2,9 +2,9 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { slackMsOf } from '../../actors/database/decide/streams/expiry.ts';
-import { finishGraceMs } from '../../actors/database/schema/finish.ts';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
+import { slackMsOf } from '../../database/decide/streams/expiry.ts';
+import { finishGraceMs } from '../../database/schema/finish.ts';
+import { defaultTiming } from '../../protocol/election/timing.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { append } from '../support/streamWorld.ts';
 import { ifMissing, World } from './namedStreamsWorld.ts';

@@ -2,15 +2,15 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { StreamTable } from '../../actors/database/table/table.ts';
 import type { Appended } from '../../actors/facade.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
+import type { StreamTable } from '../../database/table/table.ts';
 import { HttpError } from '../../http/errors.ts';
 import { PrefixReader } from '../../http/streams/prefixReader.ts';
 import { StreamReader } from '../../http/streams/reader.ts';
 import { messagesBefore } from '../../http/streams/scrollback.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds } from '../support/seeds.ts';
 import { append, contentsOf, create, forkOf, remove } from '../support/streamWorld.ts';

@@ -1,14 +1,14 @@
 /** A simulated cluster whose named streams a test writes and reads. */
 
 import * as assert from 'uvu/assert';
-import type { StreamRequest } from '../../actors/database/schema/requests.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
-import type { StreamTable } from '../../actors/database/table/table.ts';
 import type { Appended, RequestError, StreamsView } from '../../actors/facade.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { StreamRequest } from '../../database/schema/requests.ts';
+import type { Step } from '../../database/schema/steps.ts';
+import type { StreamTable } from '../../database/table/table.ts';
 import { HttpError } from '../../http/errors.ts';
 import { StreamReader } from '../../http/streams/reader.ts';
 import { messagesBefore } from '../../http/streams/scrollback.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 import { contentsOf } from '../support/streamWorld.ts';

@@ -6,7 +6,7 @@ import type { EventObject } from 'xstate-pinned';
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { EventView, NodeView, SeenView, TraceEvent, Wanted } from '../../actors/observation.ts';
 import type { Observer } from '../../actors/observer/observer.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { CausalGraph } from '../../ui/trace/causal.ts';
 import type { Traced } from '../../ui/trace/record.ts';
 import { sceneOf } from '../../ui/trace/scene.ts';

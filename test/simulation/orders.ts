@@ -1,8 +1,8 @@
 /** Sends admin requests to a simulated cluster. */
 import * as assert from 'uvu/assert';
 import type { OrderOutcome } from '../../actors/facade.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Change } from '../../actors/protocol/membership/changes.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Change } from '../../protocol/membership/changes.ts';
 import type { Scenario } from '../support/scenario.ts';
 
 /** Sends the request to this node. Returns a function that gives the outcome, once there is one. */

@@ -9,9 +9,9 @@
  */
 import type { OrderOutcome } from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Change, VoterChoice } from '../../actors/protocol/membership/changes.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Change, VoterChoice } from '../../protocol/membership/changes.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 

@@ -6,12 +6,12 @@
  * cluster would only ever be quiet for short periods, and the faults would mask each other.
  */
 
-import type { GroupSettings } from '../../actors/database/schema/groupRows.ts';
-import type { StreamSizes } from '../../actors/database/schema/limits.ts';
-import type { KeyMemory } from '../../actors/protocol/dedup/keyTable.ts';
-import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
+import type { GroupSettings } from '../../database/schema/groupRows.ts';
+import type { StreamSizes } from '../../database/schema/limits.ts';
+import type { KeyMemory } from '../../protocol/dedup/keyTable.ts';
+import { defaultTiming, type TimingConfig } from '../../protocol/election/timing.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import { maxVoters } from '../../protocol/membership/configuration.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import type { WireShape } from '../support/simulatedNetwork.ts';
 import { type ArchivePlan, drawArchive } from './archive/plan.ts';

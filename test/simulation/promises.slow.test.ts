@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { FailpointName } from '../../actors/ports.ts';
-import { type Epoch, type NodeId, ownerOf } from '../../actors/protocol/epoch.ts';
+import { type Epoch, type NodeId, ownerOf } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { calm } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';

@@ -17,8 +17,8 @@ import type {
   RunRequest,
 } from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import type { ShownMessage } from '../history/history.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import { messagesIn, type SimulatedCluster } from '../support/simulatedCluster.ts';

@@ -2,9 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ReadPoint, RequestError } from '../../actors/facade.ts';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import { defaultTiming } from '../../protocol/election/timing.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { calm, codeOf, doneOf, restart, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';

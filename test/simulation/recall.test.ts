@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PastOfPeer } from '../../actors/facade.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 
 const Recall = suite('recall');

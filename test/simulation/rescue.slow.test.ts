@@ -1,8 +1,8 @@
 /** Tests disaster recovery, when a majority is lost for good and one log survives (R42). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds, someOf } from '../support/seeds.ts';

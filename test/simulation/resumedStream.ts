@@ -6,8 +6,8 @@
  * any attempt.
  */
 import type { Appended, RequestError, RunOutcomes } from '../../actors/facade.ts';
-import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
-import type { Lamport, NodeId } from '../../actors/protocol/epoch.ts';
+import { bodyHashOf, keyIn } from '../../protocol/dedup/keys.ts';
+import type { Lamport, NodeId } from '../../protocol/epoch.ts';
 import type { Append } from '../history/history.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';

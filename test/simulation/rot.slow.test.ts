@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { findFrames, frameHeaderBytes } from '../../actors/protocol/formats/record.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
+import { defaultTiming } from '../../protocol/election/timing.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import { findFrames, frameHeaderBytes } from '../../protocol/formats/record.ts';
 import { type CrashDisk, isSummary } from '../support/crashDisk.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, calm, errorOf, serves, three } from '../support/scenes.ts';

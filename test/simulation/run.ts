@@ -23,9 +23,9 @@
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
 
-import { majorityOf, type NodeId } from '../../actors/protocol/epoch.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { CommitAdvanced } from '../../actors/runtime/events.ts';
+import { majorityOf, type NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import { type Broken, epochWords } from '../support/invariants.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { type Ending, type LogLine, SimulatedCluster } from '../support/simulatedCluster.ts';

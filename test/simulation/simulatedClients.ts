@@ -6,7 +6,7 @@
  * - Writes still open at the end are recorded as unknown, so every message in a log has its append in the history.
  */
 import type { AppendRequest, ReadPoint, ReadRequest } from '../../actors/facade.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { Append, Event, Outcome, ShownMessage } from '../history/history.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';

@@ -2,7 +2,7 @@
  * Draws the last events of a run as a space-time diagram. Time runs downwards, each node has a column, and cluster-wide events
  * span all columns. Events are kept only on request, and keeping them does not change the run.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 
 interface TraceLine {
   readonly at: number;

@@ -1,7 +1,7 @@
 /** Tests faults in a dense stream of writes, during replication pacing and linger (replication/leader/pacing.ts, ingress/linger.ts). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';

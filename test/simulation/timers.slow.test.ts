@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
+import { defaultTiming } from '../../protocol/election/timing.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';

@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, OrderOutcome } from '../../actors/facade.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Change } from '../../actors/protocol/membership/changes.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Change } from '../../protocol/membership/changes.ts';
 import { Scenario } from '../support/scenario.ts';
 import type { ClusterWatch } from '../support/simulatedCluster.ts';
 

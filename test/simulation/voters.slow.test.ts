@@ -1,9 +1,9 @@
 /** Tests membership changes by joint consensus while clients write (R26 to R31, R40). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Change } from '../../actors/protocol/membership/changes.ts';
-import type { Voter } from '../../actors/protocol/membership/configuration.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Change } from '../../protocol/membership/changes.ts';
+import type { Voter } from '../../protocol/membership/configuration.ts';
 import { Scenario } from '../support/scenario.ts';
 import { serves } from '../support/scenes.ts';
 import { heavy, isSoak } from '../support/seeds.ts';

@@ -18,7 +18,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Disk, DiskFile } from '../../actors/ports.ts';
-import { unfinishedRewriteName } from '../../actors/protocol/formats/fileNames.ts';
+import { unfinishedRewriteName } from '../../protocol/formats/fileNames.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';
 import { type HeldFolder, type HoldOptions, holdFolder } from '../../storage/lock/heldFolder.ts';
 import { captureOutput, type ScriptProcess } from '../support/clusterScript.ts';

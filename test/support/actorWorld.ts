@@ -6,14 +6,14 @@
  */
 import { type AnyStateMachine, createActor, type EventObject, type InputFrom, type SnapshotFrom } from 'xstate-pinned';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
-import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
-import { type Epoch, epochOf, type NodeId, type Position, start } from '../../actors/protocol/epoch.ts';
-import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import type { Frame, FrameKind, FrameOf } from '../../actors/protocol/formats/frames.ts';
-import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../../actors/protocol/formats/write.ts';
-import { logStart, type RecoveredLog } from '../../actors/protocol/logicalLog.ts';
 import type { Mailboxes } from '../../actors/runtime/events.ts';
 import { deliverInOrder, type Scope } from '../../actors/runtime/system.ts';
+import { bodyHashBytes } from '../../protocol/dedup/keys.ts';
+import { type Epoch, epochOf, type NodeId, type Position, start } from '../../protocol/epoch.ts';
+import { type Batch, type BatchType, encodeBatch } from '../../protocol/formats/batch.ts';
+import type { Frame, FrameKind, FrameOf } from '../../protocol/formats/frames.ts';
+import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../../protocol/formats/write.ts';
+import { logStart, type RecoveredLog } from '../../protocol/logicalLog.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 
 export interface SentEvent {

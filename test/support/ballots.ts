@@ -1,8 +1,8 @@
 /** Builders for ballots and for the inputs that tests feed them. */
-import { Ballot, type BallotInput, type Standing } from '../../actors/protocol/election/ballot.ts';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import { start } from '../../actors/protocol/epoch.ts';
-import type { Ping } from '../../actors/protocol/formats/frames.ts';
+import { Ballot, type BallotInput, type Standing } from '../../protocol/election/ballot.ts';
+import { defaultTiming } from '../../protocol/election/timing.ts';
+import { start } from '../../protocol/epoch.ts';
+import type { Ping } from '../../protocol/formats/frames.ts';
 import { aDisk, votersAre } from './electorate.ts';
 import { aPing } from './pipelineWorld.ts';
 

@@ -1,7 +1,7 @@
 /** Looks into a real archive from outside the cluster, so that tests need not take a node's word for what is in the bucket. */
 import { Bucket } from '../../actors/archive/bucket.ts';
 import { ArchiveError, type Task, Tasks } from '../../actors/archive/tasks.ts';
-import { nameOfChunk, nameOfDelta } from '../../actors/protocol/archive/names.ts';
+import { nameOfChunk, nameOfDelta } from '../../protocol/archive/names.ts';
 import { openStore, parseArchiveUrl } from '../../storage/archive/open.ts';
 
 export class BucketView {

@@ -15,7 +15,6 @@ import { dirname, extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { LinkView, MessageView, MetricsView, NodeView, StatusView } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../../actors/status.ts';
 import type { SpaceAdvice } from '../../diagnosis/cluster/space/spaceView.ts';
 import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
@@ -29,6 +28,7 @@ import {
   type Tick,
   type Want,
 } from '../../http/live/protocol.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { exampleIncidents } from './incidents.ts';
 
 const built = dirname(dirname(dirname(fileURLToPath(import.meta.url))));

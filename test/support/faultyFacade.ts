@@ -11,9 +11,9 @@ import type {
   ViewListener,
 } from '../../actors/facade.ts';
 import type { SeenView, Wanted } from '../../actors/observation.ts';
-import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
-import type { Order } from '../../actors/protocol/membership/changes.ts';
 import type { ClusterStatus, NodeStatus } from '../../actors/status.ts';
+import { bodyHashOf, keyIn } from '../../protocol/dedup/keys.ts';
+import type { Order } from '../../protocol/membership/changes.ts';
 
 export const requestError = (code: RequestErrorCode, more: Partial<RequestError> = {}): RequestError => ({
   kind: 'trouble',

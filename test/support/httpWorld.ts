@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { LogFields } from '../../actors/ports.ts';
-import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { HttpOptions, HttpServer } from '../../http/server.ts';
+import type { Change } from '../../protocol/membership/changes.ts';
 import { TestCluster } from '../../testing/cluster.ts';
 import { type FaultyFacade, injectFaults } from './faultyFacade.ts';
 import { worldSuite } from './worldSuite.ts';

@@ -2,12 +2,12 @@
 
 import type { Appended, AppendRequest, RequestError } from '../../actors/facade.ts';
 import { Ingress } from '../../actors/ingress/ingress.ts';
-import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { ByteReader } from '../../actors/protocol/formats/bytes.ts';
-import { newestFormat } from '../../actors/protocol/formats/logFormats.ts';
-import { readWrite } from '../../actors/protocol/formats/write.ts';
 import type { IngressEvent } from '../../actors/runtime/events.ts';
+import type { Epoch, NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { ByteReader } from '../../protocol/formats/bytes.ts';
+import { newestFormat } from '../../protocol/formats/logFormats.ts';
+import { readWrite } from '../../protocol/formats/write.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aBatch, aScope, aWrite, type Before, type EventRecorder, e, nothingBefore } from './actorWorld.ts';
 

@@ -9,16 +9,16 @@
  * This file depends on neither the cluster nor the disk, so tests can violate each invariant with a made-up sequence of events.
  */
 
-import type { Start } from '../../actors/protocol/archive/state.ts';
-import { type Epoch, type Index, type Lamport, majorityOf, type NodeId, ownerOf } from '../../actors/protocol/epoch.ts';
-import type { BatchType } from '../../actors/protocol/formats/batch.ts';
+import type { Start } from '../../protocol/archive/state.ts';
+import { type Epoch, type Index, type Lamport, majorityOf, type NodeId, ownerOf } from '../../protocol/epoch.ts';
+import type { BatchType } from '../../protocol/formats/batch.ts';
 import {
   Configuration,
   formedWith,
   type Incarnation,
   startOf,
   type Voter,
-} from '../../actors/protocol/membership/configuration.ts';
+} from '../../protocol/membership/configuration.ts';
 import { isCompacted, originalsOf, placeOf } from './twin/originals.ts';
 
 export const invariants = {

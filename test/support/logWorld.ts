@@ -1,11 +1,6 @@
 /** Helpers for tests of the on-disk log: a disk that can crash, a batch generator, and calls that advance the clock. */
 
 import type { Disk } from '../../actors/ports.ts';
-import type { CheckpointEntry } from '../../actors/protocol/dedup/keyedWrites.ts';
-import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
-import { epochOf, type Index, type Position, start } from '../../actors/protocol/epoch.ts';
-import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import {
   defaultSegments,
   type LogItem,
@@ -13,6 +8,11 @@ import {
   SegmentedLog,
   type WriteOutcome,
 } from '../../actors/store/segments/segments.ts';
+import type { CheckpointEntry } from '../../protocol/dedup/keyedWrites.ts';
+import { bodyHashBytes } from '../../protocol/dedup/keys.ts';
+import { epochOf, type Index, type Position, start } from '../../protocol/epoch.ts';
+import { type Batch, type BatchType, encodeBatch } from '../../protocol/formats/batch.ts';
+import { encodeWrite } from '../../protocol/formats/write.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { CrashDisk, type CrashDiskOptions } from './crashDisk.ts';
 import { SeededRandom } from './seededRandom.ts';

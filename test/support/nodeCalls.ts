@@ -1,7 +1,7 @@
 /** Tests at the nodes of a cluster in this process, and the HTTP calls that several of them make. */
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Grant } from '../../http/api/rights.ts';
+import type { Grant } from '../../api/rights.ts';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import type { TestCluster, TestClusterOptions, TestNode } from '../../testing/cluster.ts';
 import { call, type HttpAnswer, type HttpCall } from './httpCall.ts';

@@ -1,14 +1,14 @@
 /** Runs an observer in isolation. The node's other actors are stubs whose snapshots the test controls. */
 
 import type { EventObject } from 'xstate-pinned';
-import { StreamTable } from '../../actors/database/table/table.ts';
 import type { NodeView, SeenView, Wanted } from '../../actors/observation.ts';
 import { Observer } from '../../actors/observer/observer.ts';
 import { makeRecord, type NodeRecord } from '../../actors/observer/record.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import type { Frame, FrameOf } from '../../actors/protocol/formats/frames.ts';
-import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import type { ObserverEvent, SessionsEvent, Viewer } from '../../actors/runtime/events.ts';
+import { StreamTable } from '../../database/table/table.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type { Frame, FrameOf } from '../../protocol/formats/frames.ts';
+import { LogicalLog } from '../../protocol/logicalLog.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aBatch, aLog, aWrite, EventRecorder, e, emptyLog, nothingBefore } from './actorWorld.ts';
 

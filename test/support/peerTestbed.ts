@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { CloseReason, Connection } from '../../actors/ports.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { answerChallenge } from '../../transport/handshake.ts';
 import { type PeerAddress, WebSocketLinks, type WebSocketLinksOptions } from '../../transport/webSocketLinks.ts';
 

@@ -1,21 +1,21 @@
 /** Runs a pipeline in isolation. The test plays the Lamport clock and the log store, and decides when a write is durable. */
 
 import * as assert from 'uvu/assert';
-import { streamLimits, streamSizes } from '../../actors/database/schema/limits.ts';
-import { CommittedStreams } from '../../actors/database/table/committed.ts';
-import { type KeyMemory, KeyTable } from '../../actors/protocol/dedup/keyTable.ts';
-import { defaultTiming, type Measured, timingFrom } from '../../actors/protocol/election/timing.ts';
-import type { Epoch, NodeId, Position } from '../../actors/protocol/epoch.ts';
-import { ownerOf, start } from '../../actors/protocol/epoch.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import type { Ack, Append, Ping } from '../../actors/protocol/formats/frames.ts';
-import { floorFormat, newestFormat } from '../../actors/protocol/formats/logFormats.ts';
-import type { EncodedWrite } from '../../actors/protocol/formats/write.ts';
-import { type EpochRun, logStart } from '../../actors/protocol/logicalLog.ts';
-import { Configuration, formedWith } from '../../actors/protocol/membership/configuration.ts';
 import { Pipeline } from '../../actors/replication/pipeline.ts';
 import { AgreedClock } from '../../actors/runtime/agreedClock.ts';
 import type { PipelineEvent, WriterEvent } from '../../actors/runtime/events.ts';
+import { streamLimits, streamSizes } from '../../database/schema/limits.ts';
+import { CommittedStreams } from '../../database/table/committed.ts';
+import { type KeyMemory, KeyTable } from '../../protocol/dedup/keyTable.ts';
+import { defaultTiming, type Measured, timingFrom } from '../../protocol/election/timing.ts';
+import type { Epoch, NodeId, Position } from '../../protocol/epoch.ts';
+import { ownerOf, start } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type { Ack, Append, Ping } from '../../protocol/formats/frames.ts';
+import { floorFormat, newestFormat } from '../../protocol/formats/logFormats.ts';
+import type { EncodedWrite } from '../../protocol/formats/write.ts';
+import { type EpochRun, logStart } from '../../protocol/logicalLog.ts';
+import { Configuration, formedWith } from '../../protocol/membership/configuration.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aScope, aWrite, type EventRecorder, e, noFailpoints, type WriteOptions } from './actorWorld.ts';
 import { aDisk, rosterOf } from './electorate.ts';

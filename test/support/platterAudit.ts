@@ -13,9 +13,10 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Epoch, Index } from '../../actors/protocol/epoch.ts';
-import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { decodeSlot, type Slot, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
+import { decodeSummary } from '../../actors/store/segments/summary.ts';
+import type { Epoch, Index } from '../../protocol/epoch.ts';
+import { decodeBatch } from '../../protocol/formats/batch.ts';
+import { decodeSlot, type Slot, slotBytes } from '../../protocol/formats/identityRecord.ts';
 import {
   compactedHeaderBytes,
   decodeFrameHeader,
@@ -26,9 +27,8 @@ import {
   type SegmentHeader,
   segmentHeaderBytes,
   versionCrcOf,
-} from '../../actors/protocol/formats/record.ts';
-import type { Incarnation } from '../../actors/protocol/membership/configuration.ts';
-import { decodeSummary } from '../../actors/store/segments/summary.ts';
+} from '../../protocol/formats/record.ts';
+import type { Incarnation } from '../../protocol/membership/configuration.ts';
 import type { CrashDisk } from './crashDisk.ts';
 import type { Written } from './invariants.ts';
 

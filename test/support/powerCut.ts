@@ -7,8 +7,8 @@
  * (R-D3). A cluster that stays down out of excess caution would be as bad as one that loses data.
  */
 
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { defaultTiming } from '../../protocol/election/timing.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from './scenario.ts';
 import { SeededRandom } from './seededRandom.ts';
 

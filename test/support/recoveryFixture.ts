@@ -1,9 +1,9 @@
 /** Builds logs on a simulated disk for tests to corrupt, and checks how recovery handles them. */
 import { crc32 } from 'node:zlib';
 import * as assert from 'uvu/assert';
-import type { Position } from '../../actors/protocol/epoch.ts';
-import { findFrames } from '../../actors/protocol/formats/record.ts';
 import type { SegmentedLog, WriteOutcome } from '../../actors/store/segments/segments.ts';
+import type { Position } from '../../protocol/epoch.ts';
+import { findFrames } from '../../protocol/formats/record.ts';
 import {
   aDiskWorld,
   BatchGenerator,

@@ -12,8 +12,8 @@ import type {
   RequestError,
 } from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
-import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
-import type { Change } from '../../actors/protocol/membership/changes.ts';
+import type { Epoch, NodeId } from '../../protocol/epoch.ts';
+import type { Change } from '../../protocol/membership/changes.ts';
 import { type ClusterOptions, SimulatedCluster } from './simulatedCluster.ts';
 
 export interface RecordedWrite {

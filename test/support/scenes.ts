@@ -1,8 +1,8 @@
 /** Common setup and final checks for directed scenarios: a cluster under write load, and assertions after healing. */
 import * as assert from 'uvu/assert';
 import type { Appended, ReadPoint, RequestError } from '../../actors/facade.ts';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { defaultTiming } from '../../protocol/election/timing.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from './scenario.ts';
 import type { ClusterOptions } from './simulatedCluster.ts';
 

@@ -6,7 +6,7 @@
  * - Listings have very small pages, so that paging is exercised.
  */
 import type { Clock, ObjectStore, StoreCallback, StoreError, StoreOutcome } from '../../actors/ports.ts';
-import type { ArchiveSizes } from '../../actors/protocol/archive/sizes.ts';
+import type { ArchiveSizes } from '../../protocol/archive/sizes.ts';
 import type { SeededRandom } from './seededRandom.ts';
 import type { SimulatedProcess } from './simulatedProcess.ts';
 

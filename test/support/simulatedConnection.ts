@@ -10,7 +10,7 @@
  * - If a segment reaches a host whose end of the connection is dead, the host replies with a reset, as a kernel does.
  */
 import type { Caller, Clock, CloseReason, Connection, ConnectionHandlers } from '../../actors/ports.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { SeededRandom } from './seededRandom.ts';
 import type { SimulatedProcess } from './simulatedProcess.ts';
 

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { SeededRandom } from './seededRandom.ts';
 import { type NetworkOptions, SimulatedNetwork } from './simulatedNetwork.ts';

@@ -19,7 +19,7 @@
  */
 
 import type { Clock, Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { SeededRandom } from './seededRandom.ts';
 import { End, Pipe, type Wire } from './simulatedConnection.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';

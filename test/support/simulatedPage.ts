@@ -1,8 +1,8 @@
 /** The dashboard of one simulated node, without a browser. It runs the page's own state and judgements on the node's views. */
 import type { Node } from '../../actors/node.ts';
 import type { SeenView } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { toLiveView } from '../../http/live/viewers.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { disagreement, leaderOf, membersOf } from '../../ui/cluster.ts';
 import { staleAfterMs } from '../../ui/feed.ts';
 import { formats } from '../../ui/format.ts';

@@ -1,8 +1,8 @@
 /** Extracts the commitments that a node makes from the frames that it sends, rather than from its internal state. */
 
-import type { Epoch, Index } from '../../actors/protocol/epoch.ts';
-import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
-import { emptyConfiguration } from '../../actors/protocol/membership/configuration.ts';
+import type { Epoch, Index } from '../../protocol/epoch.ts';
+import { decodeFrame, encodeFrame } from '../../protocol/formats/frameCodec.ts';
+import { emptyConfiguration } from '../../protocol/membership/configuration.ts';
 import type { BindingFrameKind } from './invariants.ts';
 
 const position = { epoch: 1, index: 1 };

@@ -1,10 +1,10 @@
 /** Reads the log in a data folder without a node. The folder's node may be running. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type LoggedWrite, writesIn } from '../../actors/database/schema/loggedWrites.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { decodeFrameBatch, findFrames } from '../../actors/protocol/formats/record.ts';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
+import { type LoggedWrite, writesIn } from '../../database/schema/loggedWrites.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { decodeFrameBatch, findFrames } from '../../protocol/formats/record.ts';
 
 export interface StoredSegment {
   readonly segment: number;

@@ -1,6 +1,6 @@
-import type { StreamRow } from '../../actors/database/schema/rows.ts';
-import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
-import type { StreamTable } from '../../actors/database/table/table.ts';
+import type { StreamRow } from '../../database/schema/rows.ts';
+import { rangeBelow } from '../../database/table/streams/streamMap.ts';
+import type { StreamTable } from '../../database/table/table.ts';
 
 /** All rows by name. A node may have millions, so only tests read them at once. */
 export const rowsOf = ({ streams }: Pick<StreamTable, 'streams'>): StreamRow[] =>

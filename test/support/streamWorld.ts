@@ -1,19 +1,19 @@
 /** A stream table with the leader's decisions around it. Every write goes through both encodings, as it does in a node. */
 
-import { decide } from '../../actors/database/decide/streams/decide.ts';
-import { expand, fold } from '../../actors/database/schema/folding.ts';
-import type { GroupRequest } from '../../actors/database/schema/groupRequests.ts';
-import { type StreamLimits, type StreamSizes, streamLimits, streamSizes } from '../../actors/database/schema/limits.ts';
-import { type Operation, operationCodec } from '../../actors/database/schema/operations.ts';
+import { decide } from '../../database/decide/streams/decide.ts';
+import { expand, fold } from '../../database/schema/folding.ts';
+import type { GroupRequest } from '../../database/schema/groupRequests.ts';
+import { type StreamLimits, type StreamSizes, streamLimits, streamSizes } from '../../database/schema/limits.ts';
+import { type Operation, operationCodec } from '../../database/schema/operations.ts';
 import {
   type AppendRequest,
   type CreateRequest,
   requestCodec,
   type StreamRequest,
-} from '../../actors/database/schema/requests.ts';
-import type { Step } from '../../actors/database/schema/steps.ts';
-import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
-import { StreamTable } from '../../actors/database/table/table.ts';
+} from '../../database/schema/requests.ts';
+import type { Step } from '../../database/schema/steps.ts';
+import { rangeBelow } from '../../database/table/streams/streamMap.ts';
+import { StreamTable } from '../../database/table/table.ts';
 
 export const json = 'application/json';
 const step = (head: StreamRequest, texts: readonly string[]): Step<StreamRequest> => ({

@@ -1,15 +1,15 @@
 /** Recomputes from the rows of a stream table all that the table and its groups keep count of, and lets its parts check themselves. */
 import { isDeepStrictEqual } from 'node:util';
-import { covers, deadLettersOf, isInChosenWait, isParked } from '../../actors/database/schema/groupRows.ts';
-import { noStream } from '../../actors/database/schema/letters.ts';
-import type { Stream } from '../../actors/database/schema/packing.ts';
-import type { Group } from '../../actors/database/table/groups/group.ts';
-import { type ShortlistName, shortlistConditions } from '../../actors/database/table/groups/shortlists.ts';
-import type { GroupTable } from '../../actors/database/table/groups/table.ts';
-import { copyAheadOf, copyOverheadOf } from '../../actors/database/table/space.ts';
-import { rangeBelow } from '../../actors/database/table/streams/streamMap.ts';
-import type { StreamTable } from '../../actors/database/table/table.ts';
-import { InvariantViolation } from '../../actors/protocol/logicalLog.ts';
+import { covers, deadLettersOf, isInChosenWait, isParked } from '../../database/schema/groupRows.ts';
+import { noStream } from '../../database/schema/letters.ts';
+import type { Stream } from '../../database/schema/packing.ts';
+import type { Group } from '../../database/table/groups/group.ts';
+import { type ShortlistName, shortlistConditions } from '../../database/table/groups/shortlists.ts';
+import type { GroupTable } from '../../database/table/groups/table.ts';
+import { copyAheadOf, copyOverheadOf } from '../../database/table/space.ts';
+import { rangeBelow } from '../../database/table/streams/streamMap.ts';
+import type { StreamTable } from '../../database/table/table.ts';
+import { InvariantViolation } from '../../protocol/logicalLog.ts';
 
 /** What the table says, and what follows from its rows. */
 type Comparisons = Record<string, readonly [kept: unknown, recomputed: unknown]>;

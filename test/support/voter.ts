@@ -3,11 +3,11 @@
  */
 import * as assert from 'uvu/assert';
 import { type ElectionInput, election } from '../../actors/election/election.ts';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import { start } from '../../actors/protocol/epoch.ts';
-import type { Frame, FrameKind, FrameOf, Ping } from '../../actors/protocol/formats/frames.ts';
 import { AgreedClock } from '../../actors/runtime/agreedClock.ts';
 import type { DiskTimes } from '../../actors/runtime/timedDisk.ts';
+import { defaultTiming } from '../../protocol/election/timing.ts';
+import { start } from '../../protocol/epoch.ts';
+import type { Frame, FrameKind, FrameOf, Ping } from '../../protocol/formats/frames.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aLog, aMachine, type MachineWorld, noFailpoints } from './actorWorld.ts';
 import { aDisk, votersAre } from './electorate.ts';

@@ -1,8 +1,8 @@
 /** The logic of the Messages page: reading a window of the log, searching it, and presenting content. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { minIdGap } from '../../actors/protocol/membership/configuration.ts';
 import { connect, LogError } from '../../client/index.ts';
+import { minIdGap } from '../../protocol/membership/configuration.ts';
 import { idIn, linkTo, placeIn } from '../../ui/messages/address.ts';
 import { Browser, maxRows } from '../../ui/messages/browser.ts';
 import { hexDump, indented, textIn, withQuotedValues } from '../../ui/messages/content.ts';

@@ -42,12 +42,12 @@ const places: readonly (readonly [RegExp, string])[] = [
   [/node_modules\//, 'Koa and other packages'],
   [/^node:.*http/, 'HTTP in Node.js'],
   [/^node:/, 'sockets, streams and queues in Node.js'],
-  [/dist[^/]*\/actors\/protocol\//, 'protocol: formats and decisions'],
+  [/dist[^/]*\/(?:protocol|database)\//, 'protocol: formats and decisions'],
   [/dist[^/]*\/actors\/(?:log\/|store)/, 'log store'],
   [/dist[^/]*\/actors\//, 'actors'],
   [/dist[^/]*\/transport\//, 'peer links'],
   [/dist[^/]*\/storage\//, 'disk'],
-  [/dist[^/]*\/http\//, 'client API'],
+  [/dist[^/]*\/(?:api|http)\//, 'client API'],
   [/./, 'other'],
 ];
 

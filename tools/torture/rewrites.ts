@@ -1,8 +1,8 @@
 /** Watches the nodes' folders for compacted files, so that a run in which compaction did nothing cannot pass (T22). */
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { compactedHeaderBytes, decodeSegmentHeader, versionCrcOf } from '../../actors/protocol/formats/record.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
+import { compactedHeaderBytes, decodeSegmentHeader, versionCrcOf } from '../../protocol/formats/record.ts';
 import type { Violation } from '../../test/history/history.ts';
 import { pause, type RealCluster, type RealNode } from '../../test/support/realCluster.ts';
 import { untilTrue } from '../../test/support/waiting.ts';

@@ -1,5 +1,5 @@
 /** Draws a statechart as SVG, with the nodes that are in each state. */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { Drawing, DrawnArrow, DrawnState } from './drawing.ts';
 
 const lineHeight = 14;

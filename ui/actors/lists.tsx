@@ -1,6 +1,6 @@
 /** The text alternative to a statechart: a nested list of states, with the active ones marked, and a table of transitions. */
 import type { ChartState, ChartView } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { wordsOf } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { type Nested, nestedOf } from './drawing.ts';

@@ -2,7 +2,7 @@
 import { computed, signal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { ActorView, ChartView } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { place } from '../address.ts';
 import { isHeard } from '../cluster.ts';
 import { members, state, useSubscription } from '../live.ts';

@@ -3,7 +3,7 @@
  */
 
 import { signal, useSignal } from '@preact/signals';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { may } from '../access.ts';
 import { MissingRight } from '../account.tsx';
 import { post } from '../api.ts';

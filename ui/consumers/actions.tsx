@@ -1,10 +1,10 @@
 /** The buttons that control a group. Their rows come and go, so the question and the outcome are shown apart from them. */
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
+import type { SentBodyOf } from '../../api/call.ts';
+import type { replayDeadLetters } from '../../api/deadLetters.ts';
+import type { Grant } from '../../api/rights.ts';
 import type { LetterCount } from '../../client/wire.ts';
-import type { SentBodyOf } from '../../http/api/call.ts';
-import type { replayDeadLetters } from '../../http/api/deadLetters.ts';
-import type { Grant } from '../../http/api/rights.ts';
 import { may } from '../access.ts';
 import { post } from '../api.ts';
 import { onFirstClick } from '../clicks.ts';

@@ -1,8 +1,8 @@
 /** Shows a queue or a workflow as one thing: which streams are its own, and which row stands for its groups. Pure. */
 
-import { folderOf, isOrderedFolder, keyOf, prefixOf, streamOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
 import type { GroupJson } from '../../client/wire.ts';
+import { folderOf, isOrderedFolder, keyOf, prefixOf, streamOf } from '../../database/schema/jobNames.ts';
 import { listLink } from '../queues/address.ts';
 import { queueLink, type Worker, workflowLink } from './kinds.ts';
 

@@ -1,5 +1,5 @@
 /** Shows which nodes are sick or recovering. That is rare, so the first page loads this only when it needs it. */
-import type { Fitness } from '../../actors/protocol/election/fitness.ts';
+import type { Fitness } from '../../protocol/election/fitness.ts';
 import { members, own } from '../live.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { fitnessLabel, fitnessNotes, fitnessWords } from './words.ts';

@@ -1,5 +1,5 @@
 /** The texts about nodes that are sick or recovering (R100). The verdict is the serving node's. Pure. */
-import type { Fitness } from '../../actors/protocol/election/fitness.ts';
+import type { Fitness } from '../../protocol/election/fitness.ts';
 import type { Member } from '../cluster.ts';
 import type { Formats } from '../format.ts';
 import { dictionary, type Language } from '../words.ts';

@@ -8,8 +8,9 @@
  *   …/no_leader@2026-12-21T03:00:30.000Z                    selects the incident that began then
  *   …/writes-8001@2026-12-21T03:00:31.000Z                  selects the write latency at 8001 at that time
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+
 import type { Outage } from '../../diagnosis/incidents/view.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 
 export const minuteMs = 60_000;
 /** Nodes keep their history for this long. */

@@ -3,9 +3,10 @@
  *
  * Each column shows the longest wait in its interval, so downsampling never hides a peak. Periods without data are left empty.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+
 import type { Incident, IncidentsView, NodePast, Outage, Slice } from '../../diagnosis/incidents/view.ts';
 import type { Calls } from '../../diagnosis/incidents/waits.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 
 export interface Span {
   readonly from: number;

@@ -1,7 +1,7 @@
 /** The cluster page: members and their roles as the serving node sees them, and any steps that an operator needs to take. */
 import { computed } from '@preact/signals';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { health, leader, members, own, state, useSubscription } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
 import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.

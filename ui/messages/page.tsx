@@ -1,8 +1,8 @@
 /** The Messages page: the tree of streams, and the messages of the log, a prefix or one stream. It works without the feed. */
 import { computed } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
+import { grantFor } from '../../api/covers.ts';
 import { connect, type ListedStream } from '../../client/index.ts';
-import { grantFor } from '../../http/api/covers.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { place } from '../address.ts';
 import { call, fetchInSession, nodeUrl } from '../api.ts';

@@ -2,8 +2,9 @@
  * Reads all streams below a prefix. The node scans the log for that, so a response may have no messages, and only say
  * where to go on.
  */
+
+import type { Envelope } from '../../api/envelopes.ts';
 import { envelopeOf } from '../../client/stored.ts';
-import type { Envelope } from '../../http/api/envelopes.ts';
 import { offsetOf, pathOf } from './address.ts';
 import { withQuotedValues } from './content.ts';
 import type { Row } from './rowWindow.ts';

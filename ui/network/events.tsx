@@ -1,6 +1,6 @@
 /** The events that each node reported, newest first. The incidents page shows who led when, and why. */
 import type { EventView } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { ownerOf, roundOf } from '../cluster.ts';
 import { eventNameIn } from '../eventNames.ts';
 import { state } from '../live.ts';

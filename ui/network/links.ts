@@ -1,5 +1,5 @@
 /** The state of the link for every ordered pair of nodes, as the first node measures it. Pure. */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { isHeard, type Member } from '../cluster.ts';
 
 export type Cell =

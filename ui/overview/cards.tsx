@@ -1,7 +1,7 @@
 /** Six metrics of this node. Each card also shows the other nodes' values, and a hint or a link to details. */
 import type { ComponentChildren } from 'preact';
 import type { MetricsView } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { isHeard } from '../cluster.ts';
 import { members, own, state } from '../live.ts';
 import { format, words } from '../preferences.ts';

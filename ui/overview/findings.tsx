@@ -1,8 +1,8 @@
 /** Troubles that no group shows, so that the overview has to look for them in the listings of streams. */
 
 import { useEffect } from 'preact/hooks';
-import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
+import { prefixOf } from '../../database/schema/jobNames.ts';
 import { listAt } from '../api.ts';
 import { queueLink, workersOf, workflowLink } from '../consumers/kinds.ts';
 import { words } from '../consumers/parts.tsx';

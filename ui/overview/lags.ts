@@ -1,6 +1,6 @@
 /** Each node's replication lag over the last minute, sampled once a second for the sparklines. */
 import { effect, signal } from '@preact/signals';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { isHeard } from '../cluster.ts';
 import { isLive, leader, members, state } from '../live.ts';
 import { keptSeconds } from './sparkline.ts';

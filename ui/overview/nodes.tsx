@@ -1,5 +1,5 @@
 /** A summary of the nodes: each one's role and fitness, and how far it lags behind the leader. */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { hasFitnessNotes, members } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
 import { format, words } from '../preferences.ts';

@@ -1,6 +1,7 @@
 /** The write latency that each node's clients see, from the latest second with writes within the last ten. */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+
 import type { IncidentsView, Waits } from '../../diagnosis/incidents/view.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { basePath } from '../basePath.ts';
 import { isLive } from '../live.ts';
 import { usePolled } from '../usePolled.ts';

@@ -1,5 +1,5 @@
 /** The addresses below `#queues/`: `QUEUE`, `QUEUE?state=dead&tenant=acme` and `QUEUE/ID`. Pure. */
-import { type JobState, jobStates } from '../../actors/database/schema/jobNames.ts';
+import { type JobState, jobStates } from '../../database/schema/jobNames.ts';
 import { queueLink } from '../consumers/kinds.ts';
 
 export const listLink = (queue: string, state: JobState, tenant = ''): string =>

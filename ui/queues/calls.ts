@@ -1,4 +1,8 @@
 /** The calls below `/v1/queues`. */
+
+import type { AnswerOf, SentQueryOf } from '../../api/call.ts';
+import type { getJob, listJobs } from '../../api/jobs.ts';
+import type { getQueueActivity } from '../../api/queues.ts';
 import type { JobCounts, JobState } from '../../client/index.ts';
 import type {
   CountedQueue,
@@ -8,9 +12,6 @@ import type {
   QueueDeletionStep,
   QueueJson,
 } from '../../client/wire.ts';
-import type { AnswerOf, SentQueryOf } from '../../http/api/call.ts';
-import type { getJob, listJobs } from '../../http/api/jobs.ts';
-import type { getQueueActivity } from '../../http/api/queues.ts';
 import { listAt, post } from '../api.ts';
 import { timeoutMs } from './streams.ts';
 

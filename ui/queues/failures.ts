@@ -1,6 +1,6 @@
 /** Groups the failures of a queue by their error. Pure. */
-import type { recentFailure } from '../../http/api/queues.ts';
-import type { TypeOf } from '../../http/schema/shapes.ts';
+import type { recentFailure } from '../../api/queues.ts';
+import type { TypeOf } from '../../api/schema/shapes.ts';
 
 export type Failure = TypeOf<typeof recentFailure>;
 

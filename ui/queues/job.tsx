@@ -2,8 +2,8 @@
 
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { outcomeStates, streamOf } from '../../actors/database/schema/jobNames.ts';
-import type { Step } from '../../actors/database/schema/stepEntries.ts';
+import { outcomeStates, streamOf } from '../../database/schema/jobNames.ts';
+import type { Step } from '../../database/schema/stepEntries.ts';
 import { may } from '../access.ts';
 import { Confirm } from '../confirm.tsx';
 import { Action, actionCount, Outcome } from '../consumers/actions.tsx';

@@ -6,8 +6,8 @@
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { jobStates } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary, JobCounts, JobState } from '../../client/index.ts';
+import { jobStates } from '../../database/schema/jobNames.ts';
 import { may } from '../access.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { format } from '../preferences.ts';

@@ -1,6 +1,6 @@
 /** Reads what the page of a job shows. The nodes decide the job's state, and its group only adds details to the reason. */
 
-import { streamOf } from '../../actors/database/schema/jobNames.ts';
+import { streamOf } from '../../database/schema/jobNames.ts';
 import { may } from '../access.ts';
 import { listAt } from '../api.ts';
 import { lacksStates, pageOf } from './calls.ts';

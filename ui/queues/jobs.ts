@@ -1,15 +1,15 @@
 /**
- * Names the jobs of a queue, and works out why one has not run. actors/database/schema/jobNames.ts describes the streams. Pure.
+ * Names the jobs of a queue, and works out why one has not run. database/schema/jobNames.ts describes the streams. Pure.
  *
  * A queue is said to have no worker in only two cases: it has no consumer group, or jobs have been ready for 30 seconds while none
  * has finished and none is running now.
  */
 
-import { jobsPrefix, queueNameOf, queueNamePattern, streamsOf } from '../../actors/database/schema/jobNames.ts';
+import type { AnswerOf } from '../../api/call.ts';
+import type { getJob } from '../../api/jobs.ts';
 import type { GroupSummary, JobStatus } from '../../client/index.ts';
 import type { GroupJson } from '../../client/wire.ts';
-import type { AnswerOf } from '../../http/api/call.ts';
-import type { getJob } from '../../http/api/jobs.ts';
+import { jobsPrefix, queueNameOf, queueNamePattern, streamsOf } from '../../database/schema/jobNames.ts';
 
 export type LimitCause = NonNullable<GroupSummary['waits_for']>;
 /** A line of `GET /v1/groups?stream=`. */

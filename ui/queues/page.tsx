@@ -1,6 +1,7 @@
 /** The Queues page: all queues that the user may read, one of them, or one job. It does not need the feed. */
-import { jobStates } from '../../actors/database/schema/jobNames.ts';
+
 import type { GroupSummary } from '../../client/index.ts';
+import { jobStates } from '../../database/schema/jobNames.ts';
 import { may } from '../access.ts';
 import { place } from '../address.ts';
 import { useList } from '../api.ts';

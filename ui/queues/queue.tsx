@@ -1,7 +1,7 @@
 /** One queue: its jobs by state, its activity, its limits and tenants, and its schedules. */
 
-import { prefixOf } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary } from '../../client/index.ts';
+import { prefixOf } from '../../database/schema/jobNames.ts';
 import { place } from '../address.ts';
 import { useList } from '../api.ts';
 import { Action, Outcome } from '../consumers/actions.tsx';

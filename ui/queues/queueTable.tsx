@@ -1,8 +1,8 @@
 /** The table of queues with their numbers of jobs in each state, for the overview and the Queues page. */
 import type { ComponentChildren } from 'preact';
-import { jobStates } from '../../actors/database/schema/jobNames.ts';
 import type { GroupSummary, JobCounts } from '../../client/index.ts';
 import type { QueueJson } from '../../client/wire.ts';
+import { jobStates } from '../../database/schema/jobNames.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';

@@ -1,7 +1,7 @@
 /** Finds jobs by the start of their ids, in any state. */
 
 import { useState } from 'preact/hooks';
-import { keyOf, streamOf } from '../../actors/database/schema/jobNames.ts';
+import { keyOf, streamOf } from '../../database/schema/jobNames.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { usePolled } from '../usePolled.ts';

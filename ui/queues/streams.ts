@@ -1,6 +1,7 @@
 /** Lists the streams of queues, and finds the queues that have no group yet. It does not import the client library. */
-import { prefixOf } from '../../actors/database/schema/jobNames.ts';
-import type { ListedFolder, ListedStream } from '../../http/api/streamReads.ts';
+
+import type { ListedFolder, ListedStream } from '../../api/streamReads.ts';
+import { prefixOf } from '../../database/schema/jobNames.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { listAt } from '../api.ts';
 import { listingsFor, queueIn } from './jobs.ts';

@@ -1,10 +1,10 @@
 /** Reads the listing of schedules, and tells from a queue's stream how a schedule's last run went. Pure. */
 
-import { folderOf, keyOf, ownTimer } from '../../actors/database/schema/jobNames.ts';
+import type { LineOf } from '../../api/call.ts';
+import type { listSchedules } from '../../api/timers.ts';
 import type { Envelope } from '../../client/index.ts';
 import { isJob, isOutcome, type Outcome } from '../../client/stored.ts';
-import type { LineOf } from '../../http/api/call.ts';
-import type { listSchedules } from '../../http/api/timers.ts';
+import { folderOf, keyOf, ownTimer } from '../../database/schema/jobNames.ts';
 import { queueIn } from '../queues/jobs.ts';
 
 /** A line of `GET /v1/schedules`. */

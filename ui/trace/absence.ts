@@ -4,7 +4,7 @@
  * A node is down from its last sign of life until it restarts, or until now. On the Lamport axis the absence ends when its clock
  * next advances, because until then it knows nothing of what the others did in the meantime.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { endOfLife, type Known, lastHeard, type Moment, nothingKnown, saidBy } from './leadership.ts';
 import type { Traced } from './record.ts';
 

@@ -4,7 +4,7 @@
  * - Long gaps are compressed into one mark that shows their length.
  * - Two events of one node never share a position. In Lamport order, every receive is below its send.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { CausalGraph } from './causal.ts';
 import type { Traced } from './record.ts';
 

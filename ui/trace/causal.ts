@@ -4,7 +4,7 @@
  *
  * Timestamps never create an order. They only choose among the orders that causality allows.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import { lostAfterMs, type Traced } from './record.ts';
 
 /**

@@ -5,7 +5,7 @@
  * We show events only up to the time that all nodes have reported. A node that has been silent for `patienceMs` may be dead, so
  * we do not wait for it.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { Traced } from './record.ts';
 
 export const patienceMs = 600;

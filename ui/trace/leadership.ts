@@ -6,7 +6,7 @@
  * restarted or no longer leads.
  */
 import type { EventView } from '../../actors/observation.ts';
-import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
+import type { Epoch, NodeId } from '../../protocol/epoch.ts';
 import type { Traced } from './record.ts';
 
 /** A moment that is not in the trace: an entry of a node's event list, or a sign of life. */

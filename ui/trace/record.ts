@@ -8,9 +8,9 @@
  * - Each node's events are in the order in which they happened (boot, seq), without duplicates.
  */
 import type { TraceEvent } from '../../actors/observation.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { unpacked } from '../../http/live/packedTrace.ts';
 import type { LiveView } from '../../http/live/protocol.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 
 export const maxRecorded = 4000;
 /** A frame counts as lost after this time, or as soon as a later frame on the same link has arrived. */

@@ -3,7 +3,7 @@
  *
  * Everything fits within the given width and height. If an event is selected, each part carries its causal relation to it.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 import type { Absence } from './absence.ts';
 import { type AxisKind, axisOf } from './axis.ts';
 import { type CausalGraph, type Fate, parseFrame, type Relation } from './causal.ts';

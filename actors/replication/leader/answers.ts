@@ -5,9 +5,9 @@
  * A node's send numbers restart with each boot, so a reply to an earlier boot must never reach a later one.
  */
 
-import type { KeyedWrite } from '../../protocol/dedup/keyedWrites.ts';
-import type { NodeId } from '../../protocol/epoch.ts';
-import type { ForwardResult, Refusal } from '../../protocol/formats/frames.ts';
+import type { KeyedWrite } from '../../../protocol/dedup/keyedWrites.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { ForwardResult, Refusal } from '../../../protocol/formats/frames.ts';
 import { tell } from '../../runtime/system.ts';
 import type { Core } from '../core.ts';
 import { originsOf, type Submission } from './submissions.ts';

@@ -10,10 +10,10 @@
  * - A request that needs no entry succeeds only after a read round, because a deposed leader has an outdated configuration.
  */
 
-import { type TrimTarget, withGaps } from '../../protocol/archive/state.ts';
-import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
-import type { AdminReply } from '../../protocol/formats/frames.ts';
-import { floorFormat } from '../../protocol/formats/logFormats.ts';
+import { type TrimTarget, withGaps } from '../../../protocol/archive/state.ts';
+import type { Epoch, Index, NodeId } from '../../../protocol/epoch.ts';
+import type { AdminReply } from '../../../protocol/formats/frames.ts';
+import { floorFormat } from '../../../protocol/formats/logFormats.ts';
 import {
   type Candidate,
   initialFormat,
@@ -22,8 +22,8 @@ import {
   type Order,
   settled,
   type Verdict,
-} from '../../protocol/membership/changes.ts';
-import { Configuration } from '../../protocol/membership/configuration.ts';
+} from '../../../protocol/membership/changes.ts';
+import { Configuration } from '../../../protocol/membership/configuration.ts';
 import { tell } from '../../runtime/system.ts';
 import type { BlockedTrim } from '../../status.ts';
 import type { Core } from '../core.ts';

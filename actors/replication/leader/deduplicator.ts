@@ -7,10 +7,10 @@
  * - A run is accepted whole only if all its keys are new and fit. Otherwise it is split and checked write by write (R10e).
  */
 
-import { type Span, spansOf } from '../../protocol/dedup/keys.ts';
-import type { Index, NodeId } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { EncodedWrite } from '../../protocol/formats/write.ts';
+import { type Span, spansOf } from '../../../protocol/dedup/keys.ts';
+import type { Index, NodeId } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 import type { Core } from '../core.ts';
 import type { Submission } from './submissions.ts';
 

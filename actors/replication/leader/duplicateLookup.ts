@@ -5,10 +5,10 @@
  * A batch is read and decoded once for all concurrent lookups. That matters when a session resumes and resends many writes.
  */
 
-import { keyRecordsOf } from '../../protocol/dedup/keyCheckpoint.ts';
-import { finderIn, type KeyedWrite } from '../../protocol/dedup/keyedWrites.ts';
-import type { Epoch, Index } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
+import { keyRecordsOf } from '../../../protocol/dedup/keyCheckpoint.ts';
+import { finderIn, type KeyedWrite } from '../../../protocol/dedup/keyedWrites.ts';
+import type { Epoch, Index } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import { tell } from '../../runtime/system.ts';
 import type { Core } from '../core.ts';
 import type { Submission } from './submissions.ts';

@@ -5,7 +5,7 @@
  * - The leader samples the time of its appends at most every `markEveryMs`, and keeps the newest `marksMax` samples. A lag can
  *   therefore be too low by one interval, and is capped at the age of the oldest sample.
  */
-import type { Index, NodeId } from '../../protocol/epoch.ts';
+import type { Index, NodeId } from '../../../protocol/epoch.ts';
 
 const markEveryMs = 100;
 /** Enough for ten minutes of continuous writes. */

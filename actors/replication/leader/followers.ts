@@ -9,11 +9,11 @@
  *   knows of the commit before the leader does, which saves its clients a round trip.
  */
 
-import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
-import { type Batch, compactedAfter } from '../../protocol/formats/batch.ts';
-import type { Ack, Reject } from '../../protocol/formats/frames.ts';
-import type { Voter } from '../../protocol/membership/configuration.ts';
-import { Progress, windowBytes } from '../../protocol/progress.ts';
+import type { Epoch, Index, NodeId } from '../../../protocol/epoch.ts';
+import { type Batch, compactedAfter } from '../../../protocol/formats/batch.ts';
+import type { Ack, Reject } from '../../../protocol/formats/frames.ts';
+import type { Voter } from '../../../protocol/membership/configuration.ts';
+import { Progress, windowBytes } from '../../../protocol/progress.ts';
 import { tell, tellWire } from '../../runtime/system.ts';
 import { Wake } from '../../runtime/wake.ts';
 import type { Core } from '../core.ts';

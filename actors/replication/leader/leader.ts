@@ -14,16 +14,16 @@
  *   peers and timers.
  */
 
-import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
-import { type Batch, type BatchType, encodeBatch } from '../../protocol/formats/batch.ts';
+import type { Epoch, Index, Lamport, NodeId } from '../../../protocol/epoch.ts';
+import { type Batch, type BatchType, encodeBatch } from '../../../protocol/formats/batch.ts';
 import {
   type ForwardedWrite,
   type ForwardResult,
   type ReadIndex,
   readersNonce,
-} from '../../protocol/formats/frames.ts';
-import { type EncodedWrite, partsOfRun } from '../../protocol/formats/write.ts';
-import { Configuration } from '../../protocol/membership/configuration.ts';
+} from '../../../protocol/formats/frames.ts';
+import { type EncodedWrite, partsOfRun } from '../../../protocol/formats/write.ts';
+import { Configuration } from '../../../protocol/membership/configuration.ts';
 import type { FrameReceived, LogReadBack } from '../../runtime/events.ts';
 import { tell } from '../../runtime/system.ts';
 import { Wake } from '../../runtime/wake.ts';

@@ -3,8 +3,8 @@
  * and whether replication is stuck (R23). Both allow for the time that slow disks need, if most of them are slow (R110).
  */
 
-import type { Timing } from '../../protocol/election/timing.ts';
-import type { Epoch, NodeId } from '../../protocol/epoch.ts';
+import type { Timing } from '../../../protocol/election/timing.ts';
+import type { Epoch, NodeId } from '../../../protocol/epoch.ts';
 import type { PipelineEvent } from '../../runtime/events.ts';
 import { tell } from '../../runtime/system.ts';
 import type { Core } from '../core.ts';

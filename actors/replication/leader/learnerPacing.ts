@@ -9,8 +9,8 @@
  *
  * Voters are never paced, because the cluster tolerates fewer failures until they have caught up.
  */
-import type { NodeId } from '../../protocol/epoch.ts';
-import type { Progress } from '../../protocol/progress.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { Progress } from '../../../protocol/progress.ts';
 
 const restFactor = 4;
 /** Caps the pause. A slower chunk was not using this machine's time, but waiting for a slow link or a stalled node. */

@@ -11,8 +11,8 @@
  *
  * The delay is at most 5 ms, and is included in the replication latency.
  */
-import type { NodeId } from '../../protocol/epoch.ts';
-import type { Progress } from '../../protocol/progress.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { Progress } from '../../../protocol/progress.ts';
 import type { Core } from '../core.ts';
 
 export const maxDelayMs = 5;

@@ -6,7 +6,7 @@
  * - Concurrent reads share a round. The next round starts when the previous one is confirmed, or shortly after it started. With
  *   distant followers, rounds therefore overlap, and a read does not wait for an earlier round to finish.
  */
-import type { Index, NodeId } from '../../protocol/epoch.ts';
+import type { Index, NodeId } from '../../../protocol/epoch.ts';
 import type { Core } from '../core.ts';
 
 export interface ConfirmedRead {

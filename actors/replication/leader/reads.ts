@@ -1,5 +1,5 @@
 /** Answers the leader's read index requests, once a majority has confirmed that it still leads (readRounds.ts). */
-import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
+import type { Epoch, Index, NodeId } from '../../../protocol/epoch.ts';
 import { tell } from '../../runtime/system.ts';
 import type { Core } from '../core.ts';
 import type { Followers } from './followers.ts';

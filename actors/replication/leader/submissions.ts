@@ -5,9 +5,9 @@
  * - When a connection closes, its writes are dropped before the HELLO of the next connection is answered.
  */
 
-import type { NodeId } from '../../protocol/epoch.ts';
-import type { FirstTry } from '../../protocol/formats/frames.ts';
-import type { EncodedWrite } from '../../protocol/formats/write.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { FirstTry } from '../../../protocol/formats/frames.ts';
+import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 
 export interface Submission {
   /** The node that submitted the write and gets the reply: this node or a peer. */

@@ -1,7 +1,7 @@
 /** The batches that this leader has appended but not yet committed, with the replies to send when it does. */
-import type { Index, NodeId } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { ForwardResult } from '../../protocol/formats/frames.ts';
+import type { Index, NodeId } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { ForwardResult } from '../../../protocol/formats/frames.ts';
 import type { Submission } from './submissions.ts';
 
 /** A leader that has lost its majority stops appending at this much uncommitted data. */

@@ -8,12 +8,12 @@
  * - It judges by one complete table (R132), and gives up a rewrite if that table is discarded.
  * - After a disk error the old files stay, and it tries again later. Only a rename whose outcome is unknown stops the node (R-D2).
  */
-import type { StreamSizes } from '../../database/schema/limits.ts';
-import { lastRoomOf } from '../../database/table/space.ts';
+import type { StreamSizes } from '../../../database/schema/limits.ts';
+import { lastRoomOf } from '../../../database/table/space.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { run, type Task, wait } from '../../../protocol/task.ts';
 import type { Clock, Disk, DiskError, DiskOutcome, Failpoints, LogLines } from '../../ports.ts';
-import type { Index } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import { run, type Task, wait } from '../../protocol/task.ts';
 import type { TableReport } from '../../runtime/events.ts';
 import type { CompactionObstacle, CompactionStatus } from '../../status.ts';
 import { reportDamage } from '../scrubber.ts';

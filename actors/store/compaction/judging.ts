@@ -1,10 +1,10 @@
 /** Reads full files in paced steps, to sample how much of one is live, or to compact the batches of a run. */
-import { Compaction, liveBytesOf } from '../../database/compaction/compaction.ts';
-import type { Judge } from '../../database/compaction/judge.ts';
-import type { Index } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import { frameBytes } from '../../protocol/formats/record.ts';
-import type { Task } from '../../protocol/task.ts';
+import { Compaction, liveBytesOf } from '../../../database/compaction/compaction.ts';
+import type { Judge } from '../../../database/compaction/judge.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { frameBytes } from '../../../protocol/formats/record.ts';
+import type { Task } from '../../../protocol/task.ts';
 import type { FullFile } from '../segments/fullFiles.ts';
 import type { Pacer } from './pacer.ts';
 

@@ -1,6 +1,7 @@
 /** Splits compaction's work into short slices, so that it holds up no write and no read for long (R150). */
+
+import { type Task, wait } from '../../../protocol/task.ts';
 import type { Clock } from '../../ports.ts';
-import { type Task, wait } from '../../protocol/task.ts';
 
 /** After each slice, the pacer rests `restShare` times as long as that took. */
 const paces = {

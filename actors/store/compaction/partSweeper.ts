@@ -1,7 +1,7 @@
 /** Keeps the set of copies' parts that rows name (R145). An old sweep is safe, because it can only count a dead part as live. */
-import { type NamedParts, sweepNamedParts } from '../../database/compaction/namedParts.ts';
+import { type NamedParts, sweepNamedParts } from '../../../database/compaction/namedParts.ts';
+import type { Task } from '../../../protocol/task.ts';
 import type { Clock } from '../../ports.ts';
-import type { Task } from '../../protocol/task.ts';
 import type { TableReport } from '../../runtime/events.ts';
 import type { Pacer } from './pacer.ts';
 

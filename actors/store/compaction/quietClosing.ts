@@ -4,8 +4,8 @@
  * Only full segments are compacted, and a quiet log might never fill its last one. So that segment is closed at a checkpoint's first
  * part, which is where the horizon will be. A busy log fills its segments by itself, and would have to wait for small ones to grow.
  */
-import { beginsCheckpoint } from '../../database/table/committed.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
+import { beginsCheckpoint } from '../../../database/table/committed.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 
 /** A log is quiet if this window and the one before have seen less than a share of `quietGarbageBytes`. */
 const windowMs = 1000;

@@ -10,13 +10,13 @@
  * - The name is like that of an index file, with more digits.
  */
 import { crc32 } from 'node:zlib';
-import type { BatchName } from '../../database/table/committed.ts';
-import { decodeImage, imageLayout } from '../../database/table/image.ts';
-import type { TableImage } from '../../database/table/table.ts';
+import type { BatchName } from '../../../database/table/committed.ts';
+import { decodeImage, imageLayout } from '../../../database/table/image.ts';
+import type { TableImage } from '../../../database/table/table.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import { ByteReader, ByteWriter } from '../../../protocol/formats/bytes.ts';
+import { type Task, wait } from '../../../protocol/task.ts';
 import type { Disk, DiskFile, DiskOutcome } from '../../ports.ts';
-import type { Index } from '../../protocol/epoch.ts';
-import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
-import { type Task, wait } from '../../protocol/task.ts';
 
 export const imageName = (index: Index): string => `index-${String(index).padStart(20, '0')}`;
 export const isImageName = (name: string): boolean => /^index-\d{20}$/.test(name);

@@ -15,13 +15,13 @@
  * file, the log line `image_dropped` says why.
  */
 
-import type { StreamSizes } from '../../database/schema/limits.ts';
-import type { CommittedStreams } from '../../database/table/committed.ts';
-import { encodeImage } from '../../database/table/image.ts';
-import type { TableImage } from '../../database/table/table.ts';
+import type { StreamSizes } from '../../../database/schema/limits.ts';
+import type { CommittedStreams } from '../../../database/table/committed.ts';
+import { encodeImage } from '../../../database/table/image.ts';
+import type { TableImage } from '../../../database/table/table.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import { run, type Task, wait } from '../../../protocol/task.ts';
 import type { Clock, Disk, DiskOutcome, LogLines } from '../../ports.ts';
-import type { Index } from '../../protocol/epoch.ts';
-import { run, type Task, wait } from '../../protocol/task.ts';
 import type { TableReport } from '../../runtime/events.ts';
 import { blockHeaderBytes, ImageFile, type ImageHeader, imageHeaderBytes, imageName, type Owner } from './imageFile.ts';
 

@@ -12,13 +12,13 @@
  * - A compacted batch discards the image and the table that precede it (R134). The table then comes from a later checkpoint.
  */
 
-import type { StreamSizes } from '../../database/schema/limits.ts';
-import { CommittedStreams } from '../../database/table/committed.ts';
+import type { StreamSizes } from '../../../database/schema/limits.ts';
+import { CommittedStreams } from '../../../database/table/committed.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Identity } from '../../../protocol/formats/identityRecord.ts';
+import { type Task, wait } from '../../../protocol/task.ts';
 import type { Disk, LogLines } from '../../ports.ts';
-import type { Index } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { Identity } from '../../protocol/formats/identityRecord.ts';
-import { type Task, wait } from '../../protocol/task.ts';
 import { ImageFile, type ImageHeader, imageName, isImageName } from './imageFile.ts';
 
 export interface TableRecoveryInput {

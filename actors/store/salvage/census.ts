@@ -5,17 +5,17 @@
  * begins, if that run reaches its tail. Before a kept stream's writes come the parts of its copy (R51).
  */
 
-import { readableWritesOf } from '../../database/reading/readableWrites.ts';
-import { partsOf } from '../../database/reading/reading.ts';
-import { decodeChunks, type StreamChunk } from '../../database/schema/chunks.ts';
-import type { Point } from '../../database/schema/groupRows.ts';
-import type { Operation } from '../../database/schema/operations.ts';
-import type { StreamId, StreamRow } from '../../database/schema/rows.ts';
-import type { Step } from '../../database/schema/steps.ts';
-import { rangeBelow } from '../../database/table/streams/streamMap.ts';
-import type { StreamTable } from '../../database/table/table.ts';
-import type { Lamport } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
+import { readableWritesOf } from '../../../database/reading/readableWrites.ts';
+import { partsOf } from '../../../database/reading/reading.ts';
+import { decodeChunks, type StreamChunk } from '../../../database/schema/chunks.ts';
+import type { Point } from '../../../database/schema/groupRows.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { StreamId, StreamRow } from '../../../database/schema/rows.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import { rangeBelow } from '../../../database/table/streams/streamMap.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 
 /** Consecutive messages of a stream: those after a point, up to a count. */
 interface Run {

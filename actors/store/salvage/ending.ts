@@ -3,15 +3,15 @@
  *
  *   a checkpoint of the table --> the truncations, with what follows from them for jobs (R89)
  */
-import { logWithFollowUps } from '../../database/decide/jobs/followUps.ts';
-import { encodedWriteOf, FollowUps } from '../../database/decide/jobs/followUpWrites.ts';
-import { type DecisionContext, momentAt, truncationOf } from '../../database/decide/streams/lifetime.ts';
-import { streamLimits } from '../../database/schema/limits.ts';
-import { Checkpoint } from '../../database/table/checkpoint.ts';
-import type { StreamTable } from '../../database/table/table.ts';
-import type { Epoch, Index } from '../../protocol/epoch.ts';
-import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
-import type { EncodedWrite } from '../../protocol/formats/write.ts';
+import { logWithFollowUps } from '../../../database/decide/jobs/followUps.ts';
+import { encodedWriteOf, FollowUps } from '../../../database/decide/jobs/followUpWrites.ts';
+import { type DecisionContext, momentAt, truncationOf } from '../../../database/decide/streams/lifetime.ts';
+import { streamLimits } from '../../../database/schema/limits.ts';
+import { Checkpoint } from '../../../database/table/checkpoint.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
+import type { Epoch, Index } from '../../../protocol/epoch.ts';
+import { type Batch, encodeBatch } from '../../../protocol/formats/batch.ts';
+import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 import type { Cut } from './census.ts';
 
 const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0 };

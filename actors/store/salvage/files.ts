@@ -6,9 +6,10 @@
  *
  * Before that step, a start deletes the staged files. After it, a start completes the exchange.
  */
+
+import type { Incarnation } from '../../../protocol/membership/configuration.ts';
+import { type Task, wait } from '../../../protocol/task.ts';
 import type { Disk, DiskCallback, DiskFile, DiskOutcome } from '../../ports.ts';
-import type { Incarnation } from '../../protocol/membership/configuration.ts';
-import { type Task, wait } from '../../protocol/task.ts';
 import { freeQuarantine, segmentName, segmentsAmong } from '../segments/segmentFiles.ts';
 
 /** The disk or the log does not allow a salvage. The message says why. */

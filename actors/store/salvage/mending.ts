@@ -6,7 +6,7 @@
  * - The stream writes after the last complete table are left out, because no row names them.
  * - Once a plain message is missing, all later ones are left out too. A gap in the ids must be wide, and only the last one can be.
  */
-import type { Epoch, Index } from '../../protocol/epoch.ts';
+import type { Epoch, Index } from '../../../protocol/epoch.ts';
 import {
   type Batch,
   type BatchHeader,
@@ -14,10 +14,10 @@ import {
   encodeCompactedBatch,
   expectedFirstId,
   withFirstId,
-} from '../../protocol/formats/batch.ts';
-import { type LogBoundary, markAfter } from '../../protocol/logicalLog.ts';
-import { Configuration } from '../../protocol/membership/configuration.ts';
-import type { Gap } from '../../protocol/membership/rescue.ts';
+} from '../../../protocol/formats/batch.ts';
+import { type LogBoundary, markAfter } from '../../../protocol/logicalLog.ts';
+import { Configuration } from '../../../protocol/membership/configuration.ts';
+import type { Gap } from '../../../protocol/membership/rescue.ts';
 import type { LogItem } from '../segments/group.ts';
 
 const maxFillerEntries = 2 ** 30;

@@ -6,10 +6,10 @@
  * have the epoch of the entry which the next frame follows. One leader wrote all of those. For the same reason, a frame's
  * commit index counts only if an unbroken checksum chain leads to it from the last batch that was taken.
  */
-import { type Epoch, type Index, type Lamport, type Position, start } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { FrameHeader } from '../../protocol/formats/record.ts';
-import type { Configuration } from '../../protocol/membership/configuration.ts';
+import { type Epoch, type Index, type Lamport, type Position, start } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { FrameHeader } from '../../../protocol/formats/record.ts';
+import type { Configuration } from '../../../protocol/membership/configuration.ts';
 
 export interface SegmentFile {
   readonly name: string;

@@ -1,16 +1,17 @@
 /** Reads what is left of a log from its files, without changing any of them. */
-import type { Disk } from '../../ports.ts';
-import { comparePositions, type Epoch, type Index } from '../../protocol/epoch.ts';
-import { type Batch, compactedAfter } from '../../protocol/formats/batch.ts';
-import { compactionVersion } from '../../protocol/formats/encodingVersions.ts';
-import type { Identity } from '../../protocol/formats/identityRecord.ts';
+
+import { comparePositions, type Epoch, type Index } from '../../../protocol/epoch.ts';
+import { type Batch, compactedAfter } from '../../../protocol/formats/batch.ts';
+import { compactionVersion } from '../../../protocol/formats/encodingVersions.ts';
+import type { Identity } from '../../../protocol/formats/identityRecord.ts';
 import {
   decodeFrameBatch,
   decodeSegmentHeader,
   findFrames,
   segmentHeaderBytes,
-} from '../../protocol/formats/record.ts';
-import type { Task } from '../../protocol/task.ts';
+} from '../../../protocol/formats/record.ts';
+import type { Task } from '../../../protocol/task.ts';
+import type { Disk } from '../../ports.ts';
 import { quarantinesAmong, segmentName, segmentsAmong } from '../segments/segmentFiles.ts';
 import { listFiles, namesUnder, readFile } from './files.ts';
 import { type Frame, Outline, type SegmentFile } from './outline.ts';

@@ -6,18 +6,18 @@
  *
  * Nothing in the folder changes before the operator has confirmed, and no old segment is ever deleted.
  */
-import { secondsOf } from '../../database/reading/archiveObject.ts';
-import type { StreamSizes } from '../../database/schema/limits.ts';
-import { CommittedStreams } from '../../database/table/committed.ts';
-import type { StreamTable } from '../../database/table/table.ts';
+import { secondsOf } from '../../../database/reading/archiveObject.ts';
+import type { StreamSizes } from '../../../database/schema/limits.ts';
+import { CommittedStreams } from '../../../database/table/committed.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
+import { type Index, samePosition } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Identity } from '../../../protocol/formats/identityRecord.ts';
+import { floorFormat } from '../../../protocol/formats/logFormats.ts';
+import { Configuration } from '../../../protocol/membership/configuration.ts';
+import { entryOfRescue, type Gap, leapFrom } from '../../../protocol/membership/rescue.ts';
+import { type Task, wait } from '../../../protocol/task.ts';
 import type { Disk } from '../../ports.ts';
-import { type Index, samePosition } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { Identity } from '../../protocol/formats/identityRecord.ts';
-import { floorFormat } from '../../protocol/formats/logFormats.ts';
-import { Configuration } from '../../protocol/membership/configuration.ts';
-import { entryOfRescue, type Gap, leapFrom } from '../../protocol/membership/rescue.ts';
-import { type Task, wait } from '../../protocol/task.ts';
 import { itemBytes, type LogItem } from '../segments/group.ts';
 import type { SegmentSizes } from '../segments/segmentSizes.ts';
 import { type Recovered, type RecoverOutcome, SegmentedLog, type WriteOutcome } from '../segments/segments.ts';

@@ -5,16 +5,16 @@
  *
  * The marker stands for every `begins` record of the old files. Without one, recovery would miss the files that were trimmed.
  */
-import type { Index, Position } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
+import type { Index, Position } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import {
   type CompactedFile,
   compactedHeaderBytes,
   frameBytes,
   type Place,
   type SegmentHeader,
-} from '../../protocol/formats/record.ts';
-import { invariant, type LogBoundary } from '../../protocol/logicalLog.ts';
+} from '../../../protocol/formats/record.ts';
+import { invariant, type LogBoundary } from '../../../protocol/logicalLog.ts';
 import type { Indexed } from '../streams/streamIndex.ts';
 import { encodeGroup, type FrameItem, type Group } from './group.ts';
 import { Replay } from './replay.ts';

@@ -1,13 +1,14 @@
 /** Reads the frames of one segment in order, block by block, for as long as the checksum chain continues. */
-import type { DiskError, DiskFile } from '../../ports.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
+
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import {
   decodeFrameBatch,
   decodeFrameHeader,
   type FrameHeader,
   frameHeaderBytes,
   type Place,
-} from '../../protocol/formats/record.ts';
+} from '../../../protocol/formats/record.ts';
+import type { DiskError, DiskFile } from '../../ports.ts';
 
 export type EndOfFrames =
   /** No frame continues the log at `at`. */

@@ -3,7 +3,7 @@
  *
  * No truncation may cross an outer boundary of a run, because the files on both sides could then be read only together.
  */
-import type { Index } from '../../protocol/epoch.ts';
+import type { Index } from '../../../protocol/epoch.ts';
 import type { Locations } from './locations.ts';
 import type { LogFiles } from './logFiles.ts';
 

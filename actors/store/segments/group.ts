@@ -1,7 +1,7 @@
 /** Encodes one group commit: the segment header if this is the segment's first write, and then the frames. Pure. */
 
-import type { Index, Position } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
+import type { Index, Position } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import {
   encodeFrameHeader,
   encodeSegmentHeader,
@@ -9,8 +9,8 @@ import {
   frameHeaderBytes,
   type Place,
   segmentHeaderBytes,
-} from '../../protocol/formats/record.ts';
-import type { LogBoundary } from '../../protocol/logicalLog.ts';
+} from '../../../protocol/formats/record.ts';
+import type { LogBoundary } from '../../../protocol/logicalLog.ts';
 
 /** A batch and the position that it follows. It replaces everything after that position. */
 export interface LogItem {

@@ -9,10 +9,10 @@
  * - The log may start at any index (R34, R35). The entries up to `beginning` were committed and are no longer stored.
  */
 
-import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import { isBefore, type Place } from '../../protocol/formats/record.ts';
-import { invariant } from '../../protocol/logicalLog.ts';
+import { type Index, type Lamport, type Position, samePosition, start } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { isBefore, type Place } from '../../../protocol/formats/record.ts';
+import { invariant } from '../../../protocol/logicalLog.ts';
 import type { SegmentStart } from '../../runtime/events.ts';
 import { isInRange, type SegmentRange } from './exchanges.ts';
 import { SparseIndex } from './sparseIndex.ts';

@@ -1,5 +1,5 @@
 /** The files of the log, oldest first. Their numbers have gaps where compaction has merged files (R139). */
-import { type CompactedFile, framesOffsetOf, type Place } from '../../protocol/formats/record.ts';
+import { type CompactedFile, framesOffsetOf, type Place } from '../../../protocol/formats/record.ts';
 
 /** One version of a segment. A rewrite replaces this object, so its identity tells whether a file is still the same (R140). */
 export interface LogFile {

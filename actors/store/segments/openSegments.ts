@@ -1,7 +1,8 @@
 /** The segment files during recovery: which exist and which are open. Any I/O error is reported once and ends the recovery. */
+
+import { unfinishedRewriteName } from '../../../protocol/formats/fileNames.ts';
+import { encodeSegmentHeader, type Place, type SegmentHeader } from '../../../protocol/formats/record.ts';
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../../ports.ts';
-import { unfinishedRewriteName } from '../../protocol/formats/fileNames.ts';
-import { encodeSegmentHeader, type Place, type SegmentHeader } from '../../protocol/formats/record.ts';
 import {
   copyFile,
   endOfData,

@@ -7,8 +7,9 @@
  *
  * There is a round every five seconds.
  */
+
+import { decodeFrameHeader, frameHeaderBytes, type Place, samePlace } from '../../../protocol/formats/record.ts';
 import type { Disk, DiskFile } from '../../ports.ts';
-import { decodeFrameHeader, frameHeaderBytes, type Place, samePlace } from '../../protocol/formats/record.ts';
 import type { LogFile, LogFiles } from './logFiles.ts';
 import { segmentName } from './segmentFiles.ts';
 

@@ -9,9 +9,9 @@
  * - A read that the exchange of a file overtakes starts again, so it uses one version of each file (R140). So does one that a
  *   truncation overtakes, which would otherwise run into dead batches.
  */
-import type { Disk, DiskCallback, DiskError, DiskFile } from '../../ports.ts';
-import type { Index } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
+
+import type { Index } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import {
   decodeFrameBatch,
   decodeFrameHeader,
@@ -19,7 +19,8 @@ import {
   isBefore,
   type Place,
   samePlace,
-} from '../../protocol/formats/record.ts';
+} from '../../../protocol/formats/record.ts';
+import type { Disk, DiskCallback, DiskError, DiskFile } from '../../ports.ts';
 import type { Exchanges } from './exchanges.ts';
 import type { Jump, Locations } from './locations.ts';
 import { firstFrameOf, type LogFiles } from './logFiles.ts';

@@ -23,11 +23,11 @@
  *   its name, so any fault in it is damage. Nothing is ever appended to it: a log that ends with it goes on in that next segment.
  * - Memory use does not grow with the log: it holds one block at a time, plus the log's tail (replay.ts).
  */
-import type { Disk, DiskError, DiskFile } from '../../ports.ts';
-import type { LogPlace } from '../../protocol/dedup/keyedWrites.ts';
-import type { Index } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { Extent } from '../../protocol/formats/identityRecord.ts';
+
+import type { LogPlace } from '../../../protocol/dedup/keyedWrites.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Extent } from '../../../protocol/formats/identityRecord.ts';
 import {
   type CompactedFile,
   compactedHeaderBytes,
@@ -39,7 +39,8 @@ import {
   type Place,
   type SegmentHeader,
   segmentHeaderBytes,
-} from '../../protocol/formats/record.ts';
+} from '../../../protocol/formats/record.ts';
+import type { Disk, DiskError, DiskFile } from '../../ports.ts';
 import { type EndOfFrames, walkFrames } from './frames.ts';
 import { compactedLogFile, type LogFile } from './logFiles.ts';
 import { OpenSegments } from './openSegments.ts';

@@ -6,10 +6,10 @@
  * - Everything before the start of the log was committed.
  */
 
-import type { LogPlace } from '../../protocol/dedup/keyedWrites.ts';
-import type { Index, Lamport, Position } from '../../protocol/epoch.ts';
-import { type Batch, expectedFirstId } from '../../protocol/formats/batch.ts';
-import type { Place } from '../../protocol/formats/record.ts';
+import type { LogPlace } from '../../../protocol/dedup/keyedWrites.ts';
+import type { Index, Lamport, Position } from '../../../protocol/epoch.ts';
+import { type Batch, expectedFirstId } from '../../../protocol/formats/batch.ts';
+import type { Place } from '../../../protocol/formats/record.ts';
 import {
   type EpochRun,
   type LogBoundary,
@@ -18,7 +18,7 @@ import {
   markBefore,
   type RecoveredLog,
   runsFrom,
-} from '../../protocol/logicalLog.ts';
+} from '../../../protocol/logicalLog.ts';
 import { StreamIndex } from '../streams/streamIndex.ts';
 import { Locations } from './locations.ts';
 import { SparseIndex } from './sparseIndex.ts';

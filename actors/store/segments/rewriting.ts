@@ -8,13 +8,14 @@
  *   that they describe, and so are harmless if a crash leaves them behind (R140).
  * - The new file's stream index stays in memory until the scrubber has verified the file, as that of any other segment does.
  */
+
+import { type Position, samePosition } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { unfinishedRewriteName } from '../../../protocol/formats/fileNames.ts';
+import { encodeSegmentHeader, type SegmentHeader } from '../../../protocol/formats/record.ts';
+import { invariant, markBefore } from '../../../protocol/logicalLog.ts';
+import { type Task, wait } from '../../../protocol/task.ts';
 import type { Disk, DiskError, DiskFile, DiskOutcome, Failpoints } from '../../ports.ts';
-import { type Position, samePosition } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import { unfinishedRewriteName } from '../../protocol/formats/fileNames.ts';
-import { encodeSegmentHeader, type SegmentHeader } from '../../protocol/formats/record.ts';
-import { invariant, markBefore } from '../../protocol/logicalLog.ts';
-import { type Task, wait } from '../../protocol/task.ts';
 import type { StreamStore } from '../streams/streamStore.ts';
 import { CompactedFileEncoder, compactedFileBytes, type FinishedFile, type Piece } from './compactedFile.ts';
 import { type Exchanges, isInRange, type SegmentRange } from './exchanges.ts';

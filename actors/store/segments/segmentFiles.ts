@@ -1,6 +1,7 @@
 /** The names of the log's files, and operations on whole files. */
+
+import { compactedHeaderBytes, decodeSegmentHeader, type SegmentHeader } from '../../../protocol/formats/record.ts';
 import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
-import { compactedHeaderBytes, decodeSegmentHeader, type SegmentHeader } from '../../protocol/formats/record.ts';
 
 const prefix = 'segment-';
 const quarantine = 'quarantined-';

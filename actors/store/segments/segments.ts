@@ -28,13 +28,13 @@
  * - Full files may be replaced by a compacted one, beside the writes (rewriting.ts).
  */
 
+import { type Index, type Lamport, type Position, samePosition, start } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Extent } from '../../../protocol/formats/identityRecord.ts';
+import { frameBytes, type Place, segmentHeaderBytes } from '../../../protocol/formats/record.ts';
+import { invariant, type LogBoundary, logStart, type RecoveredLog } from '../../../protocol/logicalLog.ts';
+import type { Task } from '../../../protocol/task.ts';
 import type { Disk, DiskError, DiskFile } from '../../ports.ts';
-import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { Extent } from '../../protocol/formats/identityRecord.ts';
-import { frameBytes, type Place, segmentHeaderBytes } from '../../protocol/formats/record.ts';
-import { invariant, type LogBoundary, logStart, type RecoveredLog } from '../../protocol/logicalLog.ts';
-import type { Task } from '../../protocol/task.ts';
 import type { SegmentStart } from '../../runtime/events.ts';
 import { type BuiltIndex, StreamStore } from '../streams/streamStore.ts';
 import { Exchanges } from './exchanges.ts';

@@ -7,8 +7,9 @@
  * - The last write is rewritten and fsynced. After kill -9 it may exist only in the page cache, and after a failed fsync (R-D2)
  *   Linux forgets that it never reached the disk. Earlier writes were fsynced before the last one began.
  */
+
+import type { Place } from '../../../protocol/formats/record.ts';
 import type { DiskFile } from '../../ports.ts';
-import type { Place } from '../../protocol/formats/record.ts';
 import type { OpenSegments } from './openSegments.ts';
 import { zeroParts } from './segmentFiles.ts';
 

@@ -4,8 +4,13 @@
  * The proof is the extent in the identity file. Images and summaries prove nothing: a leader can commit a batch before its own disk
  * has it, and a summary outlives the quarantine of later segments.
  */
-import type { Extent } from '../../protocol/formats/identityRecord.ts';
-import { decodeFrameHeader, frameHeaderBytes, type Place, segmentHeaderBytes } from '../../protocol/formats/record.ts';
+import type { Extent } from '../../../protocol/formats/identityRecord.ts';
+import {
+  decodeFrameHeader,
+  frameHeaderBytes,
+  type Place,
+  segmentHeaderBytes,
+} from '../../../protocol/formats/record.ts';
 import type { OpenSegments } from './openSegments.ts';
 import { segmentName } from './segmentFiles.ts';
 

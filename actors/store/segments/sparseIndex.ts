@@ -5,7 +5,7 @@
  *
  * A restore or a rescue can make the ids leap by more than 2³² within a segment, so the numbers are doubles.
  */
-import type { Index, Lamport, Position } from '../../protocol/epoch.ts';
+import type { Index, Lamport, Position } from '../../../protocol/epoch.ts';
 
 const columns = 3;
 type Column = 0 | 1 | 2;

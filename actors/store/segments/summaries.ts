@@ -4,7 +4,7 @@
  * - Summaries are only a cache. One that has another version or does not match its segment is treated as missing.
  * - Their names have more digits than segment names.
  */
-import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
+
 import {
   compactedHeaderBytes,
   decodeSegmentHeader,
@@ -12,7 +12,8 @@ import {
   nextSegmentOf,
   type SegmentHeader,
   versionCrcOf,
-} from '../../protocol/formats/record.ts';
+} from '../../../protocol/formats/record.ts';
+import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
 import { segmentName, summaryName } from './segmentFiles.ts';
 import {
   type Bounds,

@@ -12,11 +12,11 @@
  * - Keys are stored as the key table's digests. `floor` is the table's floor at the time when the summary was made.
  */
 import { crc32 } from 'node:zlib';
-import type { LogPlace } from '../../protocol/dedup/keyedWrites.ts';
-import type { Index, Lamport } from '../../protocol/epoch.ts';
-import { type Batch, decodeBatch } from '../../protocol/formats/batch.ts';
-import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
-import type { EpochRun } from '../../protocol/logicalLog.ts';
+import type { LogPlace } from '../../../protocol/dedup/keyedWrites.ts';
+import type { Index, Lamport } from '../../../protocol/epoch.ts';
+import { type Batch, decodeBatch } from '../../../protocol/formats/batch.ts';
+import { ByteReader, ByteWriter } from '../../../protocol/formats/bytes.ts';
+import type { EpochRun } from '../../../protocol/logicalLog.ts';
 
 /** Changes whenever the summary format changes. */
 const magic = 0xd15c_5a01;

@@ -6,17 +6,17 @@
  *   are out of order. Such a segment gets no summary and is read at every startup.
  */
 
-import type { SegmentIndex } from '../../database/reading/segmentIndex.ts';
-import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
-import { concernsKeys, type KeyTable } from '../../protocol/dedup/keyTable.ts';
-import { type BatchMarks, packMarks } from '../../protocol/dedup/packedMarks.ts';
-import { samePosition } from '../../protocol/epoch.ts';
+import type { SegmentIndex } from '../../../database/reading/segmentIndex.ts';
+import { concernsKeys, type KeyTable } from '../../../protocol/dedup/keyTable.ts';
+import { type BatchMarks, packMarks } from '../../../protocol/dedup/packedMarks.ts';
+import { samePosition } from '../../../protocol/epoch.ts';
 import {
   compactedHeaderBytes,
   decodeSegmentHeader,
   framesOffsetOf,
   type SegmentHeader,
-} from '../../protocol/formats/record.ts';
+} from '../../../protocol/formats/record.ts';
+import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
 import type { BuiltIndex } from '../streams/streamStore.ts';
 import { walkFrames } from './frames.ts';
 import { Replay } from './replay.ts';

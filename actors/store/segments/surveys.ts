@@ -1,6 +1,7 @@
 /** Chooses the full segments that the scrubber verifies, and writes their summaries and stream indexes (survey.ts). */
+
+import type { KeyTable } from '../../../protocol/dedup/keyTable.ts';
 import type { Disk } from '../../ports.ts';
-import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
 import type { StreamStore } from '../streams/streamStore.ts';
 import { isInRange, type SegmentRange } from './exchanges.ts';
 import type { Locations } from './locations.ts';

@@ -1,10 +1,10 @@
 /** Reads the bytes that the stream index has located, and verifies them. Entries that lie close together share a disk read. */
 
-import { chunksIn, endOf, groupsOf } from '../../database/reading/entries.ts';
-import type { StreamChunk } from '../../database/schema/chunks.ts';
+import { chunksIn, endOf, groupsOf } from '../../../database/reading/entries.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Place } from '../../../protocol/formats/record.ts';
 import type { DiskError } from '../../ports.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { Place } from '../../protocol/formats/record.ts';
 import { type Read, ReadAhead } from './readAhead.ts';
 import { RecentBatches } from './recentBatches.ts';
 import type { Located } from './search.ts';

@@ -8,8 +8,8 @@ import {
   directoryEndOf,
   findInBlock,
   type StreamEntries,
-} from '../../database/reading/segmentIndex.ts';
-import type { StreamId } from '../../database/schema/rows.ts';
+} from '../../../database/reading/segmentIndex.ts';
+import type { StreamId } from '../../../database/schema/rows.ts';
 import type { Disk } from '../../ports.ts';
 import { indexName } from '../segments/segmentFiles.ts';
 import type { Bounds } from '../segments/summary.ts';

@@ -3,10 +3,10 @@
  * streams, and those lie side by side. So one disk read serves hundreds of leases.
  */
 
-import { chunksIn, endOf } from '../../database/reading/entries.ts';
-import type { StreamChunk } from '../../database/schema/chunks.ts';
+import { chunksIn, endOf } from '../../../database/reading/entries.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import type { Place } from '../../../protocol/formats/record.ts';
 import type { DiskCallback } from '../../ports.ts';
-import type { Place } from '../../protocol/formats/record.ts';
 import { LoadingCache } from './loadingCache.ts';
 import type { Located } from './search.ts';
 

@@ -2,8 +2,8 @@
  * The newest stream batches, by their place in the segments. Consumers mostly read recent messages, and those of one stream are
  * scattered among the others, so each would otherwise take a disk read of its own.
  */
-import type { Batch } from '../../protocol/formats/batch.ts';
-import { frameHeaderBytes, isBefore, type Place } from '../../protocol/formats/record.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { frameHeaderBytes, isBefore, type Place } from '../../../protocol/formats/record.ts';
 
 /** An estimate of the memory that a batch takes besides its bytes. */
 const overheadBytes = 256;

@@ -5,16 +5,16 @@
  * tails back from the stream's tail, with one lookup for each segment that has the stream.
  */
 
-import type { StreamRange } from '../../database/reading/reading.ts';
+import type { StreamRange } from '../../../database/reading/reading.ts';
 import {
   countOf,
   type Entry,
   entryAt,
   positionAfter,
   type StreamEntries,
-} from '../../database/reading/segmentIndex.ts';
-import type { StreamId } from '../../database/schema/rows.ts';
-import type { Lamport } from '../../protocol/epoch.ts';
+} from '../../../database/reading/segmentIndex.ts';
+import type { StreamId } from '../../../database/schema/rows.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
 
 export interface Located extends Entry {
   readonly segment: number;

@@ -5,12 +5,12 @@
  * - The index of a segment is in memory until its file has been written. A missing or broken file is rebuilt when it is needed.
  */
 
-import type { StreamRange } from '../../database/reading/reading.ts';
-import { SegmentIndex } from '../../database/reading/segmentIndex.ts';
-import type { Index, Lamport } from '../../protocol/epoch.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import { frameHeaderBytes, type Place } from '../../protocol/formats/record.ts';
-import { invariant } from '../../protocol/logicalLog.ts';
+import type { StreamRange } from '../../../database/reading/reading.ts';
+import { SegmentIndex } from '../../../database/reading/segmentIndex.ts';
+import type { Index, Lamport } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { frameHeaderBytes, type Place } from '../../../protocol/formats/record.ts';
+import { invariant } from '../../../protocol/logicalLog.ts';
 import type { SegmentRange } from '../segments/exchanges.ts';
 import type { Bounds } from '../segments/summary.ts';
 import type { IndexFiles } from './indexFiles.ts';

@@ -1,10 +1,10 @@
 /** Reads streams from the segments, and keeps their index files up to date. */
 
-import type { StreamRange } from '../../database/reading/reading.ts';
-import type { SegmentIndex } from '../../database/reading/segmentIndex.ts';
+import type { StreamRange } from '../../../database/reading/reading.ts';
+import type { SegmentIndex } from '../../../database/reading/segmentIndex.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Place } from '../../../protocol/formats/record.ts';
 import type { Disk } from '../../ports.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { Place } from '../../protocol/formats/record.ts';
 import type { Exchanges, SegmentRange } from '../segments/exchanges.ts';
 import type { SegmentReader } from '../segments/reader.ts';
 import type { Bounds } from '../segments/summary.ts';

@@ -1,6 +1,6 @@
 /** Builds the appends that add a job or set a schedule. Pure. */
 
-import { ownTimer } from '../../../actors/database/schema/jobNames.ts';
+import { ownTimer } from '../../../database/schema/jobNames.ts';
 import { maxTimerBytes, maxUniqueBytes } from '../../common/limits.ts';
 import { byteLength } from '../../messages/write.ts';
 import type { Append, Due, Schedule } from '../../types.ts';

@@ -4,7 +4,7 @@
  * A cancellation can cross the job's last failure, which leaves a dead letter. Only the record keeps a replay of that from running the
  * job. So the record is first kept for a long time, and gets the queue's usual limits once it is clear that there will be no letter.
  */
-import { ownTimer } from '../../../actors/database/schema/jobNames.ts';
+import { ownTimer } from '../../../database/schema/jobNames.ts';
 import type { LogError } from '../../common/errors.ts';
 import { appendAll, confirmed, isOvertaken, jsonType, keyFor, write } from '../../streams/calls.ts';
 import type { CallOptions } from '../../types.ts';

@@ -6,7 +6,7 @@
  * `stack` and `cause` of the last try. After ten calls that have failed, the worker reports that it gives up, and goes on to the next
  * death.
  */
-import { deathsGroupOf, folderOf, keyOf } from '../../../actors/database/schema/jobNames.ts';
+import { deathsGroupOf, folderOf, keyOf } from '../../../database/schema/jobNames.ts';
 import type { DeadLetter, Delivery } from '../../types.ts';
 import type { AttemptJson } from '../../wire.ts';
 import type { GroupWork, LeaseControl } from '../../workers/plan.ts';

@@ -1,6 +1,6 @@
 /** Implements a queue's `work()`, as a worker of the group NAME on `jobs/NAME/*`. Only the full client has it. */
 
-import { folderOf } from '../../../actors/database/schema/jobNames.ts';
+import { folderOf } from '../../../database/schema/jobNames.ts';
 import type { Consumer, Delivery } from '../../types.ts';
 import { workerOptions } from '../../workers/options.ts';
 import type { Completion, LeaseControl, LeasedJob } from '../../workers/plan.ts';

@@ -4,9 +4,10 @@
  * A restore brings it back with its position, which tells the leader's sweep which deaths have been recorded. The leader deletes it once
  * the queue is in service. So a repeated restore may find it missing.
  */
-import { deadLettersOf } from '../../../actors/database/schema/groupRows.ts';
-import { hasCompanionSettings, legacyDeadGroupName } from '../../../actors/database/schema/jobNames.ts';
+
 import type { GroupSummary } from '../../../client/node.ts';
+import { deadLettersOf } from '../../../database/schema/groupRows.ts';
+import { hasCompanionSettings, legacyDeadGroupName } from '../../../database/schema/jobNames.ts';
 
 export type GroupSettings = Pick<GroupSummary, 'group' | 'streams' | 'tries' | 'max_backoff_ms'>;
 

@@ -4,9 +4,9 @@
  * Every node knows the stream table and the disks of its peers, so any of them can give this advice.
  */
 
-import { liveBytesOf, roomToResumeOf, steadyLogBytesOf } from '../../../actors/database/table/space.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
+import { liveBytesOf, roomToResumeOf, steadyLogBytesOf } from '../../../database/table/space.ts';
 import type { ClusterView, MemberView } from '../clusterView.ts';
 import { compactionViewOf, goesOnByItself, isTurnedOff, settledBytesOf } from './compaction.ts';
 import { largestFinishedLetters } from './finishedLetters.ts';

@@ -3,10 +3,10 @@
  * The estimate is low on purpose, because it leads to advice that removes messages.
  */
 
-import { oldestErasuresFrom } from '../../../actors/database/schema/erasures.ts';
-import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
 import { isError, type StreamsFacade, type StreamsView } from '../../../actors/facade.ts';
-import { frameBytes } from '../../../actors/protocol/formats/record.ts';
+import { oldestErasuresFrom } from '../../../database/schema/erasures.ts';
+import { rangeBelow } from '../../../database/table/streams/streamMap.ts';
+import { frameBytes } from '../../../protocol/formats/record.ts';
 
 /** A message that is written alone has its own frame, batch, stream name and idempotency key, and then a lease and a receipt. */
 const maxOverheadBytes = 1024;

@@ -1,13 +1,13 @@
 /** Finds the prefixes that hold most of the kept data, and the commands that remove it. The work is bounded for any table. */
 
-import type { PackedMap } from '../../../actors/database/collections/packedMap.ts';
-import { isActive, queueNamed } from '../../../actors/database/reading/jobState.ts';
-import { deadLettersOf } from '../../../actors/database/schema/groupRows.ts';
-import { storedStates } from '../../../actors/database/schema/jobMetadata.ts';
-import { prefixOf, queueNameOf, queueNamePattern } from '../../../actors/database/schema/jobNames.ts';
-import type { Timer } from '../../../actors/database/schema/timers.ts';
-import { copyOverheadOf } from '../../../actors/database/table/space.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
+import type { PackedMap } from '../../../database/collections/packedMap.ts';
+import { isActive, queueNamed } from '../../../database/reading/jobState.ts';
+import { deadLettersOf } from '../../../database/schema/groupRows.ts';
+import { storedStates } from '../../../database/schema/jobMetadata.ts';
+import { prefixOf, queueNameOf, queueNamePattern } from '../../../database/schema/jobNames.ts';
+import type { Timer } from '../../../database/schema/timers.ts';
+import { copyOverheadOf } from '../../../database/table/space.ts';
 import { cleanCommandOf } from './finishedLetters.ts';
 import type { KeptPrefix, Removal } from './spaceView.ts';
 

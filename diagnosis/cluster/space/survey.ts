@@ -1,7 +1,7 @@
 /** The facts about a table that take a pass over its pages. Anyone may call /health, so those of a large table are reused for a while. */
 
-import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
+import { rangeBelow } from '../../../database/table/streams/streamMap.ts';
 import { type PrefixSize, prefixSizesOf } from './keptPrefixes.ts';
 
 export interface Survey {

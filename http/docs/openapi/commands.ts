@@ -1,7 +1,7 @@
 /** Pure functions that turn examples into shell commands. */
-import type { Call, WebSocketTalk } from '../../api/call.ts';
-import { mediaTypes } from '../../api/content.ts';
-import type { Example } from '../../api/examples.ts';
+import type { Call, WebSocketTalk } from '../../../api/call.ts';
+import { mediaTypes } from '../../../api/content.ts';
+import type { Example } from '../../../api/examples.ts';
 
 /** Wraps a word in single quotes if it has characters that the shell would interpret. */
 const quoted = (word: string): string => (/^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);

@@ -5,14 +5,14 @@
  * (the messages on a WebSocket), `x-chaos`, and `x-codeSamples` (shell commands).
  */
 
-import { answerHeaders } from '../../api/answerHeaders.ts';
-import { type Call, type Topic, topics } from '../../api/call.ts';
-import { callsOf } from '../../api/calls.ts';
-import { type Answer, type Content, mediaTypes } from '../../api/content.ts';
-import { errorShape } from '../../api/errorShape.ts';
-import type { Example } from '../../api/examples.ts';
+import { answerHeaders } from '../../../api/answerHeaders.ts';
+import { type Call, type Topic, topics } from '../../../api/call.ts';
+import { callsOf } from '../../../api/calls.ts';
+import { type Answer, type Content, mediaTypes } from '../../../api/content.ts';
+import { errorShape } from '../../../api/errorShape.ts';
+import type { Example } from '../../../api/examples.ts';
+import { namedSchemasIn, type Properties, type Schema } from '../../../api/schema/jsonSchema.ts';
 import { type ErrorCode, errors } from '../../errors.ts';
-import { namedSchemasIn, type Properties, type Schema } from '../../schema/jsonSchema.ts';
 import { curlOf, streamCommandOf } from './commands.ts';
 import { allErrors, byStatus, errorsOf, errorValue, headersOf, ofNoCall, rightsOf } from './errorAnswers.ts';
 import { parametersOf } from './parameters.ts';

@@ -1,8 +1,8 @@
 /** Lists the parameters and headers of a call as OpenAPI does. Pure. */
-import { type Call, writesToLog } from '../../api/call.ts';
-import { keyHeaders, sessionHeaders } from '../../api/headers.ts';
-import type { Fields } from '../../schema/fields.ts';
-import type { Schema } from '../../schema/jsonSchema.ts';
+import { type Call, writesToLog } from '../../../api/call.ts';
+import { keyHeaders, sessionHeaders } from '../../../api/headers.ts';
+import type { Fields } from '../../../api/schema/fields.ts';
+import type { Schema } from '../../../api/schema/jsonSchema.ts';
 
 export interface Parameter {
   readonly name: string;

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ElectionInput } from '../../../actors/election/election.ts';
-import { start } from '../../../actors/protocol/epoch.ts';
+import { start } from '../../../protocol/epoch.ts';
 import { aLog, at, e } from '../../support/actorWorld.ts';
 import { aDisk, votersAre } from '../../support/electorate.ts';
 import { aPing } from '../../support/pipelineWorld.ts';

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { election } from '../../../actors/election/election.ts';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
 import { VirtualClock } from '../../../testing/virtualClock.ts';
 import { aMachine, e } from '../../support/actorWorld.ts';
 import { aPing } from '../../support/pipelineWorld.ts';

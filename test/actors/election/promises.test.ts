@@ -1,8 +1,8 @@
 /** When a node grants or refuses a promise (its vote) to another node (R1, R3, R3a, R7, R12). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import { start } from '../../../actors/protocol/epoch.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import { start } from '../../../protocol/epoch.ts';
 import { aLog, at, e } from '../../support/actorWorld.ts';
 import { aDisk } from '../../support/electorate.ts';
 import { aPing } from '../../support/pipelineWorld.ts';

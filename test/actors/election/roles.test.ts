@@ -1,9 +1,9 @@
 /** The election actor in the leader role (R6, R12, R16-R18, R23). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import { start } from '../../../actors/protocol/epoch.ts';
-import type { Frame } from '../../../actors/protocol/formats/frames.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import { start } from '../../../protocol/epoch.ts';
+import type { Frame } from '../../../protocol/formats/frames.ts';
 import { e } from '../../support/actorWorld.ts';
 import { aDisk } from '../../support/electorate.ts';
 import { aPing } from '../../support/pipelineWorld.ts';

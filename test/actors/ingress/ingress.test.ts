@@ -2,11 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, RequestError } from '../../../actors/facade.ts';
-import { lamportGuard } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { ByteReader } from '../../../actors/protocol/formats/bytes.ts';
-import { floorFormat } from '../../../actors/protocol/formats/logFormats.ts';
-import { readWrite } from '../../../actors/protocol/formats/write.ts';
+import { lamportGuard } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { ByteReader } from '../../../protocol/formats/bytes.ts';
+import { floorFormat } from '../../../protocol/formats/logFormats.ts';
+import { readWrite } from '../../../protocol/formats/write.ts';
 import { e } from '../../support/actorWorld.ts';
 import { anIngressWorld, e1, IngressWorld } from '../../support/ingressWorld.ts';
 

@@ -2,12 +2,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type FormationInput, formation, identityProblem, judge } from '../../../actors/membership/formation.ts';
-import type { Hello } from '../../../actors/protocol/formats/frames.ts';
-import { protocolVersion } from '../../../actors/protocol/formats/frames.ts';
-import type { Identity } from '../../../actors/protocol/formats/identityRecord.ts';
-import { floorFormat, newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
-import { emptyConfiguration, formedWith, type Roster } from '../../../actors/protocol/membership/configuration.ts';
 import type { LinkEvent } from '../../../actors/runtime/events.ts';
+import type { Hello } from '../../../protocol/formats/frames.ts';
+import { protocolVersion } from '../../../protocol/formats/frames.ts';
+import type { Identity } from '../../../protocol/formats/identityRecord.ts';
+import { floorFormat, newestFormat } from '../../../protocol/formats/logFormats.ts';
+import { emptyConfiguration, formedWith, type Roster } from '../../../protocol/membership/configuration.ts';
 import { aLog, aMachine, type MachineWorld } from '../../support/actorWorld.ts';
 import { SimulatedCluster } from '../../support/simulatedCluster.ts';
 

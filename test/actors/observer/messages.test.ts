@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { maxShownMessages } from '../../../actors/observation.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { batchesOf, ObserverWorld } from '../../support/observerWorld.ts';
 

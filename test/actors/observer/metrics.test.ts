@@ -2,9 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Metrics } from '../../../actors/observer/metrics.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { emptyConfiguration } from '../../../actors/protocol/membership/configuration.ts';
 import type { MetricsEvent, Violation } from '../../../actors/runtime/events.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { emptyConfiguration } from '../../../protocol/membership/configuration.ts';
 import { VirtualClock } from '../../../testing/virtualClock.ts';
 import { aBatch, aLog, aScope, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 

@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createMachine, getInitialSnapshot, transition } from 'xstate-pinned';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import type { Frame } from '../../../actors/protocol/formats/frames.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Frame } from '../../../protocol/formats/frames.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { basic, batchesOf, everything, ObserverWorld } from '../../support/observerWorld.ts';
 

@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert';
 import { maxTraceEvents, maxViewBytes } from '../../../actors/observation.ts';
 import { unionOf } from '../../../actors/observer/observer.ts';
 import { fitted, readView } from '../../../actors/observer/viewText.ts';
-import type { FrameOf } from '../../../actors/protocol/formats/frames.ts';
-import { maxOneOf } from '../../../actors/protocol/formats/watching.ts';
+import type { FrameOf } from '../../../protocol/formats/frames.ts';
+import { maxOneOf } from '../../../protocol/formats/watching.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { basic, everything, ObserverWorld, viewOf } from '../../support/observerWorld.ts';
 

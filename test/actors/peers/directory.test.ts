@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Addresses, addressAt, Directory } from '../../../actors/peers/directory.ts';
-import type { Hello } from '../../../actors/protocol/formats/frames.ts';
-import { Configuration, formedWith, type Roster } from '../../../actors/protocol/membership/configuration.ts';
+import type { Hello } from '../../../protocol/formats/frames.ts';
+import { Configuration, formedWith, type Roster } from '../../../protocol/membership/configuration.ts';
 import { aScope, type EventRecorder } from '../../support/actorWorld.ts';
 
 const roster: Roster = new Map([1, 2, 3].map((id) => [id, `disk ${id}`]));

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { rangeOfFirst } from '../../../actors/database/reading/reading.ts';
-import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
 import type { RangeResult } from '../../../actors/facade.ts';
 import { type ReadRange, readMany } from '../../../actors/reads/manyRanges.ts';
+import { rangeOfFirst } from '../../../database/reading/reading.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
 
 const ManyRanges = suite('reading many ranges');
 

@@ -2,9 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ReadPoint, ReadRequest, RequestError } from '../../../actors/facade.ts';
-import { lamportGuard } from '../../../actors/protocol/epoch.ts';
 import { Sessions } from '../../../actors/reads/reads.ts';
 import type { SessionsEvent } from '../../../actors/runtime/events.ts';
+import { lamportGuard } from '../../../protocol/epoch.ts';
 import { VirtualClock } from '../../../testing/virtualClock.ts';
 import { aBatch, aScope, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 

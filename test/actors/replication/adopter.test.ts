@@ -1,8 +1,8 @@
 /** The pipeline of an elected candidate that first adopts the best log (R5). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { start } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { start } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import { aBatch, aLogOf, at, aWrite, e } from '../../support/actorWorld.ts';
 import { e1, PipelineWorld } from '../../support/pipelineWorld.ts';
 

@@ -1,19 +1,15 @@
 /** A pipeline that receives or sends compacted batches (R134 to R137). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Compaction } from '../../../actors/database/compaction/compaction.ts';
-import { operationCodec } from '../../../actors/database/schema/operations.ts';
-import { Checkpoint } from '../../../actors/database/table/checkpoint.ts';
-import { KeyPolicy } from '../../../actors/protocol/dedup/keyPolicy.ts';
-import type { Epoch, Index } from '../../../actors/protocol/epoch.ts';
-import { type Batch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
-import { encodeWrite, streamsMark } from '../../../actors/protocol/formats/write.ts';
-import {
-  Configuration,
-  type ConfigurationFields,
-  formedWith,
-} from '../../../actors/protocol/membership/configuration.ts';
+import { Compaction } from '../../../database/compaction/compaction.ts';
+import { operationCodec } from '../../../database/schema/operations.ts';
+import { Checkpoint } from '../../../database/table/checkpoint.ts';
+import { KeyPolicy } from '../../../protocol/dedup/keyPolicy.ts';
+import type { Epoch, Index } from '../../../protocol/epoch.ts';
+import { type Batch, encodeBatch } from '../../../protocol/formats/batch.ts';
+import { newestFormat } from '../../../protocol/formats/logFormats.ts';
+import { encodeWrite, streamsMark } from '../../../protocol/formats/write.ts';
+import { Configuration, type ConfigurationFields, formedWith } from '../../../protocol/membership/configuration.ts';
 import { aBatch, aLogOf, at, aWrite, e } from '../../support/actorWorld.ts';
 import { rosterOf } from '../../support/electorate.ts';
 import { anElected, e1, e2, PipelineWorld, submit } from '../../support/pipelineWorld.ts';

@@ -1,8 +1,8 @@
 /** How a leader deduplicates writes by idempotency key (PROTOCOL §8, R24). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { triedAt } from '../../../actors/protocol/formats/frames.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { triedAt } from '../../../protocol/formats/frames.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import {
   aLeader,

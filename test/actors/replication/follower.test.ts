@@ -1,9 +1,9 @@
 /** The pipeline of a follower (R3, R7, R8), including one with a damaged log (R-D3). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { start } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { InvariantViolation } from '../../../actors/protocol/logicalLog.ts';
+import { start } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { InvariantViolation } from '../../../protocol/logicalLog.ts';
 import { aBatch, aLogOf, at, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { aPing, e1, e2, e3, type PipelineOptions, PipelineWorld } from '../../support/pipelineWorld.ts';
 

@@ -1,7 +1,7 @@
 /** The pipeline of a leader (R6, R9, R10, R24, PROTOCOL §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type NodeId, start } from '../../../actors/protocol/epoch.ts';
+import { type NodeId, start } from '../../../protocol/epoch.ts';
 import { aLogOf, at, aWrite, e } from '../../support/actorWorld.ts';
 import {
   aLeader,

@@ -1,8 +1,8 @@
 /** Replication pacing: which followers get batches and commit notices immediately. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { readersNonce } from '../../../actors/protocol/formats/frames.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import { readersNonce } from '../../../protocol/formats/frames.ts';
 import { aLeader, done, e1, forward, type PipelineWorld, submit } from '../../support/pipelineWorld.ts';
 
 const Pacing = suite('pacing a stream of writes');

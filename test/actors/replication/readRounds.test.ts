@@ -1,7 +1,7 @@
 /** Linearizable reads by read index (PROTOCOL §6, R6, R11). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import { e } from '../../support/actorWorld.ts';
 import { aLeader, anElected, aPing, e1, e2, PipelineWorld, submit } from '../../support/pipelineWorld.ts';
 

@@ -1,7 +1,7 @@
 /** Retention by age in a log that gets no more writes, while its nodes restart (R37). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
 import { Scenario } from '../../support/scenario.ts';
 import { heavy } from '../../support/seeds.ts';
 

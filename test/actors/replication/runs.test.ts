@@ -1,7 +1,7 @@
 /** A run is shorthand for its writes (R10e). The model's results carry over to runs only if a leader treats both alike. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type EncodedWrite, partsOfRun } from '../../../actors/protocol/formats/write.ts';
+import { type EncodedWrite, partsOfRun } from '../../../protocol/formats/write.ts';
 import { aRun } from '../../support/actorWorld.ts';
 import { aLeader, done, e1, e2, type PipelineWorld, refused } from '../../support/pipelineWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';

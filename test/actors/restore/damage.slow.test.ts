@@ -1,6 +1,7 @@
 /** Verifies and restores archives with corrupt, truncated, missing and foreign objects. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { lastIdAt } from '../../../actors/restore/points.ts';
 import {
   type Boundary,
   boundaryAfter,
@@ -8,10 +9,9 @@ import {
   decodeHead,
   type Head,
   ObjectBuilder,
-} from '../../../actors/database/reading/archiveObject.ts';
-import { nameOfDelta } from '../../../actors/protocol/archive/names.ts';
-import { type Batch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { lastIdAt } from '../../../actors/restore/points.ts';
+} from '../../../database/reading/archiveObject.ts';
+import { nameOfDelta } from '../../../protocol/archive/names.ts';
+import { type Batch, encodeBatch } from '../../../protocol/formats/batch.ts';
 import { slow } from '../../support/seeds.ts';
 import { append } from '../../support/streamWorld.ts';
 import { adviceOf, anArchive, failed, Site, succeeded } from './world.ts';

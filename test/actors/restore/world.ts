@@ -2,13 +2,13 @@
 import * as assert from 'uvu/assert';
 import { Bucket } from '../../../actors/archive/bucket.ts';
 import { ArchiveError, type Task, Tasks } from '../../../actors/archive/tasks.ts';
-import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
-import { requestCodec } from '../../../actors/database/schema/requests.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
 import { type Before, PointRefused } from '../../../actors/restore/points.ts';
 import { type Restored, restore } from '../../../actors/restore/restore.ts';
 import { type Source, timelinesIn } from '../../../actors/restore/timelines.ts';
 import { type Verified, verify } from '../../../actors/restore/verify.ts';
+import type { StreamRequest } from '../../../database/schema/requests.ts';
+import { requestCodec } from '../../../database/schema/requests.ts';
+import type { Step } from '../../../database/schema/steps.ts';
 import { ArchiveStory } from '../../simulation/archive/story.ts';
 import { diskSeenBy, SimulatedProcess } from '../../support/simulatedProcess.ts';
 import { append, putGroup } from '../../support/streamWorld.ts';

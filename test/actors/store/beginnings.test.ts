@@ -1,9 +1,9 @@
 /** Logs that start after their first entry (R34, R35): deleting old segments, and replacing the whole log. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Index } from '../../../actors/protocol/epoch.ts';
-import { LogicalLog } from '../../../actors/protocol/logicalLog.ts';
 import type { LogItem, ReadOutcome, SegmentedLog, WriteOutcome } from '../../../actors/store/segments/segments.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import { LogicalLog } from '../../../protocol/logicalLog.ts';
 import {
   aDiskWorld,
   BatchGenerator,

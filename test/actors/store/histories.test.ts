@@ -1,8 +1,8 @@
 /** Random histories of one log's files: long uncommitted tails, truncations, trims and replacements, with power cuts in between. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
 import type { LogItem, WriteOutcome } from '../../../actors/store/segments/segments.ts';
+import { KeyTable } from '../../../protocol/dedup/keyTable.ts';
 import {
   aDiskWorld,
   BatchGenerator,

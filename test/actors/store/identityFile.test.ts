@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decodeSlot, type Identity, slotBytes } from '../../../actors/protocol/formats/identityRecord.ts';
-import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
 import { IdentityFile, type IdentityOutcome, type SaveOutcome } from '../../../actors/store/identityFile.ts';
+import { decodeSlot, type Identity, slotBytes } from '../../../protocol/formats/identityRecord.ts';
+import { newestFormat } from '../../../protocol/formats/logFormats.ts';
 import { aDiskWorld, call, type DiskWorld, openLog } from '../../support/logWorld.ts';
 
 const Identities = suite('identity file');

@@ -1,14 +1,14 @@
 /** A node starts from the image of its stream table only if the log confirms it, and the table is the same either way (R79). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamSizes } from '../../../actors/database/schema/limits.ts';
-import { CommittedStreams } from '../../../actors/database/table/committed.ts';
-import { KeyPolicy } from '../../../actors/protocol/dedup/keyPolicy.ts';
-import { start as nothing } from '../../../actors/protocol/epoch.ts';
-import { type Batch, encodeCompactedBatch } from '../../../actors/protocol/formats/batch.ts';
 import { imageHeaderBytes, isImageName, type Owner } from '../../../actors/store/image/imageFile.ts';
 import { ImageKeeper, isImageDue } from '../../../actors/store/image/imageKeeper.ts';
 import { recoverNode, type StartOutcome } from '../../../actors/store/startup.ts';
+import { streamSizes } from '../../../database/schema/limits.ts';
+import { CommittedStreams } from '../../../database/table/committed.ts';
+import { KeyPolicy } from '../../../protocol/dedup/keyPolicy.ts';
+import { start as nothing } from '../../../protocol/epoch.ts';
+import { type Batch, encodeCompactedBatch } from '../../../protocol/formats/batch.ts';
 import { noFailpoints } from '../../support/actorWorld.ts';
 import { aDiskWorld, call, smallSegments, writeGroup } from '../../support/logWorld.ts';
 import { contentsOf, create, StreamWorld } from '../../support/streamWorld.ts';

@@ -1,16 +1,16 @@
 /** Which entries before a lost frame can still be trusted (R155). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { noFloor } from '../../../actors/protocol/dedup/keyPolicy.ts';
-import { type Batch, encodeBatch, encodeCompactedBatch } from '../../../actors/protocol/formats/batch.ts';
-import type { Identity } from '../../../actors/protocol/formats/identityRecord.ts';
-import { logStart } from '../../../actors/protocol/logicalLog.ts';
-import { Configuration } from '../../../actors/protocol/membership/configuration.ts';
-import { run } from '../../../actors/protocol/task.ts';
 import { Outline } from '../../../actors/store/salvage/outline.ts';
 import { readCompactedLog } from '../../../actors/store/salvage/remains.ts';
 import { encodeGroup } from '../../../actors/store/segments/group.ts';
 import { freeQuarantine, segmentName } from '../../../actors/store/segments/segmentFiles.ts';
+import { noFloor } from '../../../protocol/dedup/keyPolicy.ts';
+import { type Batch, encodeBatch, encodeCompactedBatch } from '../../../protocol/formats/batch.ts';
+import type { Identity } from '../../../protocol/formats/identityRecord.ts';
+import { logStart } from '../../../protocol/logicalLog.ts';
+import { Configuration } from '../../../protocol/membership/configuration.ts';
+import { run } from '../../../protocol/task.ts';
 import { aDiskWorld, call } from '../../support/logWorld.ts';
 
 const Remains = suite('the outline of a damaged log');

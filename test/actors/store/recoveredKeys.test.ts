@@ -2,11 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLines } from '../../../actors/ports.ts';
-import { keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
-import { type KeyMemory, KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
-import { start as nothing } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { recoverNode, type StartOutcome } from '../../../actors/store/startup.ts';
+import { keyedWrites } from '../../../protocol/dedup/keyCheckpoint.ts';
+import { type KeyMemory, KeyTable } from '../../../protocol/dedup/keyTable.ts';
+import { start as nothing } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import { aBatch, aWrite, e, noFailpoints, nothingBefore } from '../../support/actorWorld.ts';
 import { aDiskWorld, BatchGenerator, call, type DiskWorld, smallSegments, writeGroup } from '../../support/logWorld.ts';
 

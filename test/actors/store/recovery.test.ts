@@ -2,8 +2,8 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { type LogItem, SegmentedLog } from '../../../actors/store/segments/segments.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import { aDiskWorld, BatchGenerator, readAll, smallSegments, writeGroup } from '../../support/logWorld.ts';
 import { aLogOf, expectTorn, framesOf, imageOf, open, segment } from '../../support/recoveryFixture.ts';
 import { slow } from '../../support/seeds.ts';

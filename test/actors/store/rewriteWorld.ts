@@ -1,14 +1,6 @@
 /** A log of streams on a disk that can crash, with the real table to judge it. It remembers what every read must return. */
 import * as assert from 'uvu/assert';
-import { Compaction } from '../../../actors/database/compaction/compaction.ts';
-import { operationCodec } from '../../../actors/database/schema/operations.ts';
 import type { Disk, FailpointName } from '../../../actors/ports.ts';
-import { KeyPolicy } from '../../../actors/protocol/dedup/keyPolicy.ts';
-import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
-import { epochOf, type Index, type Position, start } from '../../../actors/protocol/epoch.ts';
-import { type Batch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { encodeWrite, streamsMark } from '../../../actors/protocol/formats/write.ts';
-import { run } from '../../../actors/protocol/task.ts';
 import { Scrubber } from '../../../actors/store/scrubber.ts';
 import type { FullFile } from '../../../actors/store/segments/fullFiles.ts';
 import type { RewriteOutcome, RewritePace } from '../../../actors/store/segments/rewriting.ts';
@@ -20,6 +12,14 @@ import {
   SegmentedLog,
   type WriteOutcome,
 } from '../../../actors/store/segments/segments.ts';
+import { Compaction } from '../../../database/compaction/compaction.ts';
+import { operationCodec } from '../../../database/schema/operations.ts';
+import { KeyPolicy } from '../../../protocol/dedup/keyPolicy.ts';
+import { KeyTable } from '../../../protocol/dedup/keyTable.ts';
+import { epochOf, type Index, type Position, start } from '../../../protocol/epoch.ts';
+import { type Batch, encodeBatch } from '../../../protocol/formats/batch.ts';
+import { encodeWrite, streamsMark } from '../../../protocol/formats/write.ts';
+import { run } from '../../../protocol/task.ts';
 import { aDiskWorld, call, readAll } from '../../support/logWorld.ts';
 import { append, create, remove, StreamWorld } from '../../support/streamWorld.ts';
 

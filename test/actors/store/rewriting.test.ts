@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Disk } from '../../../actors/ports.ts';
-import { unfinishedRewriteName } from '../../../actors/protocol/formats/fileNames.ts';
 import { indexName, segmentName, summaryName } from '../../../actors/store/segments/segmentFiles.ts';
+import { unfinishedRewriteName } from '../../../protocol/formats/fileNames.ts';
 import { call } from '../../support/logWorld.ts';
 import { seeds, slow } from '../../support/seeds.ts';
 import { aFullLog, RewriteWorld } from './rewriteWorld.ts';

@@ -1,8 +1,8 @@
 /** The scrubber's pace. What it finds and writes is tested with the summaries. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
 import { Scrubber } from '../../../actors/store/scrubber.ts';
+import { KeyTable } from '../../../protocol/dedup/keyTable.ts';
 import { aDiskWorld, openLog, writeGroup } from '../../support/logWorld.ts';
 import { create, StreamWorld } from '../../support/streamWorld.ts';
 import { newestBatchOf } from './streamBatches.ts';

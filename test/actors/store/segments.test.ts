@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Disk, DiskFile } from '../../../actors/ports.ts';
-import { encodeFrameHeader, findFrames, frameHeaderBytes } from '../../../actors/protocol/formats/record.ts';
-import { LogicalLog } from '../../../actors/protocol/logicalLog.ts';
 import { type LogItem, SegmentedLog, type WriteOutcome } from '../../../actors/store/segments/segments.ts';
+import { encodeFrameHeader, findFrames, frameHeaderBytes } from '../../../protocol/formats/record.ts';
+import { LogicalLog } from '../../../protocol/logicalLog.ts';
 import type { CrashDiskOptions } from '../../support/crashDisk.ts';
 import {
   aDiskWorld,

@@ -1,6 +1,6 @@
-import { operationCodec } from '../../../actors/database/schema/operations.ts';
-import { type Batch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { encodeWrite, streamsMark } from '../../../actors/protocol/formats/write.ts';
+import { operationCodec } from '../../../database/schema/operations.ts';
+import { type Batch, encodeBatch } from '../../../protocol/formats/batch.ts';
+import { encodeWrite, streamsMark } from '../../../protocol/formats/write.ts';
 import { e } from '../../support/actorWorld.ts';
 import type { StreamWorld } from '../../support/streamWorld.ts';
 

@@ -1,12 +1,7 @@
 /** Segment summaries: startup recovers the same state with them as without them, but reads much less. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamSizes } from '../../../actors/database/schema/limits.ts';
 import type { Disk, LogLines } from '../../../actors/ports.ts';
-import { KeyCheckpoint, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
-import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
-import { epochOf } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { Scrubber } from '../../../actors/store/scrubber.ts';
 import {
   type LogItem,
@@ -14,6 +9,11 @@ import {
   SegmentedLog,
   type WriteOutcome,
 } from '../../../actors/store/segments/segments.ts';
+import { streamSizes } from '../../../database/schema/limits.ts';
+import { KeyCheckpoint, keyedWrites } from '../../../protocol/dedup/keyCheckpoint.ts';
+import { KeyTable } from '../../../protocol/dedup/keyTable.ts';
+import { epochOf } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import {
   aDiskWorld,
   BatchGenerator,

@@ -1,10 +1,10 @@
 /** A queue's errors speak of jobs, give their figure, and say what to do. Their codes and fields are those of the streams below. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { groupLimits } from '../../../actors/database/schema/groupRows.ts';
-import { wordingOf } from '../../../actors/database/schema/jobWording.ts';
-import { streamLimits } from '../../../actors/database/schema/limits.ts';
 import type { LogError } from '../../../client/node.ts';
+import { groupLimits } from '../../../database/schema/groupRows.ts';
+import { wordingOf } from '../../../database/schema/jobWording.ts';
+import { streamLimits } from '../../../database/schema/limits.ts';
 import { tokensFor } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 import { until } from '../../support/waiting.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { ObjectStore, StoreCallback } from '../../../actors/ports.ts';
-import { archiveSizes } from '../../../actors/protocol/archive/sizes.ts';
+import { archiveSizes } from '../../../protocol/archive/sizes.ts';
 import { openStore, parseArchiveUrl } from '../../../storage/archive/open.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { advanceUntil, LocalNode } from '../localNode.ts';

@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/database/schema/envelopes.ts';
 import { connect, type ListedStream, PermanentFailure } from '../../../client/node.ts';
+import { offsetText } from '../../../database/schema/envelopes.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';

@@ -1,11 +1,11 @@
 /** A backup can hold more finished dead letters than fit into a kept stream. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { erasedLetter } from '../../../actors/database/schema/letters.ts';
-import { streamLimits } from '../../../actors/database/schema/limits.ts';
+import type { ListedGroup } from '../../../api/groupStatus.ts';
 import { LettersRestore } from '../../../command/backup/lettersRestore.ts';
 import type { StreamPiece } from '../../../command/backup/streamsFile.ts';
-import type { ListedGroup } from '../../../http/api/groupStatus.ts';
+import { erasedLetter } from '../../../database/schema/letters.ts';
+import { streamLimits } from '../../../database/schema/limits.ts';
 
 const Letters = suite('restoring dead letters');
 

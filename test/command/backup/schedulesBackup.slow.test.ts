@@ -1,7 +1,7 @@
 /** Schedules, tenants, priorities and limits in a backup. */
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/database/schema/envelopes.ts';
+import { offsetText } from '../../../database/schema/envelopes.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';
 import { asUser, json, type User, userSuite } from '../user.ts';

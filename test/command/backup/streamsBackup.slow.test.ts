@@ -2,8 +2,8 @@
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/database/schema/envelopes.ts';
 import { pathOf } from '../../../client/streams/calls.ts';
+import { offsetText } from '../../../database/schema/envelopes.ts';
 import { largeSegments } from '../localNode.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';

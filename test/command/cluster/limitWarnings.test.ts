@@ -1,7 +1,7 @@
 /** `status`, /health and the metrics near the limits on streams and timers. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamLimits } from '../../../actors/database/schema/limits.ts';
+import { streamLimits } from '../../../database/schema/limits.ts';
 import { readConfig } from '../../../server/config.ts';
 import { hasMetrics } from '../../http/jobCalls.ts';
 import { withLocalNode } from '../localNode.ts';

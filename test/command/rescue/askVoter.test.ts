@@ -1,8 +1,8 @@
 /** How `rescue` asks a voter, over real connections. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Identity } from '../../../actors/protocol/formats/identityRecord.ts';
 import { type Answer, askVoter } from '../../../command/rescue/voters.ts';
+import type { Identity } from '../../../protocol/formats/identityRecord.ts';
 import { WebSocketLinks } from '../../../transport/webSocketLinks.ts';
 import { e } from '../../support/actorWorld.ts';
 

@@ -1,9 +1,9 @@
 /** When a log may be rescued (R42). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { formedWith } from '../../../actors/protocol/membership/configuration.ts';
 import { judge } from '../../../command/rescue/judgement.ts';
 import type { Answer } from '../../../command/rescue/voters.ts';
+import { formedWith } from '../../../protocol/membership/configuration.ts';
 import { at, e } from '../../support/actorWorld.ts';
 
 const Judgement = suite('the check before a rescue');

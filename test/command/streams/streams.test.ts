@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/database/schema/envelopes.ts';
+import { offsetText } from '../../../database/schema/envelopes.ts';
 import { redirecting, withServer } from '../../support/loopbackServer.ts';
 import { slow } from '../../support/seeds.ts';
 import { Call, run } from '../running.ts';

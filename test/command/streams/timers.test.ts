@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/database/schema/envelopes.ts';
+import { offsetText } from '../../../database/schema/envelopes.ts';
 import { asUser, json, type User, userSuite } from '../user.ts';
 
 const Timers = userSuite('commands for timers');

@@ -1,7 +1,7 @@
 /** A seeded bug: an image leaves out the positions of the running jobs. */
-import * as real from '../../../actors/database/table/packed/packedQueue.ts';
+import * as real from '../../../database/table/packed/packedQueue.ts';
 
-export * from '../../../actors/database/table/packed/packedQueue.ts';
+export * from '../../../database/table/packed/packedQueue.ts';
 
 export class PackedQueue extends real.PackedQueue {
   override image(): real.PackedQueueImage {

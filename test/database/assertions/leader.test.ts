@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { plainEnd } from '../../../actors/database/schema/plainJobs.ts';
-import { keptAppend } from '../../../actors/database/schema/requests.ts';
+import { plainEnd } from '../../../database/schema/plainJobs.ts';
+import { keptAppend } from '../../../database/schema/requests.ts';
 import { jobSteps, noCleanup, step } from '../../simulation/jobs/queueWorld.ts';
 import { Leader } from './leader.ts';
 

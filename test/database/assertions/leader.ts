@@ -1,13 +1,13 @@
 /** A leader without a log. It decides on a draft, and commits when it is asked to. */
-import { decideWithJobs } from '../../../actors/database/decide/jobs/decide.ts';
-import { consequencesOf } from '../../../actors/database/decide/jobs/followUps.ts';
-import type { Journal } from '../../../actors/database/decide/streams/journal.ts';
-import type { DecisionContext } from '../../../actors/database/decide/streams/lifetime.ts';
-import { type StreamLimits, streamLimits } from '../../../actors/database/schema/limits.ts';
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import { StreamTable } from '../../../actors/database/table/table.ts';
+import { decideWithJobs } from '../../../database/decide/jobs/decide.ts';
+import { consequencesOf } from '../../../database/decide/jobs/followUps.ts';
+import type { Journal } from '../../../database/decide/streams/journal.ts';
+import type { DecisionContext } from '../../../database/decide/streams/lifetime.ts';
+import { type StreamLimits, streamLimits } from '../../../database/schema/limits.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { StreamRequest } from '../../../database/schema/requests.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import { StreamTable } from '../../../database/table/table.ts';
 
 export class Leader implements Journal {
   readonly committed = new StreamTable();

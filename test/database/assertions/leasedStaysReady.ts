@@ -1,7 +1,7 @@
 /** A seeded bug: a stream that gets a lease stays in its tenant queue. */
-import * as real from '../../../actors/database/table/groups/tenantQueue.ts';
+import * as real from '../../../database/table/groups/tenantQueue.ts';
 
-export * from '../../../actors/database/table/groups/tenantQueue.ts';
+export * from '../../../database/table/groups/tenantQueue.ts';
 
 export class TenantQueue extends real.TenantQueue {
   override remove(): void {}

@@ -1,6 +1,6 @@
 /** In a copy that has a seeded bug (../../simulation/bugs/mutant.ts), `node play.js` prints what notices it first. */
-import { keptAppend, type StreamRequest } from '../../../actors/database/schema/requests.ts';
-import { decodeImage, encodeImage } from '../../../actors/database/table/image.ts';
+import { keptAppend, type StreamRequest } from '../../../database/schema/requests.ts';
+import { decodeImage, encodeImage } from '../../../database/table/image.ts';
 import { miscountsOf } from '../../support/tableAudit.ts';
 import { Leader } from './leader.ts';
 

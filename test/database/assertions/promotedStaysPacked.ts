@@ -1,8 +1,8 @@
 /** A seeded bug: a packed job that gets a timer becomes a row, but also stays in its block. */
-import type { Stream } from '../../../actors/database/schema/packing.ts';
-import * as real from '../../../actors/database/table/streams/storedStreams.ts';
+import type { Stream } from '../../../database/schema/packing.ts';
+import * as real from '../../../database/table/streams/storedStreams.ts';
 
-export * from '../../../actors/database/table/streams/storedStreams.ts';
+export * from '../../../database/table/streams/storedStreams.ts';
 
 export class StoredStreams extends real.StoredStreams {
   override promote(stream: Stream): void {

@@ -8,22 +8,22 @@
 export const assertionBugs = [
   {
     file: 'leasedStaysReady',
-    replaces: 'actors/database/table/groups/tenantQueue',
+    replaces: 'database/table/groups/tenantQueue',
     shows: /^the leader: R52: a claim would get a stream that is held/,
   },
   {
     file: 'imageWithoutLeases',
-    replaces: 'actors/database/table/packed/packedQueue',
+    replaces: 'database/table/packed/packedQueue',
     shows: /^the image: malformed/,
   },
   {
     file: 'keysUnsorted',
-    replaces: 'actors/database/table/packed/block',
+    replaces: 'database/table/packed/block',
     shows: /^the audit: R96: a block's order is not sorted by key/,
   },
   {
     file: 'promotedStaysPacked',
-    replaces: 'actors/database/table/streams/storedStreams',
+    replaces: 'database/table/streams/storedStreams',
     shows: /^the audit: R96: a stream is both a packed job and a row/,
   },
 ];

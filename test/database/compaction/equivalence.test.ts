@@ -1,18 +1,18 @@
 /** The property that compaction must have: whatever is written and whenever a file is rewritten, no read can tell. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { liveBytesOf } from '../../../actors/database/compaction/compaction.ts';
-import { holdingsOf } from '../../../actors/database/compaction/judge.ts';
-import { cutOf, messagesIn, partsOf, rangeOfPart } from '../../../actors/database/reading/reading.ts';
-import type { StreamRow } from '../../../actors/database/schema/rows.ts';
 import type { StreamsFacade } from '../../../actors/facade.ts';
-import { type Batch, compactedAfter, decodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
+import { liveBytesOf } from '../../../database/compaction/compaction.ts';
+import { holdingsOf } from '../../../database/compaction/judge.ts';
+import { cutOf, messagesIn, partsOf, rangeOfPart } from '../../../database/reading/reading.ts';
+import type { StreamRow } from '../../../database/schema/rows.ts';
 import { HttpError, orThrow } from '../../../http/errors.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { messagesBefore } from '../../../http/streams/scrollback.ts';
 import { offsetBefore, rangeOfTimes } from '../../../http/streams/timeSearch.ts';
+import { type Batch, compactedAfter, decodeBatch } from '../../../protocol/formats/batch.ts';
+import { newestFormat } from '../../../protocol/formats/logFormats.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { byDepth } from '../../support/seeds.ts';
 import { append, remove } from '../../support/streamWorld.ts';

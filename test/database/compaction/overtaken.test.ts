@@ -1,7 +1,6 @@
 /** Reads that begin before a deletion, a truncation or a new copy, and reach the disk after compaction (R144). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { run, type Task } from '../../../actors/protocol/task.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import type { OwnWrite, StreamWriter } from '../../../actors/replication/leader/streams/streamWriter.ts';
 import type { AppendTask } from '../../../actors/replication/leader/trimming/appendTask.ts';
@@ -12,6 +11,7 @@ import { readContents, type Snapshot } from '../../../http/queues/snapshots.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { SkippingReader, StreamReader } from '../../../http/streams/reader.ts';
 import { messagesBefore } from '../../../http/streams/scrollback.ts';
+import { run, type Task } from '../../../protocol/task.ts';
 import { append, change, create, putGroup, remove, toGroup } from '../../support/streamWorld.ts';
 import { linesOf, readAll } from './reads.ts';
 import { TwoLogs } from './twoLogs.ts';

@@ -1,5 +1,5 @@
 /** Whole reads of a log, as text that can be compared. An error is its code. */
-import type { StreamMessage } from '../../../actors/database/reading/reading.ts';
+import type { StreamMessage } from '../../../database/reading/reading.ts';
 import { HttpError } from '../../../http/errors.ts';
 import type { Reader } from '../../../http/streams/reader.ts';
 import { prefixMessagesBefore } from '../../../http/streams/scrollback.ts';

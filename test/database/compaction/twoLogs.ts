@@ -1,29 +1,30 @@
 /** A leader's table with two logs in memory: the original one, and one that a test compacts. Both are read through the real index and search. */
-import { Compaction } from '../../../actors/database/compaction/compaction.ts';
-import type { Judge } from '../../../actors/database/compaction/judge.ts';
-import { sweepNamedParts } from '../../../actors/database/compaction/namedParts.ts';
-import { encodedWriteOf } from '../../../actors/database/decide/jobs/followUpWrites.ts';
-import { decide } from '../../../actors/database/decide/streams/decide.ts';
-import type { DecisionContext } from '../../../actors/database/decide/streams/lifetime.ts';
-import { needsCopy, StreamCopy } from '../../../actors/database/decide/streams/streamCopy.ts';
-import { chunksIn } from '../../../actors/database/reading/entries.ts';
-import type { StreamRange } from '../../../actors/database/reading/reading.ts';
-import { SegmentIndex } from '../../../actors/database/reading/segmentIndex.ts';
-import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
-import { streamLimits, streamSizes } from '../../../actors/database/schema/limits.ts';
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
-import type { StreamRow } from '../../../actors/database/schema/rows.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
-import { StreamTable } from '../../../actors/database/table/table.ts';
+
 import type { StreamsFacade, StreamsView } from '../../../actors/facade.ts';
-import { KeyPolicy } from '../../../actors/protocol/dedup/keyPolicy.ts';
-import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
-import { type Batch, type BatchType, decodeBatch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
-import type { EncodedWrite } from '../../../actors/protocol/formats/write.ts';
 import { type Located, search } from '../../../actors/store/streams/search.ts';
+import { Compaction } from '../../../database/compaction/compaction.ts';
+import type { Judge } from '../../../database/compaction/judge.ts';
+import { sweepNamedParts } from '../../../database/compaction/namedParts.ts';
+import { encodedWriteOf } from '../../../database/decide/jobs/followUpWrites.ts';
+import { decide } from '../../../database/decide/streams/decide.ts';
+import type { DecisionContext } from '../../../database/decide/streams/lifetime.ts';
+import { needsCopy, StreamCopy } from '../../../database/decide/streams/streamCopy.ts';
+import { chunksIn } from '../../../database/reading/entries.ts';
+import type { StreamRange } from '../../../database/reading/reading.ts';
+import { SegmentIndex } from '../../../database/reading/segmentIndex.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import { streamLimits, streamSizes } from '../../../database/schema/limits.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { StreamRequest } from '../../../database/schema/requests.ts';
+import type { StreamRow } from '../../../database/schema/rows.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import { rangeBelow } from '../../../database/table/streams/streamMap.ts';
+import { StreamTable } from '../../../database/table/table.ts';
+import { KeyPolicy } from '../../../protocol/dedup/keyPolicy.ts';
+import { bodyHashOf } from '../../../protocol/dedup/keys.ts';
+import { type Batch, type BatchType, decodeBatch, encodeBatch } from '../../../protocol/formats/batch.ts';
+import { newestFormat } from '../../../protocol/formats/logFormats.ts';
+import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 
 export function valid<T>(decoded: T | 'malformed'): T {
   if (decoded === 'malformed') throw new Error('malformed');

@@ -1,7 +1,7 @@
 /** Random writes of every kind that has messages, on so few names that those are used again. No two messages are equal. */
-import { plainAdd, plainEnd } from '../../../actors/database/schema/plainJobs.ts';
-import { KeyPolicy } from '../../../actors/protocol/dedup/keyPolicy.ts';
-import { compactedAfter } from '../../../actors/protocol/formats/batch.ts';
+import { plainAdd, plainEnd } from '../../../database/schema/plainJobs.ts';
+import { KeyPolicy } from '../../../protocol/dedup/keyPolicy.ts';
+import { compactedAfter } from '../../../protocol/formats/batch.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import { append, change, create, forkOf, putGroup, remove, toGroup } from '../../support/streamWorld.ts';
 import type { TwoLogs } from './twoLogs.ts';

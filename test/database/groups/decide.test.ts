@@ -1,11 +1,11 @@
 /** How the leader decides calls to consumer groups, when it ends leases, and what a node makes of a lease (R52 to R57). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Deadlines } from '../../../actors/database/decide/groups/deadlines.ts';
-import { Delivery } from '../../../actors/database/decide/groups/delivery.ts';
-import { Expiry } from '../../../actors/database/decide/streams/expiry.ts';
-import { defaultSettings, type Point, startOf } from '../../../actors/database/schema/groupRows.ts';
-import { backoffMsOf } from '../../../actors/database/table/groups/failures.ts';
+import { Deadlines } from '../../../database/decide/groups/deadlines.ts';
+import { Delivery } from '../../../database/decide/groups/delivery.ts';
+import { Expiry } from '../../../database/decide/streams/expiry.ts';
+import { defaultSettings, type Point, startOf } from '../../../database/schema/groupRows.ts';
+import { backoffMsOf } from '../../../database/table/groups/failures.ts';
 import {
   append,
   contentsOf,

@@ -1,6 +1,6 @@
-import { Deadlines } from '../../../actors/database/decide/groups/deadlines.ts';
-import type { Receipt } from '../../../actors/database/schema/groupRows.ts';
-import { afterDeadline } from '../../../actors/database/table/groups/failures.ts';
+import { Deadlines } from '../../../database/decide/groups/deadlines.ts';
+import type { Receipt } from '../../../database/schema/groupRows.ts';
+import { afterDeadline } from '../../../database/table/groups/failures.ts';
 import { append, putGroup, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 
 export const ifMissing = { keep: false };

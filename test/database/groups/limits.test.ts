@@ -1,12 +1,12 @@
 /** Priorities, turns between tenants, limits and holds, as the leader decides them. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Limit, noLimit } from '../../../actors/database/schema/groupLimits.ts';
-import type { PutGroupRequest } from '../../../actors/database/schema/groupRequests.ts';
-import type { Position } from '../../../actors/database/schema/groupRows.ts';
-import type { Routing } from '../../../actors/database/schema/rows.ts';
-import { Checkpoint } from '../../../actors/database/table/checkpoint.ts';
-import { StreamTable } from '../../../actors/database/table/table.ts';
+import { type Limit, noLimit } from '../../../database/schema/groupLimits.ts';
+import type { PutGroupRequest } from '../../../database/schema/groupRequests.ts';
+import type { Position } from '../../../database/schema/groupRows.ts';
+import type { Routing } from '../../../database/schema/rows.ts';
+import { Checkpoint } from '../../../database/table/checkpoint.ts';
+import { StreamTable } from '../../../database/table/table.ts';
 import { append, putGroup, remove, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 import { miscountsOf } from '../../support/tableAudit.ts';
 

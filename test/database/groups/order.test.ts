@@ -1,10 +1,10 @@
 /** The order of a group's ready streams is the same however a node has got its table (R128). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decide } from '../../../actors/database/decide/streams/decide.ts';
-import { type StreamSizes, streamSizes } from '../../../actors/database/schema/limits.ts';
-import { Checkpoint } from '../../../actors/database/table/checkpoint.ts';
-import { StreamTable } from '../../../actors/database/table/table.ts';
+import { decide } from '../../../database/decide/streams/decide.ts';
+import { type StreamSizes, streamSizes } from '../../../database/schema/limits.ts';
+import { Checkpoint } from '../../../database/table/checkpoint.ts';
+import { StreamTable } from '../../../database/table/table.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { append, putGroup, remove, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 import { miscountsOf } from '../../support/tableAudit.ts';

@@ -1,7 +1,7 @@
 /** Positions that are restored from a backup (R82). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { PlaceRequest } from '../../../actors/database/schema/groupRequests.ts';
+import type { PlaceRequest } from '../../../database/schema/groupRequests.ts';
 import { append, toGroup } from '../../support/streamWorld.ts';
 import { GroupWorld, ifMissing } from './groupWorld.ts';
 

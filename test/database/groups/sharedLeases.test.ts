@@ -2,13 +2,13 @@
 import { hash } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Expiry } from '../../../actors/database/decide/streams/expiry.ts';
-import type { ControlRequest, GroupRequest } from '../../../actors/database/schema/groupRequests.ts';
-import type { Receipt } from '../../../actors/database/schema/groupRows.ts';
-import { operationCodec } from '../../../actors/database/schema/operations.ts';
-import { Checkpoint } from '../../../actors/database/table/checkpoint.ts';
-import { hasUsedAllTries, mustRunAlone } from '../../../actors/database/table/groups/failures.ts';
-import { StreamTable } from '../../../actors/database/table/table.ts';
+import { Expiry } from '../../../database/decide/streams/expiry.ts';
+import type { ControlRequest, GroupRequest } from '../../../database/schema/groupRequests.ts';
+import type { Receipt } from '../../../database/schema/groupRows.ts';
+import { operationCodec } from '../../../database/schema/operations.ts';
+import { Checkpoint } from '../../../database/table/checkpoint.ts';
+import { hasUsedAllTries, mustRunAlone } from '../../../database/table/groups/failures.ts';
+import { StreamTable } from '../../../database/table/table.ts';
 import { append, create, remove, toGroup, truncation } from '../../support/streamWorld.ts';
 import { GroupWorld, ifMissing } from './groupWorld.ts';
 

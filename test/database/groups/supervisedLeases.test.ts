@@ -1,10 +1,10 @@
 /** Supervised leases: narrowing down suspects (R87), revoked leases (R88), and long back-offs. And repeated holds (R84). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isBusy } from '../../../actors/database/decide/streams/expiry.ts';
-import type { GroupRequest } from '../../../actors/database/schema/groupRequests.ts';
-import type { Receipt } from '../../../actors/database/schema/groupRows.ts';
-import { crashesOf, hasUsedAllTries, mustRunAlone } from '../../../actors/database/table/groups/failures.ts';
+import { isBusy } from '../../../database/decide/streams/expiry.ts';
+import type { GroupRequest } from '../../../database/schema/groupRequests.ts';
+import type { Receipt } from '../../../database/schema/groupRows.ts';
+import { crashesOf, hasUsedAllTries, mustRunAlone } from '../../../database/table/groups/failures.ts';
 import { append, putGroup, toGroup } from '../../support/streamWorld.ts';
 import { GroupWorld, ifMissing } from './groupWorld.ts';
 

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { plainRecordOf } from '../../../actors/database/decide/jobs/replay.ts';
-import { offsetText } from '../../../actors/database/schema/envelopes.ts';
-import type { Position } from '../../../actors/database/schema/groupRows.ts';
-import { keptAppend } from '../../../actors/database/schema/requests.ts';
+import { plainRecordOf } from '../../../database/decide/jobs/replay.ts';
+import { offsetText } from '../../../database/schema/envelopes.ts';
+import type { Position } from '../../../database/schema/groupRows.ts';
+import { keptAppend } from '../../../database/schema/requests.ts';
 import { audit } from '../../simulation/jobs/audit.ts';
 import { jobSteps, QueueWorld, step } from '../../simulation/jobs/queueWorld.ts';
 import { remove } from '../../support/streamWorld.ts';

@@ -1,8 +1,8 @@
 /** How children are added, report to their parents, and are cancelled with them (R163 to R165). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { deletionMark } from '../../../actors/database/schema/jobMetadata.ts';
-import { keptAppend } from '../../../actors/database/schema/requests.ts';
+import { deletionMark } from '../../../database/schema/jobMetadata.ts';
+import { keptAppend } from '../../../database/schema/requests.ts';
 import { jobSteps, noCleanup, step, toSteps } from '../../simulation/jobs/queueWorld.ts';
 import { childSteps, FamilyWorld } from './familyWorld.ts';
 

@@ -1,10 +1,10 @@
 /** When the leader deletes finished jobs (R103). The simulated cluster also checks each deletion against a model (I38). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { raisedLimits, withLimits } from '../../../actors/database/reading/jobCleanup.ts';
-import { maxRaises, type QueueSettings } from '../../../actors/database/schema/jobMetadata.ts';
-import { keptAppend } from '../../../actors/database/schema/requests.ts';
-import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
+import { raisedLimits, withLimits } from '../../../database/reading/jobCleanup.ts';
+import { maxRaises, type QueueSettings } from '../../../database/schema/jobMetadata.ts';
+import { keptAppend } from '../../../database/schema/requests.ts';
+import { rangeBelow } from '../../../database/table/streams/streamMap.ts';
 import { jobSteps, QueueWorld, step } from '../../simulation/jobs/queueWorld.ts';
 
 const Cleanup = suite('the cleanup of finished jobs');

@@ -1,11 +1,11 @@
 /** The leader retires the group `QUEUE.dead`, which old folders and backups contain, and workers of 0.13.0 ask for (R93). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { beginPhase } from '../../../actors/database/decide/jobs/declaring.ts';
-import { migrateQueue, migrationOfQueues } from '../../../actors/database/decide/jobs/migration/deadGroup.ts';
-import type { GroupRow } from '../../../actors/database/schema/groupRows.ts';
-import { deletionMark } from '../../../actors/database/schema/jobMetadata.ts';
-import { keptAppend, type StreamRequest } from '../../../actors/database/schema/requests.ts';
+import { beginPhase } from '../../../database/decide/jobs/declaring.ts';
+import { migrateQueue, migrationOfQueues } from '../../../database/decide/jobs/migration/deadGroup.ts';
+import type { GroupRow } from '../../../database/schema/groupRows.ts';
+import { deletionMark } from '../../../database/schema/jobMetadata.ts';
+import { keptAppend, type StreamRequest } from '../../../database/schema/requests.ts';
 import { putGroup } from '../../support/streamWorld.ts';
 import { Leader } from '../assertions/leader.ts';
 

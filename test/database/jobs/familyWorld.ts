@@ -1,15 +1,10 @@
 /** Parents in the queue `q` and children in the queue `c`, in a simulated cluster. */
 import * as assert from 'uvu/assert';
-import type { Position, Receipt } from '../../../actors/database/schema/groupRows.ts';
-import type { ActionRequest } from '../../../actors/database/schema/jobRequests.ts';
-import {
-  type AppendRequest,
-  keptAppend,
-  noMessage,
-  type StreamRequest,
-} from '../../../actors/database/schema/requests.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import type { StreamTable } from '../../../actors/database/table/table.ts';
+import type { Position, Receipt } from '../../../database/schema/groupRows.ts';
+import type { ActionRequest } from '../../../database/schema/jobRequests.ts';
+import { type AppendRequest, keptAppend, noMessage, type StreamRequest } from '../../../database/schema/requests.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
 import { audit } from '../../simulation/jobs/audit.ts';
 import { jobSteps, noCleanup, ownReceiptOf, QueueWorld, step } from '../../simulation/jobs/queueWorld.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';

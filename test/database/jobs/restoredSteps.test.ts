@@ -1,9 +1,9 @@
 /** Steps and parents in a restored queue, and the dead jobs that need their records (R166). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sizeOf } from '../../../actors/database/reading/queueParts.ts';
-import { offsetText } from '../../../actors/database/schema/envelopes.ts';
-import { type AppendRequest, keptAppend } from '../../../actors/database/schema/requests.ts';
+import { sizeOf } from '../../../database/reading/queueParts.ts';
+import { offsetText } from '../../../database/schema/envelopes.ts';
+import { type AppendRequest, keptAppend } from '../../../database/schema/requests.ts';
 import { noCleanup, step } from '../../simulation/jobs/queueWorld.ts';
 import { FamilyWorld } from './familyWorld.ts';
 

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { outcomeOfChild, type Step, StepFold, stepKeyOf } from '../../../actors/database/schema/stepEntries.ts';
-import { sha256 } from '../../../actors/protocol/formats/sha256.ts';
+import { outcomeOfChild, type Step, StepFold, stepKeyOf } from '../../../database/schema/stepEntries.ts';
+import { sha256 } from '../../../protocol/formats/sha256.ts';
 
 const Fold = suite('the fold of steps');
 

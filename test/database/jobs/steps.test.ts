@@ -1,12 +1,12 @@
 /** What the nodes do for the steps of a job (R157 to R162). ../../simulation/jobs/ mixes these requests with all others. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { asJob, jobAt, statusOf } from '../../../actors/database/reading/jobState.ts';
-import type { Position } from '../../../actors/database/schema/groupRows.ts';
-import { endOfTime, keyOf } from '../../../actors/database/schema/jobNames.ts';
-import { keptAppend } from '../../../actors/database/schema/requests.ts';
-import { stepLimits } from '../../../actors/database/schema/stepEntries.ts';
-import type { StreamTable } from '../../../actors/database/table/table.ts';
+import { asJob, jobAt, statusOf } from '../../../database/reading/jobState.ts';
+import type { Position } from '../../../database/schema/groupRows.ts';
+import { endOfTime, keyOf } from '../../../database/schema/jobNames.ts';
+import { keptAppend } from '../../../database/schema/requests.ts';
+import { stepLimits } from '../../../database/schema/stepEntries.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
 import { audit } from '../../simulation/jobs/audit.ts';
 import {
   type JobOptions,

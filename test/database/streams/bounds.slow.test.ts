@@ -1,12 +1,12 @@
 /** The large bounds of streams at their real values. decide.test.ts checks the details with small ones. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decide } from '../../../actors/database/decide/streams/decide.ts';
-import { producersToForget } from '../../../actors/database/decide/streams/producers.ts';
-import { streamLimits } from '../../../actors/database/schema/limits.ts';
-import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import { StreamTable } from '../../../actors/database/table/table.ts';
+import { decide } from '../../../database/decide/streams/decide.ts';
+import { producersToForget } from '../../../database/decide/streams/producers.ts';
+import { streamLimits } from '../../../database/schema/limits.ts';
+import type { StreamRequest } from '../../../database/schema/requests.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import { StreamTable } from '../../../database/table/table.ts';
 import { type FailureReason, failureOf } from '../../../http/streams/answers.ts';
 import { firstPiece } from '../../../http/streams/reader.ts';
 import { slow } from '../../support/seeds.ts';

@@ -1,9 +1,9 @@
 /** How the leader decides stream writes (R43 to R45, R48), and the bounds that it enforces. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { producersToForget } from '../../../actors/database/decide/streams/producers.ts';
-import { nameError } from '../../../actors/database/schema/limits.ts';
-import { noMessage } from '../../../actors/database/schema/requests.ts';
+import { producersToForget } from '../../../database/decide/streams/producers.ts';
+import { nameError } from '../../../database/schema/limits.ts';
+import { noMessage } from '../../../database/schema/requests.ts';
 import { rowsOf } from '../../support/streamRows.ts';
 import { append, contentsOf, create, forkOf, json, remove, StreamWorld } from '../../support/streamWorld.ts';
 

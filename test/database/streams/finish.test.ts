@@ -1,9 +1,9 @@
 /** What a finish does to groups, and when the leader cleans a finished stream up (R86). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Expiry } from '../../../actors/database/decide/streams/expiry.ts';
-import { deletionOf } from '../../../actors/database/decide/streams/lifetime.ts';
-import type { FinishLimits } from '../../../actors/database/schema/finish.ts';
+import { Expiry } from '../../../database/decide/streams/expiry.ts';
+import { deletionOf } from '../../../database/decide/streams/lifetime.ts';
+import type { FinishLimits } from '../../../database/schema/finish.ts';
 import { append, putGroup, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 import { GroupWorld, ifMissing } from '../groups/groupWorld.ts';
 

@@ -1,8 +1,8 @@
 /** How the leader decides how long messages stay (R47, R77, R78). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Expiry } from '../../../actors/database/decide/streams/expiry.ts';
-import { type Erasures, oldestErasuresFrom, withErasure } from '../../../actors/database/schema/erasures.ts';
+import { Expiry } from '../../../database/decide/streams/expiry.ts';
+import { type Erasures, oldestErasuresFrom, withErasure } from '../../../database/schema/erasures.ts';
 import { append, change, create, forkOf, StreamWorld, truncation } from '../../support/streamWorld.ts';
 
 const Lifetime = suite('the lifetime of a stream');

@@ -1,9 +1,9 @@
 /** Schedules: their times, and what setting and firing them does to the table. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { firingOf } from '../../../actors/database/decide/streams/decide.ts';
-import { cronError, nextTimeOf } from '../../../actors/database/decide/streams/schedules.ts';
-import type { Schedule, Timer } from '../../../actors/database/schema/timers.ts';
+import { firingOf } from '../../../database/decide/streams/decide.ts';
+import { cronError, nextTimeOf } from '../../../database/decide/streams/schedules.ts';
+import type { Schedule, Timer } from '../../../database/schema/timers.ts';
 import { append, json, StreamWorld } from '../../support/streamWorld.ts';
 
 const Schedules = suite('schedules');

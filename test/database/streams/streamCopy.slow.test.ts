@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { needsCopy, StreamCopy } from '../../../actors/database/decide/streams/streamCopy.ts';
-import { rangeFor, type StreamRange } from '../../../actors/database/reading/reading.ts';
-import { decodeChunks, type StreamChunk } from '../../../actors/database/schema/chunks.ts';
+import { needsCopy, StreamCopy } from '../../../database/decide/streams/streamCopy.ts';
+import { rangeFor, type StreamRange } from '../../../database/reading/reading.ts';
+import { decodeChunks, type StreamChunk } from '../../../database/schema/chunks.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { create, StreamWorld } from '../../support/streamWorld.ts';
 

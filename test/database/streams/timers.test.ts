@@ -1,8 +1,8 @@
 /** How the leader decides writes that change timers (R71). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { firingOf } from '../../../actors/database/decide/streams/decide.ts';
-import { Expiry } from '../../../actors/database/decide/streams/expiry.ts';
+import { firingOf } from '../../../database/decide/streams/decide.ts';
+import { Expiry } from '../../../database/decide/streams/expiry.ts';
 import { append, create, remove, StreamWorld } from '../../support/streamWorld.ts';
 import { GroupWorld, ifMissing } from '../groups/groupWorld.ts';
 

@@ -1,6 +1,5 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { leaderlessCause } from '../../../diagnosis/incidents/causes.ts';
 import { explain, judge } from '../../../diagnosis/incidents/judge.ts';
 import { votersAt } from '../../../diagnosis/incidents/leaderTerms.ts';
@@ -8,6 +7,7 @@ import { byHarm } from '../../../diagnosis/incidents/outages.ts';
 import { linkFailures } from '../../../diagnosis/incidents/reach.ts';
 import type { Absence, NodePast, PastEvent } from '../../../diagnosis/incidents/view.ts';
 import { causeWords, duration, factsOf, sentence } from '../../../diagnosis/incidents/words.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import { exampleIncidents, threeOClock } from '../../support/incidents.ts';
 
 const Judge = suite('incidents: analysis');

@@ -1,9 +1,9 @@
 /** What a node tells its clients about each verdict on its fitness. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Fitness, fit } from '../../../actors/protocol/election/fitness.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
 import { Sickness } from '../../../http/answer/sickness.ts';
+import { type Fitness, fit } from '../../../protocol/election/fitness.ts';
 
 const Told = suite('what clients hear of a sick node');
 

@@ -1,8 +1,8 @@
 /** The compiler refuses the shape of a view that disagrees with its type. The build fails if a marked line compiles. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { integer, nullable, oneOf, optional, text } from '../../../http/schema/shapes.ts';
-import { view } from '../../../http/schema/views.ts';
+import { integer, nullable, oneOf, optional, text } from '../../../api/schema/shapes.ts';
+import { view } from '../../../api/schema/views.ts';
 
 type Light = { readonly kind: 'off' } | { readonly kind: 'on'; readonly watts: number | null };
 

@@ -1,7 +1,7 @@
 /** What narrowTokens/ cannot see at one idle node: a queue that is declared, or a right that is taken away, while a call is under way. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Grant } from '../../../http/api/rights.ts';
+import type { Grant } from '../../../api/rights.ts';
 import type { TestNode } from '../../../testing/cluster.ts';
 import type { HttpAnswer } from '../../support/httpCall.ts';
 import { until } from '../../support/httpWorld.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
-import { type Right, rights } from '../../../http/api/rights.ts';
+import { type Right, rights } from '../../../api/rights.ts';
 import type { NamedToken } from '../../../http/auth/access.ts';
 import { makeToken, rightsIn, tokensIn } from '../../../http/auth/tokenFile.ts';
 import { call, type HttpAnswer } from '../../support/httpCall.ts';

@@ -1,7 +1,7 @@
 /** What keeps the tokens of one cluster from affecting each other. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Grant } from '../../../http/api/rights.ts';
+import type { Grant } from '../../../api/rights.ts';
 import { RawClient } from '../../support/httpWorld.ts';
 import { atNodes, bearer, callAt, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { handshake } from '../../support/streamClient.ts';

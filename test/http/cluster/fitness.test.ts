@@ -1,8 +1,8 @@
 /** What /health, /health/ready and /metrics say about a node that is sick or recovering. */
 import * as assert from 'uvu/assert';
-import type { Fitness } from '../../../actors/protocol/election/fitness.ts';
-import type { AnswerOf } from '../../../http/api/call.ts';
-import type { getHealth } from '../../../http/api/health.ts';
+import type { AnswerOf } from '../../../api/call.ts';
+import type { getHealth } from '../../../api/health.ts';
+import type { Fitness } from '../../../protocol/election/fitness.ts';
 import { type HttpWorld, httpSuite, metricsAt } from '../../support/httpWorld.ts';
 
 const Verdicts = httpSuite('http fitness');

@@ -5,8 +5,8 @@ import type Router from '@koa/router';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RequestErrorCode } from '../../../actors/facade.ts';
-import type { Call } from '../../../http/api/call.ts';
-import { callsOf } from '../../../http/api/calls.ts';
+import type { Call } from '../../../api/call.ts';
+import { callsOf } from '../../../api/calls.ts';
 import { createApp } from '../../../http/app.ts';
 import { openApiOf, templateOf, version } from '../../../http/docs/openapi/document.ts';
 import type { Edge } from '../../../http/edge.ts';
@@ -74,7 +74,7 @@ Document('lists every error code, under an operation or among the general respon
       Object.keys((openApiOf({ chaos: true, base }) as { components: { responses: object } }).components.responses),
     );
   for (const code of Object.keys(errors)) {
-    assert.ok(text.includes(`"${code}"`), `no call in http/api/ names the error ${code}`);
+    assert.ok(text.includes(`"${code}"`), `no call in api/ names the error ${code}`);
   }
 });
 

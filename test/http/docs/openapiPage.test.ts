@@ -1,9 +1,9 @@
 /** The HTML of the /docs page: its content and its languages. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { languages } from '../../../api/call.ts';
+import { callsOf } from '../../../api/calls.ts';
 import { html, prose } from '../../../http/answer/markup.ts';
-import { languages } from '../../../http/api/call.ts';
-import { callsOf } from '../../../http/api/calls.ts';
 import { schemasOf, templateOf } from '../../../http/docs/openapi/document.ts';
 import { pageOf } from '../../../http/docs/page.ts';
 import { errors } from '../../../http/errors.ts';

@@ -1,11 +1,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { StreamRange } from '../../../actors/database/reading/reading.ts';
 import type { RangeResult } from '../../../actors/facade.ts';
-import { run, type Task, wait } from '../../../actors/protocol/task.ts';
+import type { StreamRange } from '../../../database/reading/reading.ts';
 import type { ClaimPorts } from '../../../http/groups/claimPorts.ts';
 import { readLeases } from '../../../http/groups/claimReads.ts';
 import type { GrantedLease } from '../../../http/groups/leases.ts';
+import { run, type Task, wait } from '../../../protocol/task.ts';
 
 const ClaimReads = suite("a claim's reads");
 

@@ -2,8 +2,8 @@ import { mock } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Group } from '../../../actors/database/table/groups/group.ts';
 import type { NodeFacade } from '../../../actors/facade.ts';
+import type { Group } from '../../../database/table/groups/group.ts';
 import { unwrittenLettersError, waitForAllLetters } from '../../../http/groups/deaths.ts';
 
 const All = suite('a call on all dead letters');

@@ -1,9 +1,9 @@
 /** How a position is shown between its last failure and its dead letter. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/database/schema/envelopes.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
-import type { ListedPosition } from '../../../http/api/groupStatus.ts';
+import type { ListedPosition } from '../../../api/groupStatus.ts';
+import { offsetText } from '../../../database/schema/envelopes.ts';
 import { streamListsOf } from '../../../http/groups/listing.ts';
 import { positionsIn } from '../../../http/groups/progress.ts';
 import { atNodes } from '../../support/nodeCalls.ts';

@@ -1,7 +1,7 @@
 /** The lists of streams in `GET /v1/groups/NAME`, made from a real stream table. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { shownPositions } from '../../../http/api/groupStatus.ts';
+import { shownPositions } from '../../../api/groupStatus.ts';
 import { firstOf, streamListsOf } from '../../../http/groups/listing.ts';
 import { append, putGroup, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 

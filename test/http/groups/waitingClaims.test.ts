@@ -2,9 +2,9 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamWritesOf } from '../../../actors/database/table/committed.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { streamWritesOf } from '../../../database/table/committed.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import type { TestCluster, TestNode } from '../../../testing/cluster.ts';
 import { clusterTests } from '../../support/nodeCalls.ts';
 import { append as appendStep } from '../../support/streamWorld.ts';

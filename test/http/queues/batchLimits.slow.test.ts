@@ -4,8 +4,8 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamLimits } from '../../../actors/database/schema/limits.ts';
-import { maxBodyBytes } from '../../../http/api/content.ts';
+import { maxBodyBytes } from '../../../api/content.ts';
+import { streamLimits } from '../../../database/schema/limits.ts';
 import { memoryDisk } from '../../../storage/memoryDisk.ts';
 import type { TestClusterOptions, TestNode } from '../../../testing/cluster.ts';
 import { bearer, callAt, ownerToken, tokensFor } from '../../support/nodeCalls.ts';

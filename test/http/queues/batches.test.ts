@@ -2,7 +2,7 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
+import { newestFormat } from '../../../protocol/formats/logFormats.ts';
 import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 import { append, get } from '../jobCalls.ts';

@@ -1,8 +1,8 @@
 /** Deleting a queue over HTTP: what goes, what stays, and what an interrupted deletion leaves. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamSizes } from '../../../actors/database/schema/limits.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
+import { streamSizes } from '../../../database/schema/limits.ts';
 import type { TestNode } from '../../../testing/cluster.ts';
 import { callAt, clusterTests, errorOf } from '../../support/nodeCalls.ts';
 import { bodyOf, type Json, QueueCalls } from './queueCalls.ts';

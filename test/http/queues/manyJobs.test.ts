@@ -2,7 +2,7 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamLimits } from '../../../actors/database/schema/limits.ts';
+import { streamLimits } from '../../../database/schema/limits.ts';
 import { callAt, clusterTests, errorOf, trimAll } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 import { untilTrue } from '../../support/waiting.ts';

@@ -1,8 +1,8 @@
 /** Waiting jobs run in the order in which they became ready, however the leader has got its table (R128). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamSizes } from '../../../actors/database/schema/limits.ts';
 import { isImageName } from '../../../actors/store/image/imageFile.ts';
+import { streamSizes } from '../../../database/schema/limits.ts';
 import type { TestCluster } from '../../../testing/cluster.ts';
 import { trimAll } from '../../support/nodeCalls.ts';
 import { withTestCluster } from '../../support/testCluster.ts';

@@ -1,6 +1,6 @@
 /** The calls to one queue. Every response is checked against the OpenAPI document. */
 import * as assert from 'uvu/assert';
-import { receiptText } from '../../../http/api/receipts.ts';
+import { receiptText } from '../../../api/receipts.ts';
 import { openApiOf } from '../../../http/docs/openapi/document.ts';
 import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
 import type { HttpAnswer } from '../../support/httpCall.ts';

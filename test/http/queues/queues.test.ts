@@ -2,7 +2,7 @@
 import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { floorFormat } from '../../../actors/protocol/formats/logFormats.ts';
+import { floorFormat } from '../../../protocol/formats/logFormats.ts';
 import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { get, post, put } from '../jobCalls.ts';
 import { anyReceipt, bodyOf, type Json, QueueCalls } from './queueCalls.ts';

@@ -1,9 +1,9 @@
 /** The hand-written parser of appends must accept the same as the field that describes them. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamAppend } from '../../../http/api/appends.ts';
+import { streamAppend } from '../../../api/appends.ts';
+import { Fault } from '../../../api/schema/faults.ts';
 import { HttpError } from '../../../http/errors.ts';
-import { Fault } from '../../../http/schema/faults.ts';
 import { appendsIn } from '../../../http/streams/appends.ts';
 
 const test = suite('appends');

@@ -4,17 +4,17 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { addJobs, completeJobs } from '../../../http/api/batches.ts';
-import type { Call } from '../../../http/api/call.ts';
-import { calls } from '../../../http/api/calls.ts';
-import { mediaTypes } from '../../../http/api/content.ts';
-import type { Example } from '../../../http/api/examples.ts';
-import { receiptText } from '../../../http/api/receipts.ts';
+import { addJobs, completeJobs } from '../../../api/batches.ts';
+import type { Call } from '../../../api/call.ts';
+import { calls } from '../../../api/calls.ts';
+import { mediaTypes } from '../../../api/content.ts';
+import type { Example } from '../../../api/examples.ts';
+import { receiptText } from '../../../api/receipts.ts';
+import type { Schema } from '../../../api/schema/jsonSchema.ts';
+import { parseParameters } from '../../../api/schema/parse.ts';
 import { openApiOf } from '../../../http/docs/openapi/document.ts';
 import { HttpError } from '../../../http/errors.ts';
 import { defaultLimits } from '../../../http/load/limits.ts';
-import type { Schema } from '../../../http/schema/jsonSchema.ts';
-import { parseParameters } from '../../../http/schema/parse.ts';
 import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
 import { atNodes, callAt, type Listening } from '../../support/nodeCalls.ts';
 import { isSoak, slow } from '../../support/seeds.ts';

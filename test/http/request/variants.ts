@@ -1,5 +1,5 @@
 /** Varies a value along its JSON Schema: each part of it gets values just within its limits, just beyond them, and of wrong types. */
-import { resolved, type Schema } from '../../../http/schema/jsonSchema.ts';
+import { resolved, type Schema } from '../../../api/schema/jsonSchema.ts';
 
 export interface Variant {
   /** Says which part was varied, and how. */

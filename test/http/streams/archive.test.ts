@@ -1,7 +1,7 @@
 /** Streams and consumer groups of a real node while its archive fails or hangs (R67). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/database/schema/envelopes.ts';
+import { offsetText } from '../../../database/schema/envelopes.ts';
 import { ArchivedNode } from '../../command/archive/archivedNode.ts';
 import { advanceUntil } from '../../command/localNode.ts';
 import { asJson } from '../../support/httpWorld.ts';

@@ -1,8 +1,8 @@
 /** What the handlers of reads do for compaction (R141, R144). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../actors/database/schema/envelopes.ts';
 import { isError } from '../../../actors/facade.ts';
+import { offsetText } from '../../../database/schema/envelopes.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 import { append, get, post } from '../jobCalls.ts';
 

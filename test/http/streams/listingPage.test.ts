@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { PackedStreams } from '../../../actors/database/table/streams/streamMap.ts';
+import { PackedStreams } from '../../../database/table/streams/streamMap.ts';
 import { type PageRequest, pageOf } from '../../../http/streams/listingPage.ts';
 import { create, StreamWorld } from '../../support/streamWorld.ts';
 

@@ -2,7 +2,7 @@
 import { DurableStream, IdempotentProducer } from '@durable-streams/client';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamLimits } from '../../../actors/database/schema/limits.ts';
+import { streamLimits } from '../../../database/schema/limits.ts';
 import type { TestNode } from '../../../testing/cluster.ts';
 import { RawClient, until } from '../../support/httpWorld.ts';
 import { callAt, clusterTests, errorOf } from '../../support/nodeCalls.ts';

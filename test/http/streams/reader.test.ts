@@ -1,8 +1,8 @@
 /** A live reader gets its messages from the commits that wake it, and goes to the disk only for those that it has missed. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
 import type { StreamListener, StreamsFacade, StreamsView } from '../../../actors/facade.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
 import { HttpError } from '../../../http/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { append, create, StreamWorld } from '../../support/streamWorld.ts';

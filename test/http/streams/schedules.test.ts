@@ -1,7 +1,7 @@
 /** The listing of all schedules. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { TimerTable } from '../../../actors/database/schema/timers.ts';
+import { TimerTable } from '../../../database/schema/timers.ts';
 import { makeToken, tokensIn } from '../../../http/auth/tokenFile.ts';
 import { schedulesIn } from '../../../http/streams/schedules.ts';
 import { callAt, clusterTests, errorOf } from '../../support/nodeCalls.ts';

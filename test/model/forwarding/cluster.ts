@@ -2,7 +2,7 @@
  * The cluster underneath the forwarding model, simplified as far as possible. An election is a single step whose winner gets the
  * best log of a majority (the replication model covers R1-R6). Entries are replicated and committed one at a time.
  */
-import { comparePositions, nextEpoch, reachedByMajority, roundOf } from '../../../actors/protocol/epoch.ts';
+import { comparePositions, nextEpoch, reachedByMajority, roundOf } from '../../../protocol/epoch.ts';
 import type { Take } from '../checker.ts';
 import { deduplicate, othersWrite } from './keys.ts';
 import { gateway, name, type Setting } from './setting.ts';

@@ -2,7 +2,7 @@
  * The gateway sends its clients' writes to the presumed leader, resends a write only if the last send certainly failed, and
  * reports the outcome to the client (R10, R10a).
  */
-import { ownerOf } from '../../../actors/protocol/epoch.ts';
+import { ownerOf } from '../../../protocol/epoch.ts';
 import type { Take } from '../checker.ts';
 import { gateway, name, type Setting } from './setting.ts';
 import { type ClientWrite, done, leading, notDone, pending, type Send, unknown, type World } from './state.ts';

@@ -2,7 +2,7 @@
  * The connections between the gateway and the other nodes. A connection closes at one end first, and the other end notices at
  * some later time. Frames of an old connection may be read before the HELLO of the next one (R24).
  */
-import { ownerOf } from '../../../actors/protocol/epoch.ts';
+import { ownerOf } from '../../../protocol/epoch.ts';
 import type { Take } from '../checker.ts';
 import { forget, name, type Setting } from './setting.ts';
 import { done, following, pending, type ToGateway, type ToLeader, unknown, type World } from './state.ts';

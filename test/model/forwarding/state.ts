@@ -2,7 +2,7 @@
  * The state of the forwarding model, and its encoding for the checker. State is copy-on-write: a step copies the world, and then
  * copies each part before changing it. Lists are replaced, never mutated.
  */
-import { type Epoch, epochOf, nextEpoch, ownerOf, roundOf } from '../../../actors/protocol/epoch.ts';
+import { type Epoch, epochOf, nextEpoch, ownerOf, roundOf } from '../../../protocol/epoch.ts';
 import { emptyLogId, type LogId, type Logs, showEpoch } from '../logs.ts';
 import type { StateReader, StateWriter } from '../stateStore.ts';
 

@@ -4,10 +4,10 @@
  * Quorums are decided by the production `Configuration` class. This file only maps disks to voters, and defines what is counted
  * instead when a rule is disabled.
  */
-import { Ballot } from '../../../actors/protocol/election/ballot.ts';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import { comparePositions, type Epoch, epochOf, majorityOf, type NodeId } from '../../../actors/protocol/epoch.ts';
-import { Configuration, emptyConfiguration, formedWith } from '../../../actors/protocol/membership/configuration.ts';
+import { Ballot } from '../../../protocol/election/ballot.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import { comparePositions, type Epoch, epochOf, majorityOf, type NodeId } from '../../../protocol/epoch.ts';
+import { Configuration, emptyConfiguration, formedWith } from '../../../protocol/membership/configuration.ts';
 import { type LogId, Logs } from '../logs.ts';
 import { Memo } from '../memo.ts';
 import {

@@ -1,7 +1,7 @@
 /**
  * Replication (R7-R9). Every APPEND that a leader has ever sent may arrive at any moment, however late.
  */
-import { type Epoch, ownerOf, reachedByMajority } from '../../../actors/protocol/epoch.ts';
+import { type Epoch, ownerOf, reachedByMajority } from '../../../protocol/epoch.ts';
 import type { Take } from '../checker.ts';
 import { showEpoch } from '../logs.ts';
 import { name, type Setting } from './setting.ts';

@@ -1,7 +1,7 @@
 /**
  * Elections (R1-R6). Any node may campaign at any moment.
  */
-import { nextEpoch, ownerOf, roundOf } from '../../../actors/protocol/epoch.ts';
+import { nextEpoch, ownerOf, roundOf } from '../../../protocol/epoch.ts';
 import type { Take } from '../checker.ts';
 import { emptyLogId, type LogId, showEpoch } from '../logs.ts';
 import { name, type Setting, type Victory } from './setting.ts';

@@ -10,7 +10,7 @@
  * In addition, Lamport times increase along every log, and a linearizable read returns everything committed before it arrived.
  * L1, L4, R7 and reads are checked by the steps themselves, which record a violation in `broken`.
  */
-import { type Epoch, majorityOf } from '../../../actors/protocol/epoch.ts';
+import { type Epoch, majorityOf } from '../../../protocol/epoch.ts';
 import { type LogId, showEpoch } from '../logs.ts';
 import { name, type Setting } from './setting.ts';
 import { none, type World } from './state.ts';

@@ -2,8 +2,8 @@
  * Linearizable reads by read index (PROTOCOL §6). The leader notes its commit index, and then a majority confirms that it leads.
  */
 
-import { ownerOf } from '../../../actors/protocol/epoch.ts';
 import { ReadRounds } from '../../../actors/replication/leader/readRounds.ts';
+import { ownerOf } from '../../../protocol/epoch.ts';
 import { votersAre } from '../../support/electorate.ts';
 import type { Take } from '../checker.ts';
 import { showEpoch } from '../logs.ts';

@@ -3,9 +3,9 @@
  * node or a world that the step has already copied.
  */
 
-import { Ballot } from '../../../actors/protocol/election/ballot.ts';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import { type Epoch, epochOf, ownerOf, roundOf } from '../../../actors/protocol/epoch.ts';
+import { Ballot } from '../../../protocol/election/ballot.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import { type Epoch, epochOf, ownerOf, roundOf } from '../../../protocol/epoch.ts';
 import { aDisk, votersAre } from '../../support/electorate.ts';
 import { emptyLogId, type LogId, Logs } from '../logs.ts';
 import { Memo } from '../memo.ts';

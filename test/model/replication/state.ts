@@ -1,7 +1,7 @@
 /**
  * The state of the replication model, which is copy-on-write, and its encoding for the checker.
  */
-import { type Epoch, epochOf, ownerOf, roundOf } from '../../../actors/protocol/epoch.ts';
+import { type Epoch, epochOf, ownerOf, roundOf } from '../../../protocol/epoch.ts';
 import { emptyLogId, type LogId, type Logs, showEpoch } from '../logs.ts';
 import type { StateReader, StateWriter } from '../stateStore.ts';
 

@@ -1,8 +1,8 @@
 /** Makes the smallest and the largest requests of a call, from its first example and the limits in its declaration. Pure. */
-import type { Call } from '../../../http/api/call.ts';
-import { mediaTypes } from '../../../http/api/content.ts';
+import type { Call } from '../../../api/call.ts';
+import { mediaTypes } from '../../../api/content.ts';
+import { resolved, type Schema } from '../../../api/schema/jsonSchema.ts';
 import { defaultLimits } from '../../../http/load/limits.ts';
-import { resolved, type Schema } from '../../../http/schema/jsonSchema.ts';
 import { maxFrameBytes } from '../../../http/socket/frames.ts';
 
 export type Transport = 'HTTP' | 'the socket';

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { covers, withGaps, withStart, withTimeline } from '../../../actors/protocol/archive/state.ts';
-import { changeIn, judgeAdminRequest } from '../../../actors/protocol/membership/changes.ts';
-import { Configuration, formedWith } from '../../../actors/protocol/membership/configuration.ts';
+import { covers, withGaps, withStart, withTimeline } from '../../../protocol/archive/state.ts';
+import { changeIn, judgeAdminRequest } from '../../../protocol/membership/changes.ts';
+import { Configuration, formedWith } from '../../../protocol/membership/configuration.ts';
 
 const State = suite("the archive's state in the log");
 

@@ -1,20 +1,20 @@
 /** Keys in compacted batches (R138), and short-lived keys (R153). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Compaction } from '../../../actors/database/compaction/compaction.ts';
-import { operationCodec } from '../../../actors/database/schema/operations.ts';
-import { StreamTable } from '../../../actors/database/table/table.ts';
-import { ShortKeyAge } from '../../../actors/protocol/dedup/keyAge.ts';
-import { KeyCheckpoint, keyRecordsOf } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
-import type { LogPlace } from '../../../actors/protocol/dedup/keyedWrites.ts';
-import { isShortLived, type KeyPolicy } from '../../../actors/protocol/dedup/keyPolicy.ts';
-import { spanOf } from '../../../actors/protocol/dedup/keys.ts';
-import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
-import { packMarks } from '../../../actors/protocol/dedup/packedMarks.ts';
-import { type Batch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { compactionVersion } from '../../../actors/protocol/formats/encodingVersions.ts';
-import { triedAt } from '../../../actors/protocol/formats/frames.ts';
-import { defaultStream, encodeWrite } from '../../../actors/protocol/formats/write.ts';
+import { Compaction } from '../../../database/compaction/compaction.ts';
+import { operationCodec } from '../../../database/schema/operations.ts';
+import { StreamTable } from '../../../database/table/table.ts';
+import { ShortKeyAge } from '../../../protocol/dedup/keyAge.ts';
+import { KeyCheckpoint, keyRecordsOf } from '../../../protocol/dedup/keyCheckpoint.ts';
+import type { LogPlace } from '../../../protocol/dedup/keyedWrites.ts';
+import { isShortLived, type KeyPolicy } from '../../../protocol/dedup/keyPolicy.ts';
+import { spanOf } from '../../../protocol/dedup/keys.ts';
+import { KeyTable } from '../../../protocol/dedup/keyTable.ts';
+import { packMarks } from '../../../protocol/dedup/packedMarks.ts';
+import { type Batch, encodeBatch } from '../../../protocol/formats/batch.ts';
+import { compactionVersion } from '../../../protocol/formats/encodingVersions.ts';
+import { triedAt } from '../../../protocol/formats/frames.ts';
+import { defaultStream, encodeWrite } from '../../../protocol/formats/write.ts';
 import { e } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 

@@ -1,20 +1,20 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { streamSizes } from '../../../actors/database/schema/limits.ts';
-import { KeyAge } from '../../../actors/protocol/dedup/keyAge.ts';
-import { KeyCheckpoint, keyBytesWhenFull, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
+import { streamSizes } from '../../../database/schema/limits.ts';
+import { KeyAge } from '../../../protocol/dedup/keyAge.ts';
+import { KeyCheckpoint, keyBytesWhenFull, keyedWrites } from '../../../protocol/dedup/keyCheckpoint.ts';
 import {
   type CheckpointEntry,
   finderIn,
   type KeyedWrite,
   type LogPlace,
   shortHashBytes,
-} from '../../../actors/protocol/dedup/keyedWrites.ts';
-import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
-import type { Index } from '../../../actors/protocol/epoch.ts';
-import { type Batch, batchHeaderBytes, decodeBatch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { partsOfRun } from '../../../actors/protocol/formats/write.ts';
+} from '../../../protocol/dedup/keyedWrites.ts';
+import { KeyTable } from '../../../protocol/dedup/keyTable.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import { type Batch, batchHeaderBytes, decodeBatch, encodeBatch } from '../../../protocol/formats/batch.ts';
+import { partsOfRun } from '../../../protocol/formats/write.ts';
 import { aBatch, aRun, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { slow } from '../../support/seeds.ts';

@@ -1,8 +1,8 @@
 /** The rate limit for new idempotency keys: no key is evicted too early, whichever node leads (R10c). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KeyRateLimiter } from '../../../actors/protocol/dedup/keyRoom.ts';
-import type { KeyMemory } from '../../../actors/protocol/dedup/keyTable.ts';
+import { KeyRateLimiter } from '../../../protocol/dedup/keyRoom.ts';
+import type { KeyMemory } from '../../../protocol/dedup/keyTable.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Room = suite('the rate limit for idempotency keys');

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { triedAt } from '../../../actors/protocol/formats/frames.ts';
+import { KeyTable } from '../../../protocol/dedup/keyTable.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { triedAt } from '../../../protocol/formats/frames.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 
 const Keys = suite('idempotency keys (PROTOCOL §8)');

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { indexIn, maxKeysInRun } from '../../../actors/protocol/dedup/keys.ts';
-import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
-import { decodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { checkWrite, type EncodedWrite, partsOfRun } from '../../../actors/protocol/formats/write.ts';
+import { indexIn, maxKeysInRun } from '../../../protocol/dedup/keys.ts';
+import { KeyTable } from '../../../protocol/dedup/keyTable.ts';
+import { decodeBatch } from '../../../protocol/formats/batch.ts';
+import { checkWrite, type EncodedWrite, partsOfRun } from '../../../protocol/formats/write.ts';
 import { aBatch, aRun, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 
 const Keys = suite('runs of keys');

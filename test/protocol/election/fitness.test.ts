@@ -1,10 +1,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { agreeOnTime } from '../../../actors/protocol/election/agreedTime.ts';
-import { paceOf, reportedWriteMs } from '../../../actors/protocol/election/diskPace.ts';
-import { cooldownMsAfter, fit, fitnessOf, type Signs, symptomIn } from '../../../actors/protocol/election/fitness.ts';
-import { Lapses } from '../../../actors/protocol/election/lapses.ts';
-import { RecentWrites } from '../../../actors/protocol/election/recent.ts';
+import { agreeOnTime } from '../../../protocol/election/agreedTime.ts';
+import { paceOf, reportedWriteMs } from '../../../protocol/election/diskPace.ts';
+import { cooldownMsAfter, fit, fitnessOf, type Signs, symptomIn } from '../../../protocol/election/fitness.ts';
+import { Lapses } from '../../../protocol/election/lapses.ts';
+import { RecentWrites } from '../../../protocol/election/recent.ts';
 
 const Fitness = suite('fitness and the agreed time');
 

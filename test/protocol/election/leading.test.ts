@@ -1,9 +1,9 @@
 /** Keeping, transferring and losing the leadership. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Ballot } from '../../../actors/protocol/election/ballot.ts';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import { nextEpoch } from '../../../actors/protocol/epoch.ts';
+import type { Ballot } from '../../../protocol/election/ballot.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import { nextEpoch } from '../../../protocol/epoch.ts';
 import { e } from '../../support/actorWorld.ts';
 import { aBallot, see } from '../../support/ballots.ts';
 import { aPing } from '../../support/pipelineWorld.ts';

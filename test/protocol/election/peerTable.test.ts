@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { PeerTable } from '../../../actors/protocol/election/peerTable.ts';
-import { start } from '../../../actors/protocol/epoch.ts';
-import type { Ping } from '../../../actors/protocol/formats/frames.ts';
+import { PeerTable } from '../../../protocol/election/peerTable.ts';
+import { start } from '../../../protocol/epoch.ts';
+import type { Ping } from '../../../protocol/formats/frames.ts';
 import { at, e } from '../../support/actorWorld.ts';
 import { aDisk, votersAre } from '../../support/electorate.ts';
 import { aPing } from '../../support/pipelineWorld.ts';

@@ -1,7 +1,7 @@
 /** When a node starts a pre-vote (probe), and what counts as a sign of life. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
 import { e } from '../../support/actorWorld.ts';
 import { aBallot, see } from '../../support/ballots.ts';
 import { rosterOf } from '../../support/electorate.ts';

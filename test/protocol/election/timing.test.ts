@@ -1,12 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import {
-  defaultTiming,
-  type Measured,
-  RecentMax,
-  RoundTrips,
-  timingFrom,
-} from '../../../actors/protocol/election/timing.ts';
+import { defaultTiming, type Measured, RecentMax, RoundTrips, timingFrom } from '../../../protocol/election/timing.ts';
 import { nothingMeasured } from '../../support/pipelineWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 

@@ -1,10 +1,10 @@
 /** A ballot's promises, and how it answers PREPARE (vote) and PROBE (pre-vote). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Ballot, BallotInput, Standing } from '../../../actors/protocol/election/ballot.ts';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import { start } from '../../../actors/protocol/epoch.ts';
-import { InvariantViolation } from '../../../actors/protocol/logicalLog.ts';
+import type { Ballot, BallotInput, Standing } from '../../../protocol/election/ballot.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import { start } from '../../../protocol/epoch.ts';
+import { InvariantViolation } from '../../../protocol/logicalLog.ts';
 import { at, e } from '../../support/actorWorld.ts';
 import { aBallot, follows, leads, prepare, see } from '../../support/ballots.ts';
 import { votersAre } from '../../support/electorate.ts';

@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { encodedWriteOf } from '../../../actors/database/decide/jobs/followUpWrites.ts';
-import { streamWritesOf } from '../../../actors/database/table/committed.ts';
-import { bodyHashBytes } from '../../../actors/protocol/dedup/keys.ts';
+import { encodedWriteOf } from '../../../database/decide/jobs/followUpWrites.ts';
+import { streamWritesOf } from '../../../database/table/committed.ts';
+import { bodyHashBytes } from '../../../protocol/dedup/keys.ts';
 import {
   type Batch,
   batchHeaderBytes,
@@ -11,15 +11,15 @@ import {
   decodeBatch,
   encodeBatch,
   maxBatchBytes,
-} from '../../../actors/protocol/formats/batch.ts';
-import { ByteReader } from '../../../actors/protocol/formats/bytes.ts';
+} from '../../../protocol/formats/batch.ts';
+import { ByteReader } from '../../../protocol/formats/bytes.ts';
 import {
   type EncodedWrite,
   encodeWrite,
   maxMessagesInWrite,
   readWrite,
   type Write,
-} from '../../../actors/protocol/formats/write.ts';
+} from '../../../protocol/formats/write.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ByteReader, ByteWriter } from '../../../actors/protocol/formats/bytes.ts';
+import { ByteReader, ByteWriter } from '../../../protocol/formats/bytes.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Bytes = suite('bytes');

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Position } from '../../../actors/protocol/epoch.ts';
-import { decodeFrame, encodeFrame } from '../../../actors/protocol/formats/frameCodec.ts';
+import type { Position } from '../../../protocol/epoch.ts';
+import { decodeFrame, encodeFrame } from '../../../protocol/formats/frameCodec.ts';
 import {
   type Frame,
   type FrameKind,
@@ -10,14 +10,9 @@ import {
   probeNoReasons,
   refusals,
   unelectableReasons,
-} from '../../../actors/protocol/formats/frames.ts';
-import { maxOneOf, maxViewBytes } from '../../../actors/protocol/formats/watching.ts';
-import {
-  formedWith,
-  maxAddressBytes,
-  maxMembers,
-  maxVoters,
-} from '../../../actors/protocol/membership/configuration.ts';
+} from '../../../protocol/formats/frames.ts';
+import { maxOneOf, maxViewBytes } from '../../../protocol/formats/watching.ts';
+import { formedWith, maxAddressBytes, maxMembers, maxVoters } from '../../../protocol/membership/configuration.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 

@@ -1,8 +1,8 @@
 import * as zlib from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { decodeSlot, encodeSlot, type Identity, slotBytes } from '../../../actors/protocol/formats/identityRecord.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { decodeSlot, encodeSlot, type Identity, slotBytes } from '../../../protocol/formats/identityRecord.ts';
 import {
   decodeFrameBatch,
   decodeFrameHeader,
@@ -14,7 +14,7 @@ import {
   frameBytes,
   frameHeaderBytes,
   type Place,
-} from '../../../actors/protocol/formats/record.ts';
+} from '../../../protocol/formats/record.ts';
 import { BatchGenerator } from '../../support/logWorld.ts';
 
 const Frames = suite('disk frames');

@@ -1,14 +1,14 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { floorFormat, newestFormat } from '../../../actors/protocol/formats/logFormats.ts';
+import { floorFormat, newestFormat } from '../../../protocol/formats/logFormats.ts';
 import {
   type Candidate,
   changeIn,
   initialFormat,
   judgeAdminRequest,
   settled,
-} from '../../../actors/protocol/membership/changes.ts';
-import { Configuration, formedWith } from '../../../actors/protocol/membership/configuration.ts';
+} from '../../../protocol/membership/changes.ts';
+import { Configuration, formedWith } from '../../../protocol/membership/configuration.ts';
 
 const formed = formedWith(new Map([1, 2, 3].map((id) => [id, `disk ${id}`])));
 const connected = (...formats: readonly number[]): readonly Candidate[] =>

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { decodeBatch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { decodeBatch, encodeBatch } from '../../../protocol/formats/batch.ts';
 import {
   Configuration,
   decodeConfiguration,
@@ -9,8 +9,8 @@ import {
   encodeConfiguration,
   formedWith,
   type Voter,
-} from '../../../actors/protocol/membership/configuration.ts';
-import { Configurations } from '../../../actors/protocol/membership/configurations.ts';
+} from '../../../protocol/membership/configuration.ts';
+import { Configurations } from '../../../protocol/membership/configurations.ts';
 import { e } from '../../support/actorWorld.ts';
 
 const voter = (id: number, sets: 'both' | 'now' | 'before' = 'both', disk = `disk ${id}`): Voter => ({

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { decodeSegmentHeader } from '../../../actors/protocol/formats/record.ts';
 import { segmentName, segmentsAmong } from '../../../actors/store/segments/segmentFiles.ts';
+import { decodeSegmentHeader } from '../../../protocol/formats/record.ts';
 import { accessFileIn } from '../../../server/embedded/access.ts';
 import { all, failureOf } from '../../client/outcomes.ts';
 import { run } from '../../command/running.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { floorFormat } from '../../../actors/protocol/formats/logFormats.ts';
+import { floorFormat } from '../../../protocol/formats/logFormats.ts';
 import { accessFileIn } from '../../../server/embedded/access.ts';
 import { openLog } from '../../../server/index.ts';
 import { failureOf } from '../../client/outcomes.ts';

@@ -1,8 +1,8 @@
 /** Directed scenarios of the archive (R60 to R69). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Change } from '../../../actors/protocol/membership/changes.ts';
 import { segmentName } from '../../../actors/store/segments/segmentFiles.ts';
+import type { Change } from '../../../protocol/membership/changes.ts';
 import * as stories from './stories.ts';
 import { ArchiveStory } from './story.ts';
 

@@ -1,8 +1,8 @@
 /** The archive's part of a random run: faults of the bucket, an operator, readers of old history, restores, and the checks after healing. */
 
 import { ArchiveError } from '../../../actors/archive/tasks.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Change } from '../../../actors/protocol/membership/changes.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { Change } from '../../../protocol/membership/changes.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import type { StreamCalls, Surroundings } from '../streams/calls.ts';

@@ -6,12 +6,12 @@
  * configuration of the cluster that wrote it.
  */
 
-import { chunkAfter, decodeBlock, decodeHead } from '../../../actors/database/reading/archiveObject.ts';
-import { nameOfChunk, parseChunkName, parseDeltaName } from '../../../actors/protocol/archive/names.ts';
-import { type ArchiveState, newestTimeline } from '../../../actors/protocol/archive/state.ts';
-import type { Index } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import type { Configuration } from '../../../actors/protocol/membership/configuration.ts';
+import { chunkAfter, decodeBlock, decodeHead } from '../../../database/reading/archiveObject.ts';
+import { nameOfChunk, parseChunkName, parseDeltaName } from '../../../protocol/archive/names.ts';
+import { type ArchiveState, newestTimeline } from '../../../protocol/archive/state.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Configuration } from '../../../protocol/membership/configuration.ts';
 import type { Committed, Invariants } from '../../support/invariants.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { isCompacted, originalsOf } from '../../support/twin/originals.ts';

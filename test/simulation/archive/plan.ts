@@ -1,5 +1,5 @@
 /** What a seed chooses for a run with an archive, and everything that can go wrong with its bucket. */
-import type { ArchiveSizes } from '../../../actors/protocol/archive/sizes.ts';
+import type { ArchiveSizes } from '../../../protocol/archive/sizes.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { BucketFaults } from '../../support/simulatedBucket.ts';
 import type { PlanOptions } from '../plan.ts';

@@ -3,12 +3,12 @@
  * the end of the log, so they seldom reach the bucket, and they never scan the log or read a stream backwards.
  */
 
-import { messagesIn } from '../../../actors/database/reading/reading.ts';
-import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
 import type { RequestError } from '../../../actors/facade.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { HistoryRead } from '../../../actors/runtime/archiveEvents.ts';
+import { messagesIn } from '../../../database/reading/reading.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import type { Committed } from '../../support/invariants.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import { rowsOf } from '../../support/streamRows.ts';

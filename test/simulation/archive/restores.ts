@@ -1,10 +1,10 @@
 /** Restores a timeline onto a spare disk, and compares the result with the log that its cluster committed (I35). */
 import { Bucket } from '../../../actors/archive/bucket.ts';
 import { ArchiveError, type Task, Tasks, wait } from '../../../actors/archive/tasks.ts';
-import { newestTimeline } from '../../../actors/protocol/archive/state.ts';
-import type { Index, NodeId } from '../../../actors/protocol/epoch.ts';
 import { restore } from '../../../actors/restore/restore.ts';
 import { recoverNode, type StartOutcome } from '../../../actors/store/startup.ts';
+import { newestTimeline } from '../../../protocol/archive/state.ts';
+import type { Index, NodeId } from '../../../protocol/epoch.ts';
 import { CrashDisk } from '../../support/crashDisk.ts';
 import type { Committed, Written } from '../../support/invariants.ts';
 import { PlatterAudit } from '../../support/platterAudit.ts';

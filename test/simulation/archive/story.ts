@@ -1,14 +1,14 @@
 /** A simulated cluster with an archive, and the steps that directed scenarios take in it. */
 import { isDeepStrictEqual } from 'node:util';
-import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
-import { requestCodec } from '../../../actors/database/schema/requests.ts';
 import type { RequestError } from '../../../actors/facade.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import type { Change } from '../../../actors/protocol/membership/changes.ts';
 import type { ArchiveProgress } from '../../../actors/status.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import { requestCodec } from '../../../database/schema/requests.ts';
 import { HttpError } from '../../../http/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Change } from '../../../protocol/membership/changes.ts';
 import { CrashDisk } from '../../support/crashDisk.ts';
 import { Scenario } from '../../support/scenario.ts';
 import { type ClusterOptions, messagesIn } from '../../support/simulatedCluster.ts';

@@ -2,8 +2,8 @@
 
 import type { Task } from '../../../actors/archive/tasks.ts';
 import * as real from '../../../actors/archive/uploader.ts';
-import type { Boundary } from '../../../actors/database/reading/archiveObject.ts';
-import type { ChunkName } from '../../../actors/protocol/archive/names.ts';
+import type { Boundary } from '../../../database/reading/archiveObject.ts';
+import type { ChunkName } from '../../../protocol/archive/names.ts';
 
 export * from '../../../actors/archive/uploader.ts';
 

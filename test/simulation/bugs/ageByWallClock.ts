@@ -3,8 +3,8 @@
  * messages written a minute ago are removed.
  */
 
-import type { Index } from '../../../actors/protocol/epoch.ts';
 import * as real from '../../../actors/replication/core.ts';
+import type { Index } from '../../../protocol/epoch.ts';
 
 export * from '../../../actors/replication/core.ts';
 

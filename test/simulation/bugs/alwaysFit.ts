@@ -1,6 +1,6 @@
 /** Every node counts as fit (R100). One with a slow disk then goes on leading, and slows down every write. */
-import { type Fitness, fit } from '../../../actors/protocol/election/fitness.ts';
+import { type Fitness, fit } from '../../../protocol/election/fitness.ts';
 
-export * from '../../../actors/protocol/election/fitness.ts';
+export * from '../../../protocol/election/fitness.ts';
 
 export const fitnessOf = (): Fitness => fit;

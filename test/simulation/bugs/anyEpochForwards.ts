@@ -3,9 +3,9 @@
  * commit without the write, and has resent it (R10a), so it is appended twice.
  */
 
-import type { Epoch, NodeId } from '../../../actors/protocol/epoch.ts';
-import type { ForwardedWrite } from '../../../actors/protocol/formats/frames.ts';
 import * as real from '../../../actors/replication/leader/leader.ts';
+import type { Epoch, NodeId } from '../../../protocol/epoch.ts';
+import type { ForwardedWrite } from '../../../protocol/formats/frames.ts';
 
 export * from '../../../actors/replication/leader/leader.ts';
 

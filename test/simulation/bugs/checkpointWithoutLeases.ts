@@ -1,12 +1,12 @@
 /** A checkpoint holds positions without their leases (R49). Nodes that apply it see streams as ready that are leased. */
 
-import type { CheckpointOperation } from '../../../actors/database/schema/operations.ts';
-import { packedIn, streamPacking } from '../../../actors/database/schema/packing.ts';
-import { writeProducerRow } from '../../../actors/database/schema/rows.ts';
-import * as real from '../../../actors/database/table/checkpoint.ts';
-import { ByteWriter, writeList } from '../../../actors/protocol/formats/bytes.ts';
+import type { CheckpointOperation } from '../../../database/schema/operations.ts';
+import { packedIn, streamPacking } from '../../../database/schema/packing.ts';
+import { writeProducerRow } from '../../../database/schema/rows.ts';
+import * as real from '../../../database/table/checkpoint.ts';
+import { ByteWriter, writeList } from '../../../protocol/formats/bytes.ts';
 
-export * from '../../../actors/database/table/checkpoint.ts';
+export * from '../../../database/table/checkpoint.ts';
 
 export class Checkpoint extends real.Checkpoint {
   override nextPart(): CheckpointOperation {

@@ -3,10 +3,10 @@
  * epoch (R8). It then commits a stale tail that the leader has not overwritten yet.
  */
 
-import type { Epoch, NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Ping } from '../../../actors/protocol/formats/frames.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/follower.ts';
+import type { Epoch, NodeId } from '../../../protocol/epoch.ts';
+import type { Ping } from '../../../protocol/formats/frames.ts';
 
 export * from '../../../actors/replication/follower.ts';
 

@@ -3,14 +3,14 @@
  * conditions see, so the retry of a successful write is refused.
  */
 
-import { decide } from '../../../actors/database/decide/streams/decide.ts';
-import { requestCodec } from '../../../actors/database/schema/requests.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { ByteReader } from '../../../actors/protocol/formats/bytes.ts';
-import { readWrite } from '../../../actors/protocol/formats/write.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/deduplicator.ts';
 import type { Submission } from '../../../actors/replication/leader/submissions.ts';
+import { decide } from '../../../database/decide/streams/decide.ts';
+import { requestCodec } from '../../../database/schema/requests.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import { ByteReader } from '../../../protocol/formats/bytes.ts';
+import { readWrite } from '../../../protocol/formats/write.ts';
 
 export * from '../../../actors/replication/leader/deduplicator.ts';
 

@@ -3,12 +3,12 @@
  * healthy one becomes the dead letter.
  */
 
-import * as real from '../../../actors/database/decide/groups/delivery.ts';
-import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
-import type { GroupSettings, Position } from '../../../actors/database/schema/groupRows.ts';
-import { hasUsedAllTries } from '../../../actors/database/table/groups/failures.ts';
+import * as real from '../../../database/decide/groups/delivery.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import type { GroupSettings, Position } from '../../../database/schema/groupRows.ts';
+import { hasUsedAllTries } from '../../../database/table/groups/failures.ts';
 
-export * from '../../../actors/database/decide/groups/delivery.ts';
+export * from '../../../database/decide/groups/delivery.ts';
 
 export class Delivery extends real.Delivery {
   readonly #hasUsedAllTries: boolean;

@@ -3,11 +3,11 @@
  * so two conditional appends can both win.
  */
 
-import type { StreamTable } from '../../../actors/database/table/table.ts';
-import type { Lamport } from '../../../actors/protocol/epoch.ts';
-import type { EncodedWrite } from '../../../actors/protocol/formats/write.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/streams/streamWriter.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
+import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 
 export * from '../../../actors/replication/leader/streams/streamWriter.ts';
 

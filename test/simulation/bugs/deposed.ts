@@ -1,7 +1,7 @@
 /** Scripted scenarios, like those in directed.ts, about deposed leaders and logs that must not win an election. */
 import type { ReadPoint, RequestError } from '../../../actors/facade.ts';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import { Scenario } from '../../support/scenario.ts';
 import { end } from './directed.ts';
 

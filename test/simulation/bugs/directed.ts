@@ -3,8 +3,8 @@
  * against the real code, which must pass. The seed varies the timing.
  */
 import type { AppendRequest } from '../../../actors/facade.ts';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import { Scenario } from '../../support/scenario.ts';
 
 type Script = (seed: number) => readonly string[];

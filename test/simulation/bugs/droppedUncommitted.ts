@@ -3,9 +3,9 @@
  * entry, so the deleted data may still be needed.
  */
 
-import type { Index } from '../../../actors/protocol/epoch.ts';
 import * as real from '../../../actors/replication/core.ts';
 import { tell } from '../../../actors/runtime/system.ts';
+import type { Index } from '../../../protocol/epoch.ts';
 
 export * from '../../../actors/replication/core.ts';
 

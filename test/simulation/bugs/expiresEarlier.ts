@@ -2,7 +2,7 @@
 
 import * as real from '../../../actors/archive/cleaner.ts';
 import type { Task } from '../../../actors/archive/tasks.ts';
-import type { Index } from '../../../actors/protocol/epoch.ts';
+import type { Index } from '../../../protocol/epoch.ts';
 
 export * from '../../../actors/archive/cleaner.ts';
 

@@ -1,8 +1,8 @@
 /** Failures do not return to 0 when the position moves (R55). The messages after a dead letter become dead letters too. */
 
-import * as real from '../../../actors/database/decide/groups/decide.ts';
+import * as real from '../../../database/decide/groups/decide.ts';
 
-export * from '../../../actors/database/decide/groups/decide.ts';
+export * from '../../../database/decide/groups/decide.ts';
 
 export const decideForGroup: typeof real.decideForGroup = (table, request, moment) => {
   const decided = real.decideForGroup(table, request, moment);

@@ -1,9 +1,9 @@
 /** The messages of a deleted stream count as dead, although its forks still read them (R132). All nodes lose them alike. */
-import * as real from '../../../actors/database/compaction/judge.ts';
-import type { StreamTable } from '../../../actors/database/table/table.ts';
+import * as real from '../../../database/compaction/judge.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
 import { overlaid } from '../library/bugs/seeing.ts';
 
-export * from '../../../actors/database/compaction/judge.ts';
+export * from '../../../database/compaction/judge.ts';
 
 export const liveIn: typeof real.liveIn = (batch, judge, all) => {
   const table = judge.table as StreamTable;

@@ -6,8 +6,8 @@
  *   the second disk   is backed by 2 and also needs 1. Its own promise is slow to persist, so it asks after 1 has promised.
  */
 
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import { Scenario } from '../../support/scenario.ts';
 
 const calm = { ...defaultTiming, stableMs: 60_000 };

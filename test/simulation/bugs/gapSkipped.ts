@@ -1,10 +1,10 @@
 /** A node delivers the messages after a gap without noting the loss (R57). The trimmed ones vanish without a trace. */
 
-import * as real from '../../../actors/database/decide/groups/delivery.ts';
-import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
-import type { GroupSettings, Position } from '../../../actors/database/schema/groupRows.ts';
+import * as real from '../../../database/decide/groups/delivery.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import type { GroupSettings, Position } from '../../../database/schema/groupRows.ts';
 
-export * from '../../../actors/database/decide/groups/delivery.ts';
+export * from '../../../database/decide/groups/delivery.ts';
 
 export class Delivery extends real.Delivery {
   readonly #settings: GroupSettings;

@@ -2,8 +2,8 @@
 
 import * as real from '../../../actors/archive/cleaner.ts';
 import type { Task } from '../../../actors/archive/tasks.ts';
-import { nameOfDelta } from '../../../actors/protocol/archive/names.ts';
-import type { Index } from '../../../actors/protocol/epoch.ts';
+import { nameOfDelta } from '../../../protocol/archive/names.ts';
+import type { Index } from '../../../protocol/epoch.ts';
 
 export * from '../../../actors/archive/cleaner.ts';
 

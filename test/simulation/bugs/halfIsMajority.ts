@@ -1,7 +1,7 @@
 /**
  * Half of the voters count as a majority. Two halves need not overlap, so each can elect a leader and commit (split brain).
  */
-export * from '../../../actors/protocol/epoch.ts';
+export * from '../../../protocol/epoch.ts';
 
 export const majorityOf = (voters: number): number => Math.floor(voters / 2);
 

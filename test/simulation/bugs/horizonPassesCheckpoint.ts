@@ -1,6 +1,7 @@
 /** The horizon moves to the end of the log (R131). The newest checkpoint is then compacted away, and no table can start from it. */
-import type { Index } from '../../../actors/protocol/epoch.ts';
+
 import * as real from '../../../actors/replication/leader/trimming/horizon.ts';
+import type { Index } from '../../../protocol/epoch.ts';
 
 export * from '../../../actors/replication/leader/trimming/horizon.ts';
 

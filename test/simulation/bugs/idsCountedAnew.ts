@@ -3,11 +3,11 @@
  * messages already had.
  */
 
-import type { Position } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import * as real from '../../../actors/protocol/logicalLog.ts';
+import type { Position } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import * as real from '../../../protocol/logicalLog.ts';
 
-export * from '../../../actors/protocol/logicalLog.ts';
+export * from '../../../protocol/logicalLog.ts';
 
 export class LogicalLog extends real.LogicalLog {
   /** The number of messages that this node never had. */

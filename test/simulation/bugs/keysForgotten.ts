@@ -3,8 +3,8 @@
  * restarted gets its message appended twice.
  */
 
-import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
 import * as real from '../../../actors/store/startup.ts';
+import { KeyTable } from '../../../protocol/dedup/keyTable.ts';
 
 export * from '../../../actors/store/startup.ts';
 

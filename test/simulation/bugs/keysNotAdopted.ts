@@ -3,9 +3,9 @@
  * a write is committed with the barrier, and its retry is appended again.
  */
 
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/deduplicator.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 
 export * from '../../../actors/replication/leader/deduplicator.ts';
 

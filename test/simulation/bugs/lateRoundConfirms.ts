@@ -3,8 +3,8 @@
  * leader was deposed let it serve a stale read. etcd had this bug, because a retry reused its old request id.
  */
 
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import * as real from '../../../actors/replication/leader/readRounds.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 
 export * from '../../../actors/replication/leader/readRounds.ts';
 

@@ -3,9 +3,9 @@
  * lose, and in a cluster of three only one disk may hold it (etcd issue 14370).
  */
 
-import type { Lamport } from '../../../actors/protocol/epoch.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/leader.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
 import { early } from './early.ts';
 
 export * from '../../../actors/replication/leader/leader.ts';

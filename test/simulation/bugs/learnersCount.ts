@@ -3,10 +3,10 @@
  * without a vote. It keeps the entries, but the next leader can be elected without asking it.
  */
 
-import type { Index } from '../../../actors/protocol/epoch.ts';
-import type { Voter } from '../../../actors/protocol/membership/configuration.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/followers.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import type { Voter } from '../../../protocol/membership/configuration.ts';
 
 export * from '../../../actors/replication/leader/followers.ts';
 

@@ -1,8 +1,8 @@
 /** An `ack` counts although its lease is over (R53). A paused worker, or a repeat without a key, writes its results again. */
 
-import * as real from '../../../actors/database/decide/groups/decide.ts';
+import * as real from '../../../database/decide/groups/decide.ts';
 
-export * from '../../../actors/database/decide/groups/decide.ts';
+export * from '../../../database/decide/groups/decide.ts';
 
 export const decideForGroup: typeof real.decideForGroup = (table, request, moment) => {
   const decided = real.decideForGroup(table, request, moment);

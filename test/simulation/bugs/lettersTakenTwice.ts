@@ -1,8 +1,8 @@
 /** The leader trusts a node that says a dead letter is open (R74). Two operators who replay it at once get it handled twice. */
 
-import * as real from '../../../actors/database/decide/groups/decide.ts';
+import * as real from '../../../database/decide/groups/decide.ts';
 
-export * from '../../../actors/database/decide/groups/decide.ts';
+export * from '../../../database/decide/groups/decide.ts';
 
 export const decideForGroup: typeof real.decideForGroup = (table, request, moment) => {
   const decided = real.decideForGroup(table, request, moment);

@@ -2,10 +2,10 @@
  * The longest log counts as the most complete one (R4). An old leader's long, unreplicated tail then wins against a shorter log
  * with committed entries from a newer epoch.
  */
-import * as real from '../../../actors/protocol/election/ballot.ts';
-import type { NodeId, Position } from '../../../actors/protocol/epoch.ts';
+import * as real from '../../../protocol/election/ballot.ts';
+import type { NodeId, Position } from '../../../protocol/epoch.ts';
 
-export * from '../../../actors/protocol/election/ballot.ts';
+export * from '../../../protocol/election/ballot.ts';
 
 export class Ballot extends real.Ballot {
   override best(): { readonly id: NodeId; readonly position: Position } {

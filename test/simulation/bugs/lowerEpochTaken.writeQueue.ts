@@ -1,8 +1,8 @@
 /** The other half of lowerEpochTaken.ts: the write queue accepts batches from an older epoch after a promise (R3). */
 
-import type { Epoch } from '../../../actors/protocol/epoch.ts';
 import type { LogItem } from '../../../actors/store/segments/segments.ts';
 import * as real from '../../../actors/store/writeQueue.ts';
+import type { Epoch } from '../../../protocol/epoch.ts';
 
 export * from '../../../actors/store/writeQueue.ts';
 

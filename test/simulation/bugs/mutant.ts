@@ -17,15 +17,16 @@ export interface Mutant {
 
 const built = fileURLToPath(new URL('../../../', import.meta.url));
 /** The simulated opening stands in for a module of the product. */
-const affected = /^(actors|http|client|server\/embedded)\/|\/library\/embedded\/embeddedInstance\.js$/;
+const affected =
+  /^(protocol|database|actors|api|http|client|server\/embedded)\/|\/library\/embedded\/embeddedInstance\.js$/;
 /** The compiler puts each import on one line. */
 const relativeImport = /^((?:import|export) (?:.* from )?)['"](\.[^'"]+)['"];/gm;
 
 /** `script` is relative to dist/. */
 export function createMutant({ file, replaces, alsoReplaces }: SeededBug, script: string): Mutant {
-  const replacements = new Map([[`actors/${replaces}.js`, `test/simulation/bugs/${file}.js`]]);
+  const replacements = new Map([[`${replaces}.js`, `test/simulation/bugs/${file}.js`]]);
   for (const other of alsoReplaces)
-    replacements.set(`actors/${other}.js`, `test/simulation/bugs/${file}.${posix.basename(other)}.js`);
+    replacements.set(`${other}.js`, `test/simulation/bugs/${file}.${posix.basename(other)}.js`);
   return copyWith(replacements, script);
 }
 

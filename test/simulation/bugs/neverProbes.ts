@@ -1,7 +1,7 @@
 /** No node ever starts a pre-vote (R13, R15), so the cluster stays without a leader. */
-import * as real from '../../../actors/protocol/election/ballot.ts';
+import * as real from '../../../protocol/election/ballot.ts';
 
-export * from '../../../actors/protocol/election/ballot.ts';
+export * from '../../../protocol/election/ballot.ts';
 
 export class Ballot extends real.Ballot {
   override mayProbe(): boolean {

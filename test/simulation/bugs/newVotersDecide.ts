@@ -3,10 +3,10 @@
  * also decide, and the two majorities need not overlap.
  */
 
-import { reachedByMajority } from '../../../actors/protocol/epoch.ts';
-import * as real from '../../../actors/protocol/membership/configuration.ts';
+import { reachedByMajority } from '../../../protocol/epoch.ts';
+import * as real from '../../../protocol/membership/configuration.ts';
 
-export * from '../../../actors/protocol/membership/configuration.ts';
+export * from '../../../protocol/membership/configuration.ts';
 
 export class Configuration extends real.Configuration {
   override reached(valueAt: (voter: real.Voter) => number): number {

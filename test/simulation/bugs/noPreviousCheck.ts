@@ -3,10 +3,10 @@
  * it, which breaks the log matching property (L2) and everything that depends on it.
  */
 
-import type { Position } from '../../../actors/protocol/epoch.ts';
-import * as real from '../../../actors/protocol/logicalLog.ts';
+import type { Position } from '../../../protocol/epoch.ts';
+import * as real from '../../../protocol/logicalLog.ts';
 
-export * from '../../../actors/protocol/logicalLog.ts';
+export * from '../../../protocol/logicalLog.ts';
 
 export class LogicalLog extends real.LogicalLog {
   override holds(position: Position): boolean {

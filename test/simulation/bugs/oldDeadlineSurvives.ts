@@ -1,9 +1,9 @@
 /** The deadline of a lease survives its acknowledgement (R55), and ends the next lease in that stream early. */
 
-import * as real from '../../../actors/database/decide/groups/deadlines.ts';
-import type { GroupSettings, Position } from '../../../actors/database/schema/groupRows.ts';
+import * as real from '../../../database/decide/groups/deadlines.ts';
+import type { GroupSettings, Position } from '../../../database/schema/groupRows.ts';
 
-export * from '../../../actors/database/decide/groups/deadlines.ts';
+export * from '../../../database/decide/groups/deadlines.ts';
 
 export class Deadlines extends real.Deadlines {
   /** The oldest lease in each stream whose deadline has not passed. */

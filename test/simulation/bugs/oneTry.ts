@@ -3,9 +3,9 @@
  * healthy.
  */
 
-import * as real from '../../../actors/database/decide/groups/decide.ts';
+import * as real from '../../../database/decide/groups/decide.ts';
 
-export * from '../../../actors/database/decide/groups/decide.ts';
+export * from '../../../database/decide/groups/decide.ts';
 
 export const decideForGroup: typeof real.decideForGroup = (table, request, moment) => {
   const decided = real.decideForGroup(table, request, moment);

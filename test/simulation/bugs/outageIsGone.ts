@@ -2,7 +2,7 @@
 
 import * as real from '../../../actors/archive/history.ts';
 import { ArchiveError, attempt, type Task } from '../../../actors/archive/tasks.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 
 export * from '../../../actors/archive/history.ts';
 

@@ -2,7 +2,7 @@
 
 import type { Task } from '../../../actors/archive/tasks.ts';
 import * as real from '../../../actors/archive/uploader.ts';
-import type { Boundary, ObjectBuilder } from '../../../actors/database/reading/archiveObject.ts';
+import type { Boundary, ObjectBuilder } from '../../../database/reading/archiveObject.ts';
 
 export * from '../../../actors/archive/uploader.ts';
 

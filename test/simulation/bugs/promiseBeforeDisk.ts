@@ -3,8 +3,8 @@
  * leader's entries again, so two leaders each have a majority.
  */
 
-import type { Identity } from '../../../actors/protocol/formats/identityRecord.ts';
 import * as real from '../../../actors/store/identityFile.ts';
+import type { Identity } from '../../../protocol/formats/identityRecord.ts';
 
 export * from '../../../actors/store/identityFile.ts';
 

@@ -3,9 +3,9 @@
  * of such a follower has already seen more.
  */
 
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { ReadIndex } from '../../../actors/protocol/formats/frames.ts';
 import * as real from '../../../actors/replication/leader/leader.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { ReadIndex } from '../../../protocol/formats/frames.ts';
 
 export * from '../../../actors/replication/leader/leader.ts';
 

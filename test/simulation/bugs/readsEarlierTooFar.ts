@@ -2,7 +2,7 @@
 
 import * as real from '../../../actors/archive/chunkReader.ts';
 import { ArchiveError, attempt, type Task } from '../../../actors/archive/tasks.ts';
-import type { ArchiveState } from '../../../actors/protocol/archive/state.ts';
+import type { ArchiveState } from '../../../protocol/archive/state.ts';
 
 export * from '../../../actors/archive/chunkReader.ts';
 

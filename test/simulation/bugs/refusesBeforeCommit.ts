@@ -3,13 +3,13 @@
  * committed, so the client learns of a state that did not exist.
  */
 
-import { operationCodec } from '../../../actors/database/schema/operations.ts';
-import type { Lamport } from '../../../actors/protocol/epoch.ts';
-import { ByteReader } from '../../../actors/protocol/formats/bytes.ts';
-import { type EncodedWrite, readWrite } from '../../../actors/protocol/formats/write.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/streams/streamWriter.ts';
 import { tell } from '../../../actors/runtime/system.ts';
+import { operationCodec } from '../../../database/schema/operations.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
+import { ByteReader } from '../../../protocol/formats/bytes.ts';
+import { type EncodedWrite, readWrite } from '../../../protocol/formats/write.ts';
 
 export * from '../../../actors/replication/leader/streams/streamWriter.ts';
 

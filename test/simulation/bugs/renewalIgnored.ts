@@ -1,9 +1,9 @@
 /** `renew` is logged and answered, but does not restart the deadline (R53). A slow worker loses its lease. */
 
-import * as real from '../../../actors/database/decide/groups/deadlines.ts';
-import type { GroupSettings, Position } from '../../../actors/database/schema/groupRows.ts';
+import * as real from '../../../database/decide/groups/deadlines.ts';
+import type { GroupSettings, Position } from '../../../database/schema/groupRows.ts';
 
-export * from '../../../actors/database/decide/groups/deadlines.ts';
+export * from '../../../database/decide/groups/deadlines.ts';
 
 export class Deadlines extends real.Deadlines {
   readonly #leases = new Set<number>();

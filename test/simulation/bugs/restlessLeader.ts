@@ -1,7 +1,7 @@
 /** A leader steps down every few seconds although a majority answers it (R16). */
-import * as real from '../../../actors/protocol/election/ballot.ts';
+import * as real from '../../../protocol/election/ballot.ts';
 
-export * from '../../../actors/protocol/election/ballot.ts';
+export * from '../../../protocol/election/ballot.ts';
 
 const tenureMs = 4000;
 

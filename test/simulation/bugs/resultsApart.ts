@@ -1,8 +1,8 @@
 /** Results are a write of their own (R54), so they stand in the log even if their `ack` is refused. */
 
-import * as real from '../../../actors/database/decide/streams/decide.ts';
+import * as real from '../../../database/decide/streams/decide.ts';
 
-export * from '../../../actors/database/decide/streams/decide.ts';
+export * from '../../../database/decide/streams/decide.ts';
 
 export const decide: typeof real.decide = (table, requests, moment, limits) => {
   const steps = real.decide(table, requests, moment, limits);

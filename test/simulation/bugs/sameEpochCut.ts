@@ -3,10 +3,10 @@
  * keep it (R7). The follower loses the entries that it has acknowledged since.
  */
 
-import type { Epoch, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/follower.ts';
 import type { FrameReceived } from '../../../actors/runtime/events.ts';
+import type { Epoch, NodeId } from '../../../protocol/epoch.ts';
 
 export * from '../../../actors/replication/follower.ts';
 

@@ -1,7 +1,7 @@
 /** The operation that fires a timer leaves its row in the table (R71), so it fires again. */
 
-import * as real from '../../../actors/database/decide/streams/decide.ts';
+import * as real from '../../../database/decide/streams/decide.ts';
 
-export * from '../../../actors/database/decide/streams/decide.ts';
+export * from '../../../database/decide/streams/decide.ts';
 
 export const firingOf: typeof real.firingOf = (...given) => ({ ...real.firingOf(...given), timers: [] });

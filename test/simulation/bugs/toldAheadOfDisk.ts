@@ -3,11 +3,11 @@
  * and no other disk may ever get them.
  */
 
-import type { Epoch } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/followers.ts';
 import type { ReadRounds } from '../../../actors/replication/leader/readRounds.ts';
+import type { Epoch } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 
 export * from '../../../actors/replication/leader/followers.ts';
 

@@ -3,10 +3,10 @@
  * older epochs, which a log that ends in a newer epoch can still overwrite, as in oldEpochCommits.ts.
  */
 
-import type { Epoch, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/followers.ts';
 import type { ReadRounds } from '../../../actors/replication/leader/readRounds.ts';
+import type { Epoch, NodeId } from '../../../protocol/epoch.ts';
 
 export * from '../../../actors/replication/leader/followers.ts';
 

@@ -3,11 +3,11 @@
  * messages with those keys, a retried write is appended again.
  */
 
-import type { Index } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import * as real from '../../../actors/protocol/logicalLog.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import * as real from '../../../protocol/logicalLog.ts';
 
-export * from '../../../actors/protocol/logicalLog.ts';
+export * from '../../../protocol/logicalLog.ts';
 
 export class LogicalLog extends real.LogicalLog {
   /** Hides key checkpoints from a new leader, which is the only caller without a byte limit. */

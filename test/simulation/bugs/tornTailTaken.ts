@@ -3,10 +3,10 @@
  * accepted as complete.
  */
 
-import { Batch } from '../../../actors/protocol/formats/batch.ts';
-import * as real from '../../../actors/protocol/formats/record.ts';
+import { Batch } from '../../../protocol/formats/batch.ts';
+import * as real from '../../../protocol/formats/record.ts';
 
-export * from '../../../actors/protocol/formats/record.ts';
+export * from '../../../protocol/formats/record.ts';
 
 export function decodeFrameBatch(bytes: Buffer, at: number, header: real.FrameHeader): Batch | null | real.Unreadable {
   const batch = real.decodeFrameBatch(bytes, at, header);

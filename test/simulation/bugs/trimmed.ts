@@ -1,7 +1,7 @@
 /** Scripted scenarios, like those in directed.ts, about trimmed logs. */
 
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import { Scenario } from '../../support/scenario.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { create } from '../../support/streamWorld.ts';

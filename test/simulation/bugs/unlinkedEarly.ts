@@ -4,8 +4,8 @@
  */
 
 import type { Disk, DiskCallback, DiskFile } from '../../../actors/ports.ts';
-import type { Index } from '../../../actors/protocol/epoch.ts';
 import * as real from '../../../actors/store/segments/segments.ts';
+import type { Index } from '../../../protocol/epoch.ts';
 
 export * from '../../../actors/store/segments/segments.ts';
 

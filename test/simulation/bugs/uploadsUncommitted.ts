@@ -4,12 +4,12 @@ import type { AnyActorRef } from 'xstate-pinned';
 import * as real from '../../../actors/archive/localLog.ts';
 import type { Task } from '../../../actors/archive/tasks.ts';
 import type { Clock, LogLines } from '../../../actors/ports.ts';
-import type { Index } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import type { LogicalLog } from '../../../actors/protocol/logicalLog.ts';
 import type { Pipeline } from '../../../actors/replication/pipeline.ts';
 import type { LogFacts } from '../../../actors/runtime/archiveEvents.ts';
 import type { Scope } from '../../../actors/runtime/system.ts';
+import type { Index } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { LogicalLog } from '../../../protocol/logicalLog.ts';
 
 export * from '../../../actors/archive/localLog.ts';
 

@@ -3,11 +3,11 @@
  * with a node that never had the committed entries.
  */
 
-import * as real from '../../../actors/protocol/election/peerTable.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Incarnation } from '../../../actors/protocol/membership/configuration.ts';
+import * as real from '../../../protocol/election/peerTable.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { Incarnation } from '../../../protocol/membership/configuration.ts';
 
-export * from '../../../actors/protocol/election/peerTable.ts';
+export * from '../../../protocol/election/peerTable.ts';
 
 export class PeerTable extends real.PeerTable {
   override diskOf(id: NodeId): Incarnation | undefined {

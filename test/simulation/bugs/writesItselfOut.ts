@@ -3,10 +3,10 @@
  * cluster in which it is no longer a voter.
  */
 
-import { settled } from '../../../actors/protocol/membership/changes.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/changes.ts';
 import type { InternalEntry } from '../../../actors/replication/leader/internalEntry.ts';
+import { settled } from '../../../protocol/membership/changes.ts';
 
 export * from '../../../actors/replication/leader/changes.ts';
 

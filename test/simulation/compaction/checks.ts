@@ -1,7 +1,8 @@
 /** What must hold of compaction once a healthy cluster has no more clients (I43, I46). */
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { frameBytes } from '../../../actors/protocol/formats/record.ts';
+
 import type { Pipeline } from '../../../actors/replication/pipeline.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import { frameBytes } from '../../../protocol/formats/record.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { batchesIn } from '../../support/twin/compactionAudit.ts';
 

@@ -1,6 +1,6 @@
 /** Compaction's part of a random run: garbage, faults that are aimed at it, and the checks after healing. */
 import type { FailpointName } from '../../../actors/ports.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { FaultContext, Wire } from '../faults.ts';
 import { checkGarbage, checkKeys, checkRest } from './checks.ts';

@@ -2,8 +2,8 @@
  * Writes large messages to streams of its own, and soon deletes most of them. The other clients alone would seldom fill a segment.
  * It waits for no response, and only the twin knows what has become of its writes.
  */
-import { requestCodec } from '../../../actors/database/schema/requests.ts';
-import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
+import { requestCodec } from '../../../database/schema/requests.ts';
+import { bodyHashOf } from '../../../protocol/dedup/keys.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { append, remove } from '../../support/streamWorld.ts';

@@ -1,7 +1,7 @@
 /** When a leader writes checkpoints for compaction (R151), and how far it moves the horizon (R131, R142). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Configuration } from '../../../actors/protocol/membership/configuration.ts';
+import type { Configuration } from '../../../protocol/membership/configuration.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { append, create, remove } from '../../support/streamWorld.ts';
 import { World } from '../namedStreamsWorld.ts';

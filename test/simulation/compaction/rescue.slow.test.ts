@@ -1,15 +1,15 @@
 /** The rescue of a compacted log (R155, R156). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { countsOf } from '../../../actors/database/reading/jobState.ts';
-import { streamWritesOf } from '../../../actors/database/table/committed.ts';
 import type { Disk } from '../../../actors/ports.ts';
-import { encodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { unfinishedRewriteName } from '../../../actors/protocol/formats/fileNames.ts';
-import { encodeFrameHeader, frameBytes, frameHeaderBytes } from '../../../actors/protocol/formats/record.ts';
 import type { Losses } from '../../../actors/store/salvage/salvage.ts';
 import { segmentsAmong } from '../../../actors/store/segments/segmentFiles.ts';
 import type { Survivor } from '../../../actors/store/survivor.ts';
+import { countsOf } from '../../../database/reading/jobState.ts';
+import { streamWritesOf } from '../../../database/table/committed.ts';
+import { encodeBatch } from '../../../protocol/formats/batch.ts';
+import { unfinishedRewriteName } from '../../../protocol/formats/fileNames.ts';
+import { encodeFrameHeader, frameBytes, frameHeaderBytes } from '../../../protocol/formats/record.ts';
 import type { CrashDisk } from '../../support/crashDisk.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { heavy, isSoak, seeds } from '../../support/seeds.ts';

@@ -1,5 +1,5 @@
 /** Thresholds of compaction that are so low that a short run rewrites its files many times. */
-import type { StreamSizes } from '../../../actors/database/schema/limits.ts';
+import type { StreamSizes } from '../../../database/schema/limits.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 
 export const drawCompactionSizes = (random: SeededRandom): Partial<StreamSizes> => ({

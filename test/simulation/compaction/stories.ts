@@ -1,7 +1,7 @@
 /** Scripted scenarios about compaction. Most are traps that other systems have met. Each returns its violations. */
 import type { FailpointName } from '../../../actors/ports.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { unfinishedRewriteName } from '../../../actors/protocol/formats/fileNames.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import { unfinishedRewriteName } from '../../../protocol/formats/fileNames.ts';
 import { create, forkOf, remove } from '../../support/streamWorld.ts';
 import { storedBytesAt } from './checks.ts';
 import { rewriteSteps } from './compactionRun.ts';

@@ -1,9 +1,10 @@
 /** A simulated cluster that compacts every few kilobytes, and the steps that directed scenarios take in it. */
-import { requestCodec, type StreamRequest } from '../../../actors/database/schema/requests.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
+
 import type { Appended, RequestError } from '../../../actors/facade.ts';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { requestCodec, type StreamRequest } from '../../../database/schema/requests.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import { defaultTiming } from '../../../protocol/election/timing.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import { Scenario } from '../../support/scenario.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { rowsOf } from '../../support/streamRows.ts';

@@ -5,18 +5,18 @@
  * It may fail only if the twin has a reason: a deletion, a truncation or a trim.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { rangeOfFirst, type StreamMessage } from '../../../actors/database/reading/reading.ts';
-import { parseOffset } from '../../../actors/database/schema/envelopes.ts';
-import { erasedLetter } from '../../../actors/database/schema/letters.ts';
-import type { StreamRow } from '../../../actors/database/schema/rows.ts';
 import type { StreamsFacade, StreamsView } from '../../../actors/facade.ts';
-import type { Index, Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
+import { rangeOfFirst, type StreamMessage } from '../../../database/reading/reading.ts';
+import { parseOffset } from '../../../database/schema/envelopes.ts';
+import { erasedLetter } from '../../../database/schema/letters.ts';
+import type { StreamRow } from '../../../database/schema/rows.ts';
 import { HttpError } from '../../../http/errors.ts';
 import { messageLinesOf } from '../../../http/streams/listedMessages.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { type Reader, StreamReader } from '../../../http/streams/reader.ts';
 import { messagesBefore, prefixMessagesBefore } from '../../../http/streams/scrollback.ts';
 import { offsetBefore } from '../../../http/streams/timeSearch.ts';
+import type { Index, Lamport, NodeId } from '../../../protocol/epoch.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';

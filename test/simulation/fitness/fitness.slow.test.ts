@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { keptAppend } from '../../../actors/database/schema/requests.ts';
+import { keptAppend } from '../../../database/schema/requests.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { isSoak, seeds } from '../../support/seeds.ts';
 import { step } from '../jobs/queueWorld.ts';

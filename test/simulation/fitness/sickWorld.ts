@@ -1,7 +1,7 @@
 /** A simulated cluster that keeps setting timers and writing, and measures both by the true time. */
 
-import { keptAppend } from '../../../actors/database/schema/requests.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { keptAppend } from '../../../database/schema/requests.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import { publishedLinks, regions, rttMs } from '../../../scripts/wan/regions.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { QueueWorld, step } from '../jobs/queueWorld.ts';

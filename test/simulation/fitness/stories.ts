@@ -1,6 +1,6 @@
 /** What a cluster must do while one node is sick. Each story returns what went wrong. */
-import { clockToleranceMs } from '../../../actors/protocol/election/agreedTime.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { clockToleranceMs } from '../../../protocol/election/agreedTime.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { jobSteps, step } from '../jobs/queueWorld.ts';
 import { type Shape, SickWorld } from './sickWorld.ts';

@@ -1,22 +1,22 @@
 /** Makes and records calls to consumer groups. Claims run the code of the HTTP route, on the clock of their node. */
 
 import { Tasks } from '../../../actors/archive/tasks.ts';
-import type { GroupRow } from '../../../actors/database/schema/groupRows.ts';
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import { requestCodec, type StreamRequest } from '../../../actors/database/schema/requests.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
 import type { Appended, RequestError, StreamsView } from '../../../actors/facade.ts';
 import type { Node } from '../../../actors/node.ts';
 import { streamRequestOf } from '../../../actors/nodeFacade.ts';
-import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
-import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import { wait } from '../../../actors/protocol/task.ts';
 import { type ReadRange, readMany } from '../../../actors/reads/manyRanges.ts';
+import type { GroupRow } from '../../../database/schema/groupRows.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import { requestCodec, type StreamRequest } from '../../../database/schema/requests.ts';
+import type { Step } from '../../../database/schema/steps.ts';
 import { HttpError } from '../../../http/errors.ts';
 import { Claim, type ClaimAnswer } from '../../../http/groups/claim.ts';
 import type { ClaimOptions, ClaimPorts } from '../../../http/groups/claimPorts.ts';
 import { ClaimQueue } from '../../../http/groups/claimQueue.ts';
 import { beginsInArchive } from '../../../http/load/archiveWait.ts';
+import { bodyHashOf } from '../../../protocol/dedup/keys.ts';
+import type { Lamport, NodeId } from '../../../protocol/epoch.ts';
+import { wait } from '../../../protocol/task.ts';
 import type { KeyedCall } from '../../history/groupCheckers.ts';
 import type { StreamCalls, Surroundings } from '../streams/calls.ts';
 

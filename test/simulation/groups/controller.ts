@@ -3,15 +3,15 @@
  * a user who sets and cancels timers. The operator may also restore positions. After healing, the operator resumes whatever is still paused.
  */
 
-import { controlActions } from '../../../actors/database/schema/groupRequests.ts';
-import { covers, deadLettersOf } from '../../../actors/database/schema/groupRows.ts';
-import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import type { Group } from '../../../actors/database/table/groups/group.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { controlActions } from '../../../database/schema/groupRequests.ts';
+import { covers, deadLettersOf } from '../../../database/schema/groupRows.ts';
+import type { StreamRequest } from '../../../database/schema/requests.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import type { Group } from '../../../database/table/groups/group.ts';
 import { HttpError } from '../../../http/errors.ts';
 import { OpenLetters, requestsFor } from '../../../http/groups/letters.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { rowsOf } from '../../support/streamRows.ts';

@@ -1,5 +1,5 @@
-import { clockToleranceMs } from '../../../actors/protocol/election/agreedTime.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { clockToleranceMs } from '../../../protocol/election/agreedTime.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 
 /** The time by which the leader must judge what is due: its own if a majority shares it, and otherwise the earliest clock's (R101). */

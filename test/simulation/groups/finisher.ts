@@ -3,8 +3,8 @@
  * them, and finishes them whatever the workers are doing. Workers may also finish them with an acknowledgement, as a queue does.
  */
 
-import type { FinishLimits } from '../../../actors/database/schema/finish.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import type { FinishLimits } from '../../../database/schema/finish.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { append } from '../../support/streamWorld.ts';

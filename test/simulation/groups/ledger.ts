@@ -3,12 +3,12 @@
  * stream for the history checkers. The stream ledger owns it, and shows it every operation before the table applies it.
  */
 
-import { covers, type GroupId, type GroupRow, type Position } from '../../../actors/database/schema/groupRows.ts';
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { StreamId, StreamRow } from '../../../actors/database/schema/rows.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import type { StreamTable } from '../../../actors/database/table/table.ts';
-import type { Lamport } from '../../../actors/protocol/epoch.ts';
+import { covers, type GroupId, type GroupRow, type Position } from '../../../database/schema/groupRows.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { StreamId, StreamRow } from '../../../database/schema/rows.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
 import type { Consumption, Trace } from '../../history/groupCheckers.ts';
 import type { StreamMessage } from '../../history/streamHistory.ts';
 import type { Invariants } from '../../support/invariants.ts';

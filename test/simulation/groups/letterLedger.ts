@@ -1,10 +1,10 @@
 /** Follows dead letters through the committed log, with a model of its own (I37). */
 
-import type { GroupId } from '../../../actors/database/schema/groupRows.ts';
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { StreamId } from '../../../actors/database/schema/rows.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import type { Lamport } from '../../../actors/protocol/epoch.ts';
+import type { GroupId } from '../../../database/schema/groupRows.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { StreamId } from '../../../database/schema/rows.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import type { Logging } from './ledger.ts';
 

@@ -1,7 +1,7 @@
 /** Finished dead letters count only as the stubs that a copy makes of them (R74). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { erasedLetter } from '../../../actors/database/schema/letters.ts';
+import { erasedLetter } from '../../../database/schema/letters.ts';
 import { append, putGroup } from '../../support/streamWorld.ts';
 import { QueueWorld, step } from '../jobs/queueWorld.ts';
 

@@ -12,9 +12,9 @@
  * - If the plan has finishes, a worker may finish the stream with its `ack` (finisher.ts).
  */
 
-import type { GroupRow, Receipt } from '../../../actors/database/schema/groupRows.ts';
-import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import { parseReceipt } from '../../../http/api/receipts.ts';
+import { parseReceipt } from '../../../api/receipts.ts';
+import type { GroupRow, Receipt } from '../../../database/schema/groupRows.ts';
+import type { Lamport, NodeId } from '../../../protocol/epoch.ts';
 import type { GroupHistory } from '../../history/groupCheckers.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';

@@ -20,14 +20,14 @@ import {
   stepsOf,
   type Table,
   timerOf,
-} from '../../../actors/database/reading/jobState.ts';
-import { holdsSteps } from '../../../actors/database/reading/jobSteps.ts';
-import { isParked } from '../../../actors/database/schema/groupRows.ts';
-import { isOpen, storedStates } from '../../../actors/database/schema/jobMetadata.ts';
-import { folderOf, isOrderedFolder, siblingOf } from '../../../actors/database/schema/jobNames.ts';
-import { timersOf } from '../../../actors/database/schema/timers.ts';
-import type { Group } from '../../../actors/database/table/groups/group.ts';
-import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
+} from '../../../database/reading/jobState.ts';
+import { holdsSteps } from '../../../database/reading/jobSteps.ts';
+import { isParked } from '../../../database/schema/groupRows.ts';
+import { isOpen, storedStates } from '../../../database/schema/jobMetadata.ts';
+import { folderOf, isOrderedFolder, siblingOf } from '../../../database/schema/jobNames.ts';
+import { timersOf } from '../../../database/schema/timers.ts';
+import type { Group } from '../../../database/table/groups/group.ts';
+import { rangeBelow } from '../../../database/table/streams/streamMap.ts';
 
 export function audit(table: Table, queue: string): void {
   const group = table.groups.named(queue)!;

@@ -1,12 +1,12 @@
 /** The nodes own a job's life (R89 to R95), through power cuts, trims and sweeps. The library's simulation checks what clients see. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isActive, jobAt, keepsJobs, recordsIn, stepsOf } from '../../../actors/database/reading/jobState.ts';
-import type { Position } from '../../../actors/database/schema/groupRows.ts';
-import { keyOf } from '../../../actors/database/schema/jobNames.ts';
-import { keptAppend } from '../../../actors/database/schema/requests.ts';
-import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
-import type { StreamTable } from '../../../actors/database/table/table.ts';
+import { isActive, jobAt, keepsJobs, recordsIn, stepsOf } from '../../../database/reading/jobState.ts';
+import type { Position } from '../../../database/schema/groupRows.ts';
+import { keyOf } from '../../../database/schema/jobNames.ts';
+import { keptAppend } from '../../../database/schema/requests.ts';
+import { rangeBelow } from '../../../database/table/streams/streamMap.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
 import { firstMessageAt } from '../../../http/streams/replies.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { seeds } from '../../support/seeds.ts';

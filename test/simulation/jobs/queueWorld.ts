@@ -1,16 +1,11 @@
 /** The queue `q` in a simulated cluster, with the requests of its producers, workers and operators. */
 
-import { deadJobIn } from '../../../actors/database/decide/jobs/letters.ts';
-import { countsOf } from '../../../actors/database/reading/jobState.ts';
-import type { Position, Receipt } from '../../../actors/database/schema/groupRows.ts';
-import type { ActionRequest } from '../../../actors/database/schema/jobRequests.ts';
-import {
-  type AppendRequest,
-  keptAppend,
-  noMessage,
-  type StreamRequest,
-} from '../../../actors/database/schema/requests.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
+import { deadJobIn } from '../../../database/decide/jobs/letters.ts';
+import { countsOf } from '../../../database/reading/jobState.ts';
+import type { Position, Receipt } from '../../../database/schema/groupRows.ts';
+import type { ActionRequest } from '../../../database/schema/jobRequests.ts';
+import { type AppendRequest, keptAppend, noMessage, type StreamRequest } from '../../../database/schema/requests.ts';
+import type { Step } from '../../../database/schema/steps.ts';
 import { World } from '../namedStreamsWorld.ts';
 
 export const noCleanup = { keepSeconds: null, keepStreams: null };

@@ -1,6 +1,6 @@
 /** Recognises the batches of jobs in the log (R95). */
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { Step } from '../../../database/schema/steps.ts';
 
 /** A batch is `empty` if it has taken none of its jobs. Returns undefined for any other write. */
 export function batchKindOf([reply, first]: readonly Step<Operation>[]): 'adds' | 'completions' | 'empty' | undefined {

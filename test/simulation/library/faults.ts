@@ -1,5 +1,5 @@
 /** The faults of the library's simulation. Each returns what it did, and ends by itself. */
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import { drawNearLimit, leapBy } from '../leaps.ts';
 import type { LinkShape } from './link.ts';

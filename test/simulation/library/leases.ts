@@ -1,10 +1,10 @@
 /** Follows the leases of all groups through the committed log. */
 
-import type { PositionOperation } from '../../../actors/database/schema/groupOperations.ts';
-import type { Position } from '../../../actors/database/schema/groupRows.ts';
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import type { WriteTag } from '../../../actors/protocol/formats/write.ts';
+import type { PositionOperation } from '../../../database/schema/groupOperations.ts';
+import type { Position } from '../../../database/schema/groupRows.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import type { WriteTag } from '../../../protocol/formats/write.ts';
 import { batchKindOf } from './batches.ts';
 
 /** The number of crashes after which a job is a suspect, and after which it runs alone in its process (R70). */

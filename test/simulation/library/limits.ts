@@ -1,7 +1,8 @@
 /** A group with limits, tenants and priorities (L17, L18), and two schedules (L19). The nodes' wall clocks step meanwhile. */
-import type { Operation } from '../../../actors/database/schema/operations.ts';
+
 import { RetryLater } from '../../../client/common/handlerErrors.ts';
 import type { Consumer, Limit } from '../../../client/types.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
 import { all } from '../../client/outcomes.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { EndedLease } from './leases.ts';

@@ -1,14 +1,14 @@
 /** A simulated cluster whose nodes have their real HTTP servers. It also follows the leases through the committed log. */
 
 import { createHash } from 'node:crypto';
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import { type LoggedWrite, streamWritesOf } from '../../../actors/database/table/committed.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import type { Change } from '../../../actors/protocol/membership/changes.ts';
 import type { CommitAdvanced } from '../../../actors/runtime/events.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import { type LoggedWrite, streamWritesOf } from '../../../database/table/committed.ts';
 import type { AccessOptions, NamedToken } from '../../../http/auth/access.ts';
 import { createHttpServer, type HttpServer } from '../../../http/server.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Change } from '../../../protocol/membership/changes.ts';
 import { type ClusterOptions, type Ending, SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { Expansion } from '../slots/expansion.ts';
 import { isByDeadline, Leases, type LeaseWatch } from './leases.ts';

@@ -26,8 +26,8 @@
  * In further stories (sickNode.ts), the clients must leave a node whose disk is slow or hangs.
  */
 
-import type { LoggedWrite } from '../../../actors/database/table/committed.ts';
 import type { DeadLetter } from '../../../client/types.ts';
+import type { LoggedWrite } from '../../../database/table/committed.ts';
 import { all } from '../../client/outcomes.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';

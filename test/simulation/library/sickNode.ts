@@ -5,9 +5,10 @@
  * From 15 s on, jobs, batches, appends and readers may take at most twice as long as before, and no worker may lose a lease that it
  * renews. The stories run with and without sockets, with released libraries, and with clients that know only that node.
  */
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+
 import { connectIn } from '../../../client/session/full.ts';
 import type { Log } from '../../../client/types.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import type { LinkShape } from './link.ts';
 import type { AppProcess } from './machine.ts';
 import type { Library } from './oldLibrary.ts';

@@ -3,13 +3,13 @@
  * with it (I39).
  */
 
-import { type StreamSizes, streamSizes } from '../../../actors/database/schema/limits.ts';
-import type { StreamId } from '../../../actors/database/schema/rows.ts';
-import { streamWritesOf } from '../../../actors/database/table/committed.ts';
-import type { StreamTable } from '../../../actors/database/table/table.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { CommitAdvanced } from '../../../actors/runtime/events.ts';
+import { type StreamSizes, streamSizes } from '../../../database/schema/limits.ts';
+import type { StreamId } from '../../../database/schema/rows.ts';
+import { streamWritesOf } from '../../../database/table/committed.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { differencesOf, slotCountOf, tableWithoutSlots } from '../../support/tableReadings.ts';
 

@@ -1,9 +1,9 @@
 /** A seeded bug: a backup skips the bulk operations in the log, instead of expanding them. */
 
-import { isBulkOperation } from '../../../actors/database/schema/bulkOperations.ts';
-import { streamWritesOf } from '../../../actors/database/table/committed.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { isBulkOperation } from '../../../database/schema/bulkOperations.ts';
+import { streamWritesOf } from '../../../database/table/committed.ts';
 import * as real from '../../../http/streams/prefixReader.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 
 export * from '../../../http/streams/prefixReader.ts';
 

@@ -1,14 +1,14 @@
 /** A simulated cluster whose queue has mostly plain jobs. Every response of its nodes is compared with the log's expansion (I39). */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import type { StreamMessage } from '../../../actors/database/reading/reading.ts';
-import type { Position } from '../../../actors/database/schema/groupRows.ts';
-import type { StreamRow } from '../../../actors/database/schema/rows.ts';
-import { rangeBelow } from '../../../actors/database/table/streams/streamMap.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import type { StreamMessage } from '../../../database/reading/reading.ts';
+import type { Position } from '../../../database/schema/groupRows.ts';
+import type { StreamRow } from '../../../database/schema/rows.ts';
+import { rangeBelow } from '../../../database/table/streams/streamMap.ts';
 import { HttpError } from '../../../http/errors.ts';
 import { messageLinesOf } from '../../../http/streams/listedMessages.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { remove } from '../../support/streamWorld.ts';

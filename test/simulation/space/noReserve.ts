@@ -1,4 +1,4 @@
 /** A seeded bug: nodes accept new data until their disks are full, and leave no space for a trim (R38). */
-export * from '../../../actors/database/table/space.ts';
+export * from '../../../database/table/space.ts';
 
 export const reserveOf = (): number => 0;

@@ -1,5 +1,5 @@
 /** What a seed decides before its run begins. */
-import type { StreamSizes } from '../../../actors/database/schema/limits.ts';
+import type { StreamSizes } from '../../../database/schema/limits.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import { garbageKinds, type Kind, keptKinds } from '../../support/space/application.ts';
 

@@ -25,7 +25,7 @@ heavy(Space)('a log stays near its size limit while the kept data is under half 
 heavy(Space)('disks that are full of kept data come to rest, and the hints free them too', check('rest', seeds(10)));
 
 heavy(Space)('the simulation finds that nodes without a reserve have no way out', () => {
-  const replacements = new Map([['actors/database/table/space.js', `${folder}/noReserve.js`]]);
+  const replacements = new Map([['database/table/space.js', `${folder}/noReserve.js`]]);
   const { script, remove } = copyWith(replacements, `${folder}/search.js`);
   const outputOf = (seed: number): string => `${spawnSync(process.execPath, [script, 'recovery', `${seed}`]).stdout}`;
   const isFound = [53, ...seeds(20)].some((seed) => outputOf(seed).includes('the hints have not freed the disks'));

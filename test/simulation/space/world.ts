@@ -1,7 +1,7 @@
 /** Simulated nodes with small disks, an application that fills them, and the crashes that strike them. */
 
-import { liveBytesOf } from '../../../actors/database/table/space.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { liveBytesOf } from '../../../database/table/space.ts';
+import type { NodeId } from '../../../protocol/epoch.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';

@@ -3,17 +3,17 @@
  * with the `StreamReader` of the HTTP layer.
  */
 
-import { cutOf, type StreamRange } from '../../../actors/database/reading/reading.ts';
-import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
-import { requestCodec } from '../../../actors/database/schema/requests.ts';
-import type { StreamRow } from '../../../actors/database/schema/rows.ts';
 import type { Appended, RequestError, StreamsView } from '../../../actors/facade.ts';
-import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
-import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import { Leading } from '../../../actors/replication/leader/leading.ts';
 import type { Pipeline } from '../../../actors/replication/pipeline.ts';
+import { cutOf, type StreamRange } from '../../../database/reading/reading.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import { requestCodec } from '../../../database/schema/requests.ts';
+import type { StreamRow } from '../../../database/schema/rows.ts';
 import { HttpError } from '../../../http/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
+import { bodyHashOf } from '../../../protocol/dedup/keys.ts';
+import type { Lamport, NodeId } from '../../../protocol/epoch.ts';
 import type { ReadOutcome, StreamMessage, StreamStep, WriteOutcome } from '../../history/streamHistory.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import type { ClientRequests } from '../questions.ts';

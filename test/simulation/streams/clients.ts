@@ -6,8 +6,8 @@
  * - Each node's streams are also read in full after it commits a trim, and at the end of the run.
  */
 
-import { cutOf } from '../../../actors/database/reading/reading.ts';
-import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
+import { cutOf } from '../../../database/reading/reading.ts';
+import type { Lamport, NodeId } from '../../../protocol/epoch.ts';
 import type {
   AppendStep,
   LifetimeStep,

@@ -1,12 +1,12 @@
 /** Follows finished streams through the committed log, with a model of its own (I28, I38). It sees each operation before the table does. */
 
-import type { FinishLimits } from '../../../actors/database/schema/finish.ts';
-import type { GroupRow, Position } from '../../../actors/database/schema/groupRows.ts';
-import type { AppendOperation, Operation } from '../../../actors/database/schema/operations.ts';
-import type { StreamId } from '../../../actors/database/schema/rows.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import type { StreamTable } from '../../../actors/database/table/table.ts';
-import type { Lamport } from '../../../actors/protocol/epoch.ts';
+import type { FinishLimits } from '../../../database/schema/finish.ts';
+import type { GroupRow, Position } from '../../../database/schema/groupRows.ts';
+import type { AppendOperation, Operation } from '../../../database/schema/operations.ts';
+import type { StreamId } from '../../../database/schema/rows.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { type Logging, maxClockRate } from '../groups/ledger.ts';
 

@@ -7,13 +7,13 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { isFollowUp } from '../../../actors/database/schema/loggedWrites.ts';
-import type { StreamId } from '../../../actors/database/schema/rows.ts';
-import { type LoggedWrite, streamWritesOf } from '../../../actors/database/table/committed.ts';
-import type { StreamTable } from '../../../actors/database/table/table.ts';
 import type { StreamsView } from '../../../actors/facade.ts';
-import type { Index, Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { isFollowUp } from '../../../database/schema/loggedWrites.ts';
+import type { StreamId } from '../../../database/schema/rows.ts';
+import { type LoggedWrite, streamWritesOf } from '../../../database/table/committed.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
+import type { Index, Lamport, NodeId } from '../../../protocol/epoch.ts';
+import type { Batch } from '../../../protocol/formats/batch.ts';
 import type { Expiry, StreamMessage } from '../../history/streamHistory.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { contentsOf } from '../../support/streamWorld.ts';

@@ -1,11 +1,11 @@
 /** Follows how long streams live through the committed log (I38). The stream ledger shows it every operation before the table applies it. */
 
-import { slackMsOf } from '../../../actors/database/decide/streams/expiry.ts';
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { StreamId, StreamRow } from '../../../actors/database/schema/rows.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import type { StreamTable } from '../../../actors/database/table/table.ts';
-import type { Lamport } from '../../../actors/protocol/epoch.ts';
+import { slackMsOf } from '../../../database/decide/streams/expiry.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { StreamId, StreamRow } from '../../../database/schema/rows.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
+import type { Lamport } from '../../../protocol/epoch.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { type Logging, maxClockRate } from '../groups/ledger.ts';
 

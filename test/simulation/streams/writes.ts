@@ -1,10 +1,10 @@
 /** Translates the writes of a stream history into requests to a node, and recognises them in the log. */
 
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { StreamRequest } from '../../../actors/database/schema/requests.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import type { StreamTable } from '../../../actors/database/table/table.ts';
 import type { Appended, RequestError } from '../../../actors/facade.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { StreamRequest } from '../../../database/schema/requests.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import type { StreamTable } from '../../../database/table/table.ts';
 import type { Reason, StreamStep, WriteOutcome } from '../../history/streamHistory.ts';
 import { append, change, create, forkOf } from '../../support/streamWorld.ts';
 

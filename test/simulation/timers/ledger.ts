@@ -1,7 +1,7 @@
 /** Follows timers through the committed log, with a model of its own (I36). The stream ledger shows it every operation. */
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { StreamId } from '../../../actors/database/schema/rows.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { StreamId } from '../../../database/schema/rows.ts';
+import type { Step } from '../../../database/schema/steps.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { isDeadLetter, type Logging } from '../groups/ledger.ts';
 

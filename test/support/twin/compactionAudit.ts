@@ -3,16 +3,16 @@
  * found when it happens, even if nobody ever reads that message.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { chunksIn } from '../../../actors/database/reading/entries.ts';
-import { countOf, entryAt, SegmentIndex } from '../../../actors/database/reading/segmentIndex.ts';
-import { decodeChunks, type StreamChunk } from '../../../actors/database/schema/chunks.ts';
-import { keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
-import type { KeyFloors } from '../../../actors/protocol/dedup/keyPolicy.ts';
-import { type KeyMemory, KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
-import type { Index, Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import { Batch, decodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { decodeFrameBatch, findFrames } from '../../../actors/protocol/formats/record.ts';
-import type { Configuration } from '../../../actors/protocol/membership/configuration.ts';
+import { chunksIn } from '../../../database/reading/entries.ts';
+import { countOf, entryAt, SegmentIndex } from '../../../database/reading/segmentIndex.ts';
+import { decodeChunks, type StreamChunk } from '../../../database/schema/chunks.ts';
+import { keyedWrites } from '../../../protocol/dedup/keyCheckpoint.ts';
+import type { KeyFloors } from '../../../protocol/dedup/keyPolicy.ts';
+import { type KeyMemory, KeyTable } from '../../../protocol/dedup/keyTable.ts';
+import type { Index, Lamport, NodeId } from '../../../protocol/epoch.ts';
+import { Batch, decodeBatch } from '../../../protocol/formats/batch.ts';
+import { decodeFrameBatch, findFrames } from '../../../protocol/formats/record.ts';
+import type { Configuration } from '../../../protocol/membership/configuration.ts';
 import type { Invariants } from '../invariants.ts';
 import { originalsOf } from './originals.ts';
 import type { TwinMessage } from './streamLives.ts';

@@ -2,7 +2,7 @@
  * Finds the committed batches that a batch stands for. Each node compacts at its own time, so only the originals are the same
  * everywhere, and every check of logs, disks and archives is made on those.
  */
-import type { Index } from '../../../actors/protocol/epoch.ts';
+import type { Index } from '../../../protocol/epoch.ts';
 import type { Committed } from '../invariants.ts';
 
 /** The position of the first batch that begins at or after this index. */

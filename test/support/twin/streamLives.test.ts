@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { noStream } from '../../../actors/database/schema/letters.ts';
-import type { Operation } from '../../../actors/database/schema/operations.ts';
+import { noStream } from '../../../database/schema/letters.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
 import { StreamLife, StreamLives } from './streamLives.ts';
 
 const Twin = suite("the twin's streams");

@@ -4,13 +4,13 @@
  * It works from what a reader is promised, and shares nothing with the stream table or with the nodes' judgement of what is live.
  * Every question names a commit index, so that a node is judged by what it could know.
  */
-import type { StreamChunk } from '../../../actors/database/schema/chunks.ts';
-import type { GroupId } from '../../../actors/database/schema/groupRows.ts';
-import { noStream } from '../../../actors/database/schema/letters.ts';
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { CopyPart, StreamId } from '../../../actors/database/schema/rows.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import type { Index, Lamport } from '../../../actors/protocol/epoch.ts';
+import type { StreamChunk } from '../../../database/schema/chunks.ts';
+import type { GroupId } from '../../../database/schema/groupRows.ts';
+import { noStream } from '../../../database/schema/letters.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { CopyPart, StreamId } from '../../../database/schema/rows.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import type { Index, Lamport } from '../../../protocol/epoch.ts';
 
 export interface TwinMessage {
   readonly stream: StreamLife;

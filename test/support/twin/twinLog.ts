@@ -3,11 +3,11 @@
  *
  * It only collects batches until it is asked something, so a run without compaction hardly pays for it.
  */
-import type { Operation } from '../../../actors/database/schema/operations.ts';
-import type { Step } from '../../../actors/database/schema/steps.ts';
-import { streamWritesOf } from '../../../actors/database/table/committed.ts';
-import type { Index, Lamport } from '../../../actors/protocol/epoch.ts';
-import { Batch } from '../../../actors/protocol/formats/batch.ts';
+import type { Operation } from '../../../database/schema/operations.ts';
+import type { Step } from '../../../database/schema/steps.ts';
+import { streamWritesOf } from '../../../database/table/committed.ts';
+import type { Index, Lamport } from '../../../protocol/epoch.ts';
+import { Batch } from '../../../protocol/formats/batch.ts';
 import type { Invariants } from '../invariants.ts';
 import { placeOf } from './originals.ts';
 import { StreamLives, type TwinMessage } from './streamLives.ts';

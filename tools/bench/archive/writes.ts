@@ -4,7 +4,7 @@
  * Uploads follow the writes by up to one period, so turns are longer here than in other scenarios. Each begins with a period that
  * is not counted, in which the previous turn's uploads end and its own begin.
  */
-import { archiveSizes } from '../../../actors/protocol/archive/sizes.ts';
+import { archiveSizes } from '../../../protocol/archive/sizes.ts';
 import type { RealNode } from '../../../test/support/realCluster.ts';
 import { median } from '../book.ts';
 import { LoadProcess } from '../load.ts';

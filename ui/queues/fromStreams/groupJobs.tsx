@@ -1,7 +1,7 @@
 /** Shows a queue's jobs from its group where the nodes do not know their states: while it is not declared or not ready. */
 
-import { folderOf, keyOf, streamOf } from '../../../actors/database/schema/jobNames.ts';
 import type { GroupPosition, GroupSummary } from '../../../client/index.ts';
+import { folderOf, keyOf, streamOf } from '../../../database/schema/jobNames.ts';
 import { may } from '../../access.ts';
 import { useList } from '../../api.ts';
 import { Action, actionCount } from '../../consumers/actions.tsx';

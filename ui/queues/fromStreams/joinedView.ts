@@ -1,8 +1,8 @@
 /** Puts a job's view together where the nodes cannot: in a queue that is not declared or not ready. */
 
-import { streamOf } from '../../../actors/database/schema/jobNames.ts';
 import type { JobStatus } from '../../../client/index.ts';
 import { isJob } from '../../../client/stored.ts';
+import { streamOf } from '../../../database/schema/jobNames.ts';
 import { log } from '../../log.ts';
 import { idOf, reasonOf } from '../jobs.ts';
 import { headOf, type JobView, lettersIn, messagesOf, standingIn } from '../reads.ts';

@@ -1,5 +1,5 @@
 /** The children of one step, with links to their pages. Those that need attention come first. */
-import { type Call, type Child, outcomeOfChild } from '../../../actors/database/schema/stepEntries.ts';
+import { type Call, type Child, outcomeOfChild } from '../../../database/schema/stepEntries.ts';
 import { format } from '../../preferences.ts';
 import { JobLink, ShortValue, Text, words } from '../parts.tsx';
 import { usePaged } from './paging.tsx';

@@ -2,7 +2,7 @@
  * Follows a job's stream of steps, and derives the steps with the same fold as the nodes. Unlike `GET …/steps`, this reads each message
  * only once, and tells how each child has ended.
  */
-import { type Step, StepFold } from '../../../actors/database/schema/stepEntries.ts';
+import { type Step, StepFold } from '../../../database/schema/stepEntries.ts';
 import { log } from '../../log.ts';
 import { meansMissing } from '../reads.ts';
 import { timeoutMs } from '../streams.ts';

@@ -1,7 +1,7 @@
 /** The form that sends a job an event, and the events that no wait has taken. */
 import { useState } from 'preact/hooks';
-import { streamOf } from '../../../actors/database/schema/jobNames.ts';
-import { stepLimits } from '../../../actors/database/schema/stepEntries.ts';
+import { streamOf } from '../../../database/schema/jobNames.ts';
+import { stepLimits } from '../../../database/schema/stepEntries.ts';
 import { may } from '../../access.ts';
 import { call } from '../../api.ts';
 import { Confirm } from '../../confirm.tsx';

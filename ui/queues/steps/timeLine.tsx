@@ -1,6 +1,6 @@
 /** A job's steps on a timeline. Each row opens to show the step's times, its whole result or error, and its children. */
 import { useState } from 'preact/hooks';
-import type { Step } from '../../../actors/database/schema/stepEntries.ts';
+import type { Step } from '../../../database/schema/stepEntries.ts';
 import { format } from '../../preferences.ts';
 import { Count } from '../../table.tsx';
 import type { ShownJob } from '../jobs.ts';

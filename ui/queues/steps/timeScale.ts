@@ -2,7 +2,7 @@
  * Places steps on a timeline. A function takes milliseconds and a wait may take weeks, so each long stretch in which no step begins or
  * ends is shortened. Order and overlap stay true, and the functions keep their proportions. Pure.
  */
-import type { Step } from '../../../actors/database/schema/stepEntries.ts';
+import type { Step } from '../../../database/schema/stepEntries.ts';
 
 export type Timed = Pick<Step, 'kind' | 'beganAt' | 'endedAt'>;
 

@@ -1,5 +1,5 @@
 /** Says what a parked job waits for. */
-import type { Step } from '../../../actors/database/schema/stepEntries.ts';
+import type { Step } from '../../../database/schema/stepEntries.ts';
 import { oneLine } from '../../messages/rowWindow.ts';
 import { format } from '../../preferences.ts';
 import type { ShownJob } from '../jobs.ts';

@@ -6,12 +6,12 @@
  * leader finds what is left in its table.
  */
 
-import { recordDeaths } from '../../../database/decide/jobs/deaths.ts';
-import { measureLetters } from '../../../database/decide/jobs/measuring.ts';
-import { migrationOfQueues } from '../../../database/decide/jobs/migration/deadGroup.ts';
-import { cancelOrphans } from '../../../database/decide/jobs/orphans.ts';
-import { Sweep } from '../../../database/decide/jobs/sweep.ts';
-import type { BackgroundTaskPorts, Journal } from '../../../database/decide/streams/journal.ts';
+import { recordDeaths } from '../../../../database/decide/jobs/deaths.ts';
+import { measureLetters } from '../../../../database/decide/jobs/measuring.ts';
+import { migrationOfQueues } from '../../../../database/decide/jobs/migration/deadGroup.ts';
+import { cancelOrphans } from '../../../../database/decide/jobs/orphans.ts';
+import { Sweep } from '../../../../database/decide/jobs/sweep.ts';
+import type { BackgroundTaskPorts, Journal } from '../../../../database/decide/streams/journal.ts';
 import {
   hasGapBefore,
   isOutdated,
@@ -19,12 +19,12 @@ import {
   rangeFor,
   type StreamMessage,
   upToGap,
-} from '../../../database/reading/reading.ts';
-import type { StreamChunk } from '../../../database/schema/chunks.ts';
-import type { GroupId } from '../../../database/schema/groupRows.ts';
-import type { StreamId } from '../../../database/schema/rows.ts';
-import type { Index, Lamport } from '../../../protocol/epoch.ts';
-import { run, type Task, wait } from '../../../protocol/task.ts';
+} from '../../../../database/reading/reading.ts';
+import type { StreamChunk } from '../../../../database/schema/chunks.ts';
+import type { GroupId } from '../../../../database/schema/groupRows.ts';
+import type { StreamId } from '../../../../database/schema/rows.ts';
+import type { Index, Lamport } from '../../../../protocol/epoch.ts';
+import { run, type Task, wait } from '../../../../protocol/task.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { Core } from '../../core.ts';
 

@@ -12,14 +12,14 @@
  *   node is responsive. Otherwise it is refused, and its node can claim again once it sees a ready stream.
  */
 
-import { allowanceOf, mustYield, type WaitingClaim } from '../../../database/decide/groups/fairness.ts';
-import { isShutOut } from '../../../database/reading/jobSteps.ts';
-import type { ClaimRequest } from '../../../database/schema/groupRequests.ts';
-import type { GroupId } from '../../../database/schema/groupRows.ts';
-import type { Group } from '../../../database/table/groups/group.ts';
+import { allowanceOf, mustYield, type WaitingClaim } from '../../../../database/decide/groups/fairness.ts';
+import { isShutOut } from '../../../../database/reading/jobSteps.ts';
+import type { ClaimRequest } from '../../../../database/schema/groupRequests.ts';
+import type { GroupId } from '../../../../database/schema/groupRows.ts';
+import type { Group } from '../../../../database/table/groups/group.ts';
+import type { Lamport, NodeId } from '../../../../protocol/epoch.ts';
+import type { EncodedWrite } from '../../../../protocol/formats/write.ts';
 import type { Clock } from '../../../ports.ts';
-import type { Lamport, NodeId } from '../../../protocol/epoch.ts';
-import type { EncodedWrite } from '../../../protocol/formats/write.ts';
 import type { Answers } from '../answers.ts';
 import type { Submission } from '../submissions.ts';
 import type { StreamWriter } from './streamWriter.ts';

@@ -4,10 +4,10 @@
  * The clock goes on from the newest reading in the log, counted from the moment when this node saw that committed. A node that
  * restarts forgets that moment, so the leader logs a reading now and then for as long as any time to live is running, or a rate or a hold depends on the clock (R84).
  */
-import { Expiry } from '../../../database/decide/streams/expiry.ts';
-import type { Operation } from '../../../database/schema/operations.ts';
-import type { StreamId } from '../../../database/schema/rows.ts';
-import type { StreamTable } from '../../../database/table/table.ts';
+import { Expiry } from '../../../../database/decide/streams/expiry.ts';
+import type { Operation } from '../../../../database/schema/operations.ts';
+import type { StreamId } from '../../../../database/schema/rows.ts';
+import type { StreamTable } from '../../../../database/table/table.ts';
 import type { Core } from '../../core.ts';
 
 /** A restart of all nodes forgets at most an eighth of the leader's term, within these bounds. */

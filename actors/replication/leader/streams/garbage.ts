@@ -5,9 +5,9 @@
  * has been written apart from trims, and subtracts what is still kept.
  */
 
-import { liveBytesOf } from '../../../database/table/space.ts';
-import type { Index } from '../../../protocol/epoch.ts';
-import type { Batch } from '../../../protocol/formats/batch.ts';
+import { liveBytesOf } from '../../../../database/table/space.ts';
+import type { Index } from '../../../../protocol/epoch.ts';
+import type { Batch } from '../../../../protocol/formats/batch.ts';
 import type { Core } from '../../core.ts';
 
 /** Garbage is worth a round of copies once it reaches this share of the kept data. */

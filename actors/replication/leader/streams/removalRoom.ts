@@ -4,8 +4,8 @@
  * Another program may have taken that space already. A removal is then the only way to make the trim smaller, so there
  * is a small overdraft. It is paid back when the log's start has passed the entries that used it.
  */
-import type { Index } from '../../../protocol/epoch.ts';
-import type { Batch } from '../../../protocol/formats/batch.ts';
+import type { Index } from '../../../../protocol/epoch.ts';
+import type { Batch } from '../../../../protocol/formats/batch.ts';
 import type { Core } from '../../core.ts';
 
 /** As shares of a segment. The leader's cleanup leaves half of the overdraft to the operator. */

@@ -7,39 +7,39 @@
  * barrier is committed, when the two are equal. A leader never truncates its own log, so nothing has to be undone.
  */
 
-import { Deadlines } from '../../../database/decide/groups/deadlines.ts';
-import { decideForGroup } from '../../../database/decide/groups/decide.ts';
-import { claimBytes, expectedBytesIn } from '../../../database/decide/groups/delivery.ts';
-import { charged } from '../../../database/decide/groups/leases.ts';
-import { decideWithJobs } from '../../../database/decide/jobs/decide.ts';
-import { areTied, inDueOrder, recordDelayedBy } from '../../../database/decide/jobs/dueOrder.ts';
-import { consequencesOf, type FollowUp, logWithFollowUps } from '../../../database/decide/jobs/followUps.ts';
-import { encodedWriteOf, FollowUps } from '../../../database/decide/jobs/followUpWrites.ts';
-import { markAppends } from '../../../database/decide/jobs/marking.ts';
-import { type Transition, transitionsIn } from '../../../database/decide/jobs/relatives.ts';
-import { decideShortcut } from '../../../database/decide/jobs/shortcuts.ts';
-import { firingOf } from '../../../database/decide/streams/decide.ts';
-import { type DecisionContext, deletionOf, momentAt } from '../../../database/decide/streams/lifetime.ts';
-import { producersToForget } from '../../../database/decide/streams/producers.ts';
+import { Deadlines } from '../../../../database/decide/groups/deadlines.ts';
+import { decideForGroup } from '../../../../database/decide/groups/decide.ts';
+import { claimBytes, expectedBytesIn } from '../../../../database/decide/groups/delivery.ts';
+import { charged } from '../../../../database/decide/groups/leases.ts';
+import { decideWithJobs } from '../../../../database/decide/jobs/decide.ts';
+import { areTied, inDueOrder, recordDelayedBy } from '../../../../database/decide/jobs/dueOrder.ts';
+import { consequencesOf, type FollowUp, logWithFollowUps } from '../../../../database/decide/jobs/followUps.ts';
+import { encodedWriteOf, FollowUps } from '../../../../database/decide/jobs/followUpWrites.ts';
+import { markAppends } from '../../../../database/decide/jobs/marking.ts';
+import { type Transition, transitionsIn } from '../../../../database/decide/jobs/relatives.ts';
+import { decideShortcut } from '../../../../database/decide/jobs/shortcuts.ts';
+import { firingOf } from '../../../../database/decide/streams/decide.ts';
+import { type DecisionContext, deletionOf, momentAt } from '../../../../database/decide/streams/lifetime.ts';
+import { producersToForget } from '../../../../database/decide/streams/producers.ts';
 import {
   type ClaimRequest,
   countBeforeShortcuts,
   type ShortcutRequest,
-} from '../../../database/schema/groupRequests.ts';
-import { type GroupId, isUnsweptQueue, type Position } from '../../../database/schema/groupRows.ts';
-import type { StreamLimits } from '../../../database/schema/limits.ts';
-import type { Operation } from '../../../database/schema/operations.ts';
-import type { StreamRequest } from '../../../database/schema/requests.ts';
-import type { StreamId, StreamRow } from '../../../database/schema/rows.ts';
-import type { Step } from '../../../database/schema/steps.ts';
-import type { Timer } from '../../../database/schema/timers.ts';
-import { afterDeadline } from '../../../database/table/groups/failures.ts';
-import type { Group } from '../../../database/table/groups/group.ts';
-import type { StreamTable } from '../../../database/table/table.ts';
-import type { Index, Lamport } from '../../../protocol/epoch.ts';
-import { floorFormat } from '../../../protocol/formats/logFormats.ts';
-import type { EncodedWrite } from '../../../protocol/formats/write.ts';
-import { invariant } from '../../../protocol/logicalLog.ts';
+} from '../../../../database/schema/groupRequests.ts';
+import { type GroupId, isUnsweptQueue, type Position } from '../../../../database/schema/groupRows.ts';
+import type { StreamLimits } from '../../../../database/schema/limits.ts';
+import type { Operation } from '../../../../database/schema/operations.ts';
+import type { StreamRequest } from '../../../../database/schema/requests.ts';
+import type { StreamId, StreamRow } from '../../../../database/schema/rows.ts';
+import type { Step } from '../../../../database/schema/steps.ts';
+import type { Timer } from '../../../../database/schema/timers.ts';
+import { afterDeadline } from '../../../../database/table/groups/failures.ts';
+import type { Group } from '../../../../database/table/groups/group.ts';
+import type { StreamTable } from '../../../../database/table/table.ts';
+import type { Index, Lamport } from '../../../../protocol/epoch.ts';
+import { floorFormat } from '../../../../protocol/formats/logFormats.ts';
+import type { EncodedWrite } from '../../../../protocol/formats/write.ts';
+import { invariant } from '../../../../protocol/logicalLog.ts';
 import type { Core } from '../../core.ts';
 import type { InternalEntry } from '../internalEntry.ts';
 import { BackgroundTasks } from './backgroundTasks.ts';

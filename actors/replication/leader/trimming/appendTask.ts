@@ -2,8 +2,8 @@
  * Runs a task that appends entries, one at a time. After a pause or an entry, the task goes on only when the leader asks for its next
  * entry. So it ends with the leader's term, or when its owner forgets it.
  */
-import type { Index } from '../../../protocol/epoch.ts';
-import { run, type Task, wait } from '../../../protocol/task.ts';
+import type { Index } from '../../../../protocol/epoch.ts';
+import { run, type Task, wait } from '../../../../protocol/task.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { Core } from '../../core.ts';
 import type { InternalEntry } from '../internalEntry.ts';

@@ -12,10 +12,10 @@ import {
   timelineName,
   withStart,
   withTimeline,
-} from '../../../protocol/archive/state.ts';
-import type { Index } from '../../../protocol/epoch.ts';
-import { drawId } from '../../../protocol/formats/identityRecord.ts';
-import { startOf } from '../../../protocol/membership/configuration.ts';
+} from '../../../../protocol/archive/state.ts';
+import type { Index } from '../../../../protocol/epoch.ts';
+import { drawId } from '../../../../protocol/formats/identityRecord.ts';
+import { startOf } from '../../../../protocol/membership/configuration.ts';
 import type { ArchiveReport, ChunkPurpose } from '../../../runtime/archiveEvents.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { Core } from '../../core.ts';

@@ -8,10 +8,10 @@
  * checkpoint remains in force.
  */
 
-import { Checkpoint } from '../../../database/table/checkpoint.ts';
-import type { Index } from '../../../protocol/epoch.ts';
-import type { CheckpointSizes } from '../../../protocol/membership/compactionState.ts';
-import { Configuration } from '../../../protocol/membership/configuration.ts';
+import { Checkpoint } from '../../../../database/table/checkpoint.ts';
+import type { Index } from '../../../../protocol/epoch.ts';
+import type { CheckpointSizes } from '../../../../protocol/membership/compactionState.ts';
+import { Configuration } from '../../../../protocol/membership/configuration.ts';
 import type { Core } from '../../core.ts';
 import type { InternalEntry } from '../internalEntry.ts';
 import type { StreamWriter } from '../streams/streamWriter.ts';

@@ -7,15 +7,15 @@
  * an entry, and one entry is in flight at a time. A copy leaves out truncated messages, and the contents of finished dead letters (R78).
  */
 
-import { type CopyWrite, needsCopy, StreamCopy } from '../../../database/decide/streams/streamCopy.ts';
-import { hasGapBefore, isOutdated, upToGap } from '../../../database/reading/reading.ts';
-import type { StreamChunk } from '../../../database/schema/chunks.ts';
-import { erasedLetter } from '../../../database/schema/letters.ts';
-import type { StreamId, StreamRow } from '../../../database/schema/rows.ts';
-import { copyBytesOf, tightPartBytesOf } from '../../../database/table/space.ts';
-import { type NameRange, rangeBelow } from '../../../database/table/streams/streamMap.ts';
-import type { Lamport } from '../../../protocol/epoch.ts';
-import { all, run, type Task, wait } from '../../../protocol/task.ts';
+import { type CopyWrite, needsCopy, StreamCopy } from '../../../../database/decide/streams/streamCopy.ts';
+import { hasGapBefore, isOutdated, upToGap } from '../../../../database/reading/reading.ts';
+import type { StreamChunk } from '../../../../database/schema/chunks.ts';
+import { erasedLetter } from '../../../../database/schema/letters.ts';
+import type { StreamId, StreamRow } from '../../../../database/schema/rows.ts';
+import { copyBytesOf, tightPartBytesOf } from '../../../../database/table/space.ts';
+import { type NameRange, rangeBelow } from '../../../../database/table/streams/streamMap.ts';
+import type { Lamport } from '../../../../protocol/epoch.ts';
+import { all, run, type Task, wait } from '../../../../protocol/task.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { Core } from '../../core.ts';
 import type { OwnWrite, StreamWriter } from '../streams/streamWriter.ts';

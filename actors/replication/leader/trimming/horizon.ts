@@ -11,10 +11,10 @@
  * It gets an entry of its own only when a hold ends or changes, or when the keys before it have expired.
  */
 
-import type { LogPlace } from '../../../protocol/dedup/keyedWrites.ts';
-import type { Index } from '../../../protocol/epoch.ts';
-import type { CompactionState, HorizonHold } from '../../../protocol/membership/compactionState.ts';
-import { Configuration } from '../../../protocol/membership/configuration.ts';
+import type { LogPlace } from '../../../../protocol/dedup/keyedWrites.ts';
+import type { Index } from '../../../../protocol/epoch.ts';
+import type { CompactionState, HorizonHold } from '../../../../protocol/membership/compactionState.ts';
+import { Configuration } from '../../../../protocol/membership/configuration.ts';
 import type { Core } from '../../core.ts';
 import type { InternalEntry } from '../internalEntry.ts';
 import type { Archiving } from './archiving.ts';

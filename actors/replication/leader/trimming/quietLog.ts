@@ -10,8 +10,8 @@
  * next pair.
  */
 
-import type { Index } from '../../../protocol/epoch.ts';
-import type { CheckpointSizes } from '../../../protocol/membership/compactionState.ts';
+import type { Index } from '../../../../protocol/epoch.ts';
+import type { CheckpointSizes } from '../../../../protocol/membership/compactionState.ts';
 import type { Core } from '../../core.ts';
 
 /** A log is quiet if a period adds at most this share to its backlog. So any steady load gets at most one pair in 512 periods. */

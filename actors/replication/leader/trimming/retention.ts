@@ -7,8 +7,8 @@
  * so the leader keeps writing them for as long as the log holds messages, even if no new ones arrive.
  */
 
-import type { Index } from '../../../protocol/epoch.ts';
-import { Configuration } from '../../../protocol/membership/configuration.ts';
+import type { Index } from '../../../../protocol/epoch.ts';
+import { Configuration } from '../../../../protocol/membership/configuration.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { Core } from '../../core.ts';
 import type { InternalEntry } from '../internalEntry.ts';

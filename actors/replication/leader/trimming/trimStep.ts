@@ -8,10 +8,10 @@
  * Retention copies only if that is cheap, if the log is about twice as large as the kept streams, or if the disks are filling up.
  */
 
-import { liveBytesOf, minLogPerKeptByte, steadyLogBytesOf } from '../../../database/table/space.ts';
-import { keyBytesWhenFull } from '../../../protocol/dedup/keyCheckpoint.ts';
-import type { Index, Lamport } from '../../../protocol/epoch.ts';
-import { type Task, wait } from '../../../protocol/task.ts';
+import { liveBytesOf, minLogPerKeptByte, steadyLogBytesOf } from '../../../../database/table/space.ts';
+import { keyBytesWhenFull } from '../../../../protocol/dedup/keyCheckpoint.ts';
+import type { Index, Lamport } from '../../../../protocol/epoch.ts';
+import { type Task, wait } from '../../../../protocol/task.ts';
 import type { SegmentStart } from '../../../runtime/events.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { BlockedTrim } from '../../../status.ts';

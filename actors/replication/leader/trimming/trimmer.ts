@@ -13,14 +13,14 @@
  * - After a leader change, the new leader starts over. The checkpoints that were already written remain valid.
  */
 
-import { erasesOverdue } from '../../../database/schema/erasures.ts';
-import type { TrimTarget } from '../../../protocol/archive/state.ts';
-import { KeyCheckpoint } from '../../../protocol/dedup/keyCheckpoint.ts';
-import type { CheckpointEntry } from '../../../protocol/dedup/keyedWrites.ts';
-import type { Epoch, Index, Lamport } from '../../../protocol/epoch.ts';
-import type { Batch } from '../../../protocol/formats/batch.ts';
-import { Configuration } from '../../../protocol/membership/configuration.ts';
-import { windowBytes } from '../../../protocol/progress.ts';
+import { erasesOverdue } from '../../../../database/schema/erasures.ts';
+import type { TrimTarget } from '../../../../protocol/archive/state.ts';
+import { KeyCheckpoint } from '../../../../protocol/dedup/keyCheckpoint.ts';
+import type { CheckpointEntry } from '../../../../protocol/dedup/keyedWrites.ts';
+import type { Epoch, Index, Lamport } from '../../../../protocol/epoch.ts';
+import type { Batch } from '../../../../protocol/formats/batch.ts';
+import { Configuration } from '../../../../protocol/membership/configuration.ts';
+import { windowBytes } from '../../../../protocol/progress.ts';
 import { tell } from '../../../runtime/system.ts';
 import type { BlockedTrim } from '../../../status.ts';
 import type { Core } from '../../core.ts';

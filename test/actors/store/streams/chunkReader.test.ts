@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { entryAt, SegmentIndex } from '../../../../actors/database/reading/segmentIndex.ts';
 import { ChunkReader, type ChunksOutcome } from '../../../../actors/store/streams/chunkReader.ts';
+import { entryAt, SegmentIndex } from '../../../../database/reading/segmentIndex.ts';
 import { historyOf, type Stream } from '../../../fuzz/indexDraws.ts';
 
 const pieceBytes = 64 * 1024;

@@ -1,13 +1,13 @@
 /** What it costs to find a stream's messages, and what a trim does to a search. The fuzzer of index files checks what is found. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SegmentIndex } from '../../../../actors/database/reading/segmentIndex.ts';
 import type { Disk } from '../../../../actors/ports.ts';
 import { Exchanges } from '../../../../actors/store/segments/exchanges.ts';
 import type { SegmentReader } from '../../../../actors/store/segments/reader.ts';
 import { IndexFiles } from '../../../../actors/store/streams/indexFiles.ts';
 import { search } from '../../../../actors/store/streams/search.ts';
 import { StreamStore } from '../../../../actors/store/streams/streamStore.ts';
+import { SegmentIndex } from '../../../../database/reading/segmentIndex.ts';
 import { memoryDisk } from '../../../../storage/memoryDisk.ts';
 import { historyOf } from '../../../fuzz/indexDraws.ts';
 

@@ -1,6 +1,7 @@
 /** The samples for the routes of groups. Each route gets a plain group, a queue's group, and if it can a queue's second group. */
-import { offsetText } from '../../../../actors/database/schema/envelopes.ts';
-import type { Grant } from '../../../../http/api/rights.ts';
+
+import type { Grant } from '../../../../api/rights.ts';
+import { offsetText } from '../../../../database/schema/envelopes.ts';
 import { toConsume, toManage } from './manual.ts';
 import { conflicting, later, type Sample, sample } from './sample.ts';
 import { hourMs, type Scene } from './scene.ts';

@@ -3,7 +3,7 @@
  *
  * This is the test's oracle, so it shares no code with the node. Change it only together with the manual.
  */
-import type { Grant, TokenFor } from '../../../../http/api/rights.ts';
+import type { Grant, TokenFor } from '../../../../api/rights.ts';
 import type { Change, GroupFacts } from './state.ts';
 
 /** The prefix of the idempotency keys that some token has reserved. */

@@ -11,8 +11,8 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { calls } from '../../../../http/api/calls.ts';
-import type { Grant, TokenFor } from '../../../../http/api/rights.ts';
+import { calls } from '../../../../api/calls.ts';
+import type { Grant, TokenFor } from '../../../../api/rights.ts';
 import { heavy, isFull, isSoak } from '../../../support/seeds.ts';
 import { groupSamples } from './groupSamples.ts';
 import { isForReading, Token } from './manual.ts';

@@ -1,7 +1,7 @@
 /** The node under test. It holds the scene, and starts again from a copy of its disk whenever a request has changed that. */
 import { createHash } from 'node:crypto';
 import type { ObjectStore, StoreCallback, StoreError } from '../../../../actors/ports.ts';
-import type { Grant, TokenFor } from '../../../../http/api/rights.ts';
+import type { Grant, TokenFor } from '../../../../api/rights.ts';
 import type { NamedToken } from '../../../../http/auth/access.ts';
 import type { Chaos } from '../../../../http/chaos.ts';
 import { TestCluster, type TestNode } from '../../../../testing/cluster.ts';

@@ -1,5 +1,5 @@
 /** The samples for plain messages, and for the calls about nodes. */
-import { newestFormat } from '../../../../actors/protocol/formats/logFormats.ts';
+import { newestFormat } from '../../../../protocol/formats/logFormats.ts';
 import { reservedKeys } from './manual.ts';
 import { type Sample, sample } from './sample.ts';
 import type { Scene } from './scene.ts';

@@ -3,10 +3,10 @@
  *
  * An option is a parameter, a header, a media type or a field. Each word of a choice is an option of its own, and so is `true` for a flag.
  */
-import { type Call, writesToLog } from '../../../../http/api/call.ts';
-import { mediaTypes } from '../../../../http/api/content.ts';
-import { keyHeaders, sessionHeaders } from '../../../../http/api/headers.ts';
-import { resolved, type Schema } from '../../../../http/schema/jsonSchema.ts';
+import { type Call, writesToLog } from '../../../../api/call.ts';
+import { mediaTypes } from '../../../../api/content.ts';
+import { keyHeaders, sessionHeaders } from '../../../../api/headers.ts';
+import { resolved, type Schema } from '../../../../api/schema/jsonSchema.ts';
 import type { Request } from './sending.ts';
 
 /** Stands for all values that a schema accepts. */

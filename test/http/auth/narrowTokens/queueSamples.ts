@@ -1,6 +1,7 @@
 /** The samples for the routes below /v1/queues. */
-import { jobStates } from '../../../../actors/database/schema/jobNames.ts';
-import type { Grant } from '../../../../http/api/rights.ts';
+
+import type { Grant } from '../../../../api/rights.ts';
+import { jobStates } from '../../../../database/schema/jobNames.ts';
 import { keepFinished, settings, thrown } from './groupSamples.ts';
 import { toAddJobs, toDelete, toManage } from './manual.ts';
 import { later, type Sample, sample } from './sample.ts';

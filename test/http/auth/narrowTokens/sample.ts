@@ -1,5 +1,5 @@
 /** A sample is a valid request, together with the least rights that the manual asks for it. */
-import type { Grant } from '../../../../http/api/rights.ts';
+import type { Grant } from '../../../../api/rights.ts';
 import type { Headers, Request } from './sending.ts';
 
 export interface Sample extends Request {

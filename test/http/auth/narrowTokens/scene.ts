@@ -10,7 +10,7 @@
  *   jobs/render/      the plain group `render`, which only looks like a queue; `pdf.dead` is a second group without a first
  */
 import * as assert from 'uvu/assert';
-import type { Grant } from '../../../../http/api/rights.ts';
+import type { Grant } from '../../../../api/rights.ts';
 import type { TestCluster } from '../../../../testing/cluster.ts';
 import { later } from './sample.ts';
 import { Connections, type Headers } from './sending.ts';

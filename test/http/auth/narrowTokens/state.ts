@@ -1,10 +1,10 @@
 /** Takes what a node has stored apart into the pieces to which rights apply, and finds those that a request has changed. */
 
-import { defaultSettings } from '../../../../actors/database/schema/groupRows.ts';
-import { defaultKeep, queueNameOf } from '../../../../actors/database/schema/jobNames.ts';
-import type { Group } from '../../../../actors/database/table/groups/group.ts';
-import { rangeBelow } from '../../../../actors/database/table/streams/streamMap.ts';
 import type { NodeFacade, StreamsView } from '../../../../actors/facade.ts';
+import { defaultSettings } from '../../../../database/schema/groupRows.ts';
+import { defaultKeep, queueNameOf } from '../../../../database/schema/jobNames.ts';
+import type { Group } from '../../../../database/table/groups/group.ts';
+import { rangeBelow } from '../../../../database/table/streams/streamMap.ts';
 import type { Effect } from './manual.ts';
 
 /**

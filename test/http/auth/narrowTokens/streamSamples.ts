@@ -1,5 +1,5 @@
 /** The samples for named streams, including those of queues. */
-import type { Grant } from '../../../../http/api/rights.ts';
+import type { Grant } from '../../../../api/rights.ts';
 import { toAddJobs } from './manual.ts';
 import { conflicting, earlier, later, type Sample, sample } from './sample.ts';
 import { hourMs, type Scene, settingsOfFork } from './scene.ts';

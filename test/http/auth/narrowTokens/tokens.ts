@@ -1,5 +1,5 @@
 /** Chooses the tokens that try a sample, besides the one with the sample's own rights. Pure. */
-import { type Grant, rights } from '../../../../http/api/rights.ts';
+import { type Grant, rights } from '../../../../api/rights.ts';
 import { covers, reservedKeys, toAddJobs, toConsume, toManage } from './manual.ts';
 import type { Sample } from './sample.ts';
 

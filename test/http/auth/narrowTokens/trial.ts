@@ -1,7 +1,7 @@
 /** Lets tokens try samples, and collects every result that disagrees with the manual. */
-import type { Call } from '../../../../http/api/call.ts';
-import { calls } from '../../../../http/api/calls.ts';
-import type { Grant, TokenFor } from '../../../../http/api/rights.ts';
+import type { Call } from '../../../../api/call.ts';
+import { calls } from '../../../../api/calls.ts';
+import type { Grant, TokenFor } from '../../../../api/rights.ts';
 import { type Effect, forbiddenChanges, reservedKeys, Token } from './manual.ts';
 import { authorization, type SceneNode } from './node.ts';
 import { headersOf } from './options.ts';

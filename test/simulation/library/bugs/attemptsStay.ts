@@ -1,7 +1,7 @@
 /** A job's outcome forgets that it has attempts, so their stream is never deleted. */
-import * as real from '../../../../actors/database/schema/jobMetadata.ts';
+import * as real from '../../../../database/schema/jobMetadata.ts';
 
-export * from '../../../../actors/database/schema/jobMetadata.ts';
+export * from '../../../../database/schema/jobMetadata.ts';
 
 export const withOutcome: typeof real.withOutcome = (...args) => ({
   ...real.withOutcome(...args),

@@ -1,7 +1,7 @@
 /** A parent does not learn that its child was cancelled. */
-import * as real from '../../../../actors/database/decide/jobs/relatives.ts';
+import * as real from '../../../../database/decide/jobs/relatives.ts';
 
-export * from '../../../../actors/database/decide/jobs/relatives.ts';
+export * from '../../../../database/decide/jobs/relatives.ts';
 
 export const tellRelatives: typeof real.tellRelatives = (journal, transitions) =>
   real.tellRelatives(

@@ -1,7 +1,7 @@
 /** A job that has used all its tries is ready again, and becomes a dead letter only when a worker claims it. */
-import * as real from '../../../../actors/database/table/groups/failures.ts';
+import * as real from '../../../../database/table/groups/failures.ts';
 
-export * from '../../../../actors/database/table/groups/failures.ts';
+export * from '../../../../database/table/groups/failures.ts';
 
 export const afterFailure: typeof real.afterFailure = (...args) => {
   const position = real.afterFailure(...args);

@@ -1,5 +1,5 @@
 /** An embedded node keeps a reported lease for as long as its opening exists. */
-import type { Lease } from '../../../../actors/database/schema/groupRows.ts';
+import type { Lease } from '../../../../database/schema/groupRows.ts';
 import * as real from '../../../../server/embedded/leaseKeeper.ts';
 
 export class LeaseKeeper extends real.LeaseKeeper {

@@ -1,5 +1,5 @@
 /** An embedded node also ends the leases of an outside worker that has the name of a dead one. */
-import { workerOf } from '../../../../actors/database/schema/holders.ts';
+import { workerOf } from '../../../../database/schema/holders.ts';
 import * as real from '../../../../server/embedded/goneLeases.ts';
 
 export * from '../../../../server/embedded/goneLeases.ts';

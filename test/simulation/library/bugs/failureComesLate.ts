@@ -1,7 +1,7 @@
 /** A final failure takes the place of its message, although the handler got it earlier. So it can lose a race that it has won. */
-import * as real from '../../../../actors/database/schema/stepEntries.ts';
+import * as real from '../../../../database/schema/stepEntries.ts';
 
-export * from '../../../../actors/database/schema/stepEntries.ts';
+export * from '../../../../database/schema/stepEntries.ts';
 
 export class StepFold extends real.StepFold {
   override apply(message: unknown, time?: number): void {

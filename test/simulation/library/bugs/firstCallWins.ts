@@ -1,7 +1,7 @@
 /** A handler gets the stored outcomes in the order of its calls, and not in that of the stream. */
-import * as real from '../../../../actors/database/schema/stepEntries.ts';
+import * as real from '../../../../database/schema/stepEntries.ts';
 
-export * from '../../../../actors/database/schema/stepEntries.ts';
+export * from '../../../../database/schema/stepEntries.ts';
 
 export class StepFold extends real.StepFold {
   override apply(message: unknown, time?: number): void {

@@ -1,7 +1,7 @@
 /** A job that asks for a hold always keeps its place. If it does so in every run, no other job gets its turn. */
-import * as real from '../../../../actors/database/decide/groups/leases.ts';
+import * as real from '../../../../database/decide/groups/leases.ts';
 
-export * from '../../../../actors/database/decide/groups/leases.ts';
+export * from '../../../../database/decide/groups/leases.ts';
 
 export const settle: typeof real.settle = (table, group, request, moment) => {
   const decision = real.settle(table, group, request, moment);

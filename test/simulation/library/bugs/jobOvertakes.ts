@@ -1,5 +1,5 @@
 /** A job that is added with `take` always has its turn. */
-import * as real from '../../../../actors/database/decide/jobs/shortcuts.ts';
+import * as real from '../../../../database/decide/jobs/shortcuts.ts';
 import { seeing } from './seeing.ts';
 
 export const decideShortcut: typeof real.decideShortcut = (now, request, steps) => {

@@ -1,6 +1,6 @@
 /** The leader moves a group past a step without looking at what comes before it, such as an event of another program or a probe. */
-import * as real from '../../../../actors/database/decide/jobs/shortcuts.ts';
-import type { AppendOperation } from '../../../../actors/database/schema/operations.ts';
+import * as real from '../../../../database/decide/jobs/shortcuts.ts';
+import type { AppendOperation } from '../../../../database/schema/operations.ts';
 import { seeing } from './seeing.ts';
 
 export const decideShortcut: typeof real.decideShortcut = (now, request, steps) => {

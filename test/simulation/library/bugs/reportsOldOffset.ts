@@ -1,6 +1,6 @@
 /** A report has the offset that its writer knew, which is the one before the step. */
-import * as real from '../../../../actors/database/decide/jobs/shortcuts.ts';
-import type { AppendOperation } from '../../../../actors/database/schema/operations.ts';
+import * as real from '../../../../database/decide/jobs/shortcuts.ts';
+import type { AppendOperation } from '../../../../database/schema/operations.ts';
 import { overlaid } from './seeing.ts';
 
 export const decideShortcut: typeof real.decideShortcut = (now, request, steps) => {

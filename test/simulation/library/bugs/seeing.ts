@@ -1,7 +1,7 @@
 /** Lets a seeded bug show the leader's shortcuts a group that differs from the real one. */
 
-import type { decideShortcut } from '../../../../actors/database/decide/jobs/shortcuts.ts';
-import type { Group } from '../../../../actors/database/table/groups/group.ts';
+import type { decideShortcut } from '../../../../database/decide/jobs/shortcuts.ts';
+import type { Group } from '../../../../database/table/groups/group.ts';
 
 type Now = Parameters<typeof decideShortcut>[0];
 

@@ -126,7 +126,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a suspect is never marked to run alone',
     file: 'neverAlone',
-    replaces: 'actors/database/table/groups/failures',
+    replaces: 'database/table/groups/failures',
     breaks: 'L10',
     measured: 1,
     plan: { faults: ['crashingJobs'], arrivals: ['trickle'] },
@@ -162,7 +162,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'after one kill, jobs run one by one',
     file: 'aloneAtOnce',
-    replaces: 'actors/database/table/groups/failures',
+    replaces: 'database/table/groups/failures',
     breaks: 'L28',
     measured: 1,
     plan: {
@@ -204,7 +204,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a cancelled job makes room under a limit while it still runs',
     file: 'cancelFreesPlace',
-    replaces: 'actors/database/schema/groupRows',
+    replaces: 'database/schema/groupRows',
     breaks: 'L17',
     measured: 1,
     plan: { faults: [], hasQueue: true, queue: { ...plainQueue, groupLimit: 1 } },
@@ -213,7 +213,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a job that always holds starves the others',
     file: 'holderKeepsPlace',
-    replaces: 'actors/database/decide/groups/leases',
+    replaces: 'database/decide/groups/leases',
     breaks: 'L29',
     measured: 1,
     plan: { faults: [], hasQueue: true, queue: { ...plainQueue, concurrency: 1, holdingJobs: 1 } },
@@ -222,7 +222,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'an unfinished job is always running, with 99 failures',
     file: 'alwaysRunning',
-    replaces: 'actors/database/reading/jobState',
+    replaces: 'database/reading/jobState',
     breaks: 'L33',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -231,7 +231,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a job behind another is said to wait for a worker',
     file: 'wrongReason',
-    replaces: 'actors/database/reading/jobState',
+    replaces: 'database/reading/jobState',
     breaks: 'L33',
     measured: 2,
     plan: { ...calm, queue: plainQueue },
@@ -240,7 +240,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a job forgets its first try',
     file: 'attemptLost',
-    replaces: 'actors/database/reading/jobMessages',
+    replaces: 'database/reading/jobMessages',
     breaks: 'L33',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -249,7 +249,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'retrying jobs are counted as waiting',
     file: 'wrongCounts',
-    replaces: 'actors/database/reading/jobState',
+    replaces: 'database/reading/jobState',
     breaks: 'L34',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -258,7 +258,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a listing skips a job',
     file: 'listingSkips',
-    replaces: 'actors/database/reading/jobState',
+    replaces: 'database/reading/jobState',
     breaks: 'L34',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -267,7 +267,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a listing repeats a job',
     file: 'listingRepeats',
-    replaces: 'actors/database/reading/jobState',
+    replaces: 'database/reading/jobState',
     breaks: 'L34',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -276,7 +276,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a replay after a cleanup loses its tenant',
     file: 'replayWithoutTenant',
-    replaces: 'actors/database/decide/jobs/replay',
+    replaces: 'database/decide/jobs/replay',
     breaks: 'L35',
     measured: 2,
     plan: { ...calm, queue: { ...plainQueue, hasLanes: true, replaysLate: true, keepFinished: { seconds: 0 } } },
@@ -285,7 +285,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a call on many jobs counts those that it has left out',
     file: 'bulkMiscounts',
-    replaces: 'actors/database/decide/jobs/actions',
+    replaces: 'database/decide/jobs/actions',
     breaks: 'L36',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, hasActions: true } },
@@ -294,7 +294,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a job that is released unstarted does not regain its unique key',
     file: 'keyNeverRegained',
-    replaces: 'actors/database/decide/jobs/unstarted',
+    replaces: 'database/decide/jobs/unstarted',
     breaks: 'L37',
     measured: 2,
     plan: { ...calm, hasOldLibrary: false, queue: { ...plainQueue, concurrency: 1, longJobs: 4 } },
@@ -303,7 +303,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a unique key is not freed when its job starts',
     file: 'keyNeverFreed',
-    replaces: 'actors/database/schema/jobMetadata',
+    replaces: 'database/schema/jobMetadata',
     breaks: 'L37',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, isSlow: true } },
@@ -312,7 +312,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a death waits for a claim',
     file: 'deathNeedsClaim',
-    replaces: 'actors/database/table/groups/failures',
+    replaces: 'database/table/groups/failures',
     breaks: 'L38',
     measured: 1,
     plan: { ...calm, queue: plainQueue },
@@ -321,7 +321,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: "a job's attempts outlive its cleanup",
     file: 'attemptsStay',
-    replaces: 'actors/database/schema/jobMetadata',
+    replaces: 'database/schema/jobMetadata',
     breaks: 'L26',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, keepFinished: { seconds: 0 } } },
@@ -330,7 +330,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a replay whose id was reused runs under another id',
     file: 'replayRenamed',
-    replaces: 'actors/database/reading/jobMessages',
+    replaces: 'database/reading/jobMessages',
     breaks: 'L35',
     measured: 1,
     plan: { ...calm, queue: { ...plainQueue, replaysLate: true, keepFinished: { seconds: 0 } } },
@@ -339,7 +339,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a cancelled job of a sequence gets a lease',
     file: 'cancelledLeased',
-    replaces: 'actors/database/decide/jobs/lifecycle',
+    replaces: 'database/decide/jobs/lifecycle',
     breaks: 'L38',
     measured: 4,
     plan: { ...calm, queue: plainQueue },
@@ -348,7 +348,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a call on many jobs chases those that come later',
     file: 'bulkChases',
-    replaces: 'actors/database/decide/jobs/actions',
+    replaces: 'database/decide/jobs/actions',
     breaks: 'L36',
     measured: 3,
     plan: {
@@ -371,7 +371,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a group is moved past an event of another program',
     file: 'passesEarlier',
-    replaces: 'actors/database/decide/jobs/shortcuts',
+    replaces: 'database/decide/jobs/shortcuts',
     breaks: 'L40',
     measured: 3,
     plan: shopWith(),
@@ -407,7 +407,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a reported state has the offset before its step',
     file: 'reportsOldOffset',
-    replaces: 'actors/database/decide/jobs/shortcuts',
+    replaces: 'database/decide/jobs/shortcuts',
     breaks: 'L41',
     measured: 1,
     plan: shopWith(),
@@ -434,7 +434,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a paused group allows shortcuts',
     file: 'ignoresHoldUps',
-    replaces: 'actors/database/decide/jobs/shortcuts',
+    replaces: 'database/decide/jobs/shortcuts',
     breaks: 'L42',
     measured: 1,
     plan: shopWith({ hasPauses: true }),
@@ -443,7 +443,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a limited queue allows shortcuts',
     file: 'ignoresHoldUps',
-    replaces: 'actors/database/decide/jobs/shortcuts',
+    replaces: 'database/decide/jobs/shortcuts',
     breaks: 'L42',
     measured: 1,
     plan: shopWith({ isLimited: true }),
@@ -452,7 +452,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a job that is added overtakes older ones',
     file: 'jobOvertakes',
-    replaces: 'actors/database/decide/jobs/shortcuts',
+    replaces: 'database/decide/jobs/shortcuts',
     breaks: 'L42',
     measured: 1,
     plan: { ...shopWith({ concurrency: 1 }), workers: 3, faults: ['kill', 'nodeKill'], faultEveryMs: 1000 },
@@ -650,7 +650,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: "a worker's name shows its opening",
     file: 'openingShown',
-    replaces: 'actors/database/schema/holders',
+    replaces: 'database/schema/holders',
     breaks: 'L51',
     measured: 1,
     plan: { faults: ['openingKill'], faultEveryMs: 1500 },
@@ -704,7 +704,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a parked job in a sequence is never woken',
     file: 'sequenceSleepsOn',
-    replaces: 'actors/database/decide/jobs/lifecycle',
+    replaces: 'database/decide/jobs/lifecycle',
     breaks: 'L62',
     measured: 1,
     plan: { faults: ['steps', 'deploy'] },
@@ -713,7 +713,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a parent is not told of a cancelled child',
     file: 'cancelUntold',
-    replaces: 'actors/database/decide/jobs/relatives',
+    replaces: 'database/decide/jobs/relatives',
     breaks: 'L62',
     measured: 1,
     plan: { faults: ['steps', 'stepCancels'] },
@@ -722,7 +722,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'only one child is cancelled with its parent',
     file: 'oneOrphanOnly',
-    replaces: 'actors/database/decide/jobs/relatives',
+    replaces: 'database/decide/jobs/relatives',
     breaks: 'L63',
     measured: 7,
     plan: { faults: ['steps', 'stepCancels'] },
@@ -731,7 +731,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'stored outcomes come in the order of the calls',
     file: 'firstCallWins',
-    replaces: 'actors/database/schema/stepEntries',
+    replaces: 'database/schema/stepEntries',
     breaks: 'L64',
     measured: 1,
     plan: { faults: ['steps', 'deploy'] },
@@ -740,7 +740,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a stored failure loses a race that it has won',
     file: 'failureComesLate',
-    replaces: 'actors/database/schema/stepEntries',
+    replaces: 'database/schema/stepEntries',
     breaks: 'L64',
     measured: 1,
     plan: { faults: ['steps', 'crashingJobs'] },
@@ -749,7 +749,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a worker without steps gets any job',
     file: 'gateOpen',
-    replaces: 'actors/database/reading/jobSteps',
+    replaces: 'database/reading/jobSteps',
     breaks: 'L65',
     measured: 1,
     plan: { faults: ['steps', 'plainWorker'] },

@@ -1,7 +1,7 @@
 /** A write takes a lease for a worker without a free slot, although another worker waits. */
-import * as real from '../../../../actors/database/decide/groups/fairness.ts';
+import * as real from '../../../../database/decide/groups/fairness.ts';
 
-export * from '../../../../actors/database/decide/groups/fairness.ts';
+export * from '../../../../database/decide/groups/fairness.ts';
 
 export const mustYield: typeof real.mustYield = (group, worker, claims, now) => {
   const withoutSlots = claims.map((claim) => ({ ...claim, request: { ...claim.request, slots: undefined } }));

@@ -1,7 +1,7 @@
 /** Retrying jobs are counted as waiting. The sum is still right. */
-import * as real from '../../../../actors/database/reading/jobState.ts';
+import * as real from '../../../../database/reading/jobState.ts';
 
-export * from '../../../../actors/database/reading/jobState.ts';
+export * from '../../../../database/reading/jobState.ts';
 
 export const countsOf: typeof real.countsOf = (...args) => {
   const counts = real.countsOf(...args);

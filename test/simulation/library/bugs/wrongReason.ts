@@ -1,7 +1,7 @@
 /** A job that waits for its sequence is said to wait for a worker. */
-import * as real from '../../../../actors/database/reading/jobState.ts';
+import * as real from '../../../../database/reading/jobState.ts';
 
-export * from '../../../../actors/database/reading/jobState.ts';
+export * from '../../../../database/reading/jobState.ts';
 
 export const statusOf: typeof real.statusOf = (...args) => {
   const status = real.statusOf(...args);

@@ -1,6 +1,6 @@
 /** Finds the marked jobs in the committed log. Reports a job that is stored twice (L55). */
-import type { Operation } from '../../../../actors/database/schema/operations.ts';
-import type { Step } from '../../../../actors/database/schema/steps.ts';
+import type { Operation } from '../../../../database/schema/operations.ts';
+import type { Step } from '../../../../database/schema/steps.ts';
 import type { Journal } from '../promises.ts';
 import { type Job, marksIn, prefix } from './calls.ts';
 

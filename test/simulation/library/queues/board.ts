@@ -2,9 +2,9 @@
  * Follows the queue's consumer group through the committed log: which streams have work, and what may keep it waiting. It shares no
  * code with the leader's decisions. Where it cannot know whether a limit has capacity left, it assumes that it has none.
  */
-import type { PositionOperation } from '../../../../actors/database/schema/groupOperations.ts';
-import type { AppendOperation, Operation } from '../../../../actors/database/schema/operations.ts';
-import type { Step } from '../../../../actors/database/schema/steps.ts';
+import type { PositionOperation } from '../../../../database/schema/groupOperations.ts';
+import type { AppendOperation, Operation } from '../../../../database/schema/operations.ts';
+import type { Step } from '../../../../database/schema/steps.ts';
 import type { EndedLease, Lease } from '../leases.ts';
 import type { Journal } from '../promises.ts';
 import { prefix, queueName, type WorkSettings } from './drafts.ts';

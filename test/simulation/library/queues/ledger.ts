@@ -2,9 +2,9 @@
  * Follows the queue's jobs through the committed log. It knows the names of the queue's streams and the shapes of their messages, but
  * shares no code with client/queues/. It reports what a single write can break (L20, L22 to L26).
  */
-import type { FinishLimits } from '../../../../actors/database/schema/finish.ts';
-import type { AppendOperation, Operation } from '../../../../actors/database/schema/operations.ts';
-import type { Step } from '../../../../actors/database/schema/steps.ts';
+import type { FinishLimits } from '../../../../database/schema/finish.ts';
+import type { AppendOperation, Operation } from '../../../../database/schema/operations.ts';
+import type { Step } from '../../../../database/schema/steps.ts';
 import type { Journal } from '../promises.ts';
 import { type Draft, type Drafts, effectsStream, ordersStream, prefix, queueName, type RunId } from './drafts.ts';
 import type { Content, Outcome } from './model/streams.ts';

@@ -1,5 +1,5 @@
 /** What must hold of leases, deaths and unique keys once the nodes are in charge of the queue (L37, L38). */
-import type { Position } from '../../../../actors/database/schema/groupRows.ts';
+import type { Position } from '../../../../database/schema/groupRows.ts';
 import type { Draft } from './drafts.ts';
 import { isExhausted, type Job, type View } from './model/job.ts';
 import type { Grant } from './model/model.ts';

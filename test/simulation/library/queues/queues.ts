@@ -4,8 +4,9 @@
  * In about a third of the runs, a producer, a caller and some of the workers use the library of the last release. It is held to the
  * same promises. Until the queue is ready, a status may be joined from several reads (statusChecks.ts).
  */
-import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
+
 import type { Consumer, Queue } from '../../../../client/types.ts';
+import type { LoggedWrite } from '../../../../database/table/committed.ts';
 import { all } from '../../../client/outcomes.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';
 import { batchKindOf } from '../batches.ts';

@@ -1,5 +1,5 @@
 /** Checks that a job regains its unique key exactly if its first lease is released unstarted, and no newer job has the key (L37). */
-import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
+import type { LoggedWrite } from '../../../../database/table/committed.ts';
 import { type EndedLease, isRevoked } from '../leases.ts';
 import { holdersOf } from './lifeChecks.ts';
 import type { Job } from './model/job.ts';

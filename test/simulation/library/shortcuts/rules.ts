@@ -4,11 +4,12 @@
  * A shortcut is a position that follows an append to its stream in the same write. With a lease it is a `take` (R98), and without one it
  * moves the group past the append (R99).
  */
-import { covers, type GroupRow, type Position } from '../../../../actors/database/schema/groupRows.ts';
-import type { AppendOperation } from '../../../../actors/database/schema/operations.ts';
-import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
+
 import { sliceMs } from '../../../../client/common/limits.ts';
 import type { Message } from '../../../../client/workflows/messages.ts';
+import { covers, type GroupRow, type Position } from '../../../../database/schema/groupRows.ts';
+import type { AppendOperation } from '../../../../database/schema/operations.ts';
+import type { LoggedWrite } from '../../../../database/table/committed.ts';
 import type { EndedLease } from '../leases.ts';
 import { type Journal, retryMs } from '../promises.ts';
 import { workflowName } from './parcels.ts';

@@ -1,7 +1,8 @@
 /** Checks that `snapshots/NAME/ID` gets the state of each step once, in order and with its offset, whoever reports it (L41). */
-import { offsetText } from '../../../../actors/database/schema/envelopes.ts';
-import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
+
 import type { Message } from '../../../../client/workflows/messages.ts';
+import { offsetText } from '../../../../database/schema/envelopes.ts';
+import type { LoggedWrite } from '../../../../database/table/committed.ts';
 import type { Journal } from '../promises.ts';
 import { workflowName } from './parcels.ts';
 

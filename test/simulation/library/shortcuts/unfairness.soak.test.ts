@@ -13,7 +13,7 @@ for (const [bug, replaces, file, test] of [
   ['startedRegainsKey', 'jobs/unstarted', 'queues/jobs', 'regains its unique key'],
 ] as const)
   Bugs(`${bug}: a test finds it`, () => {
-    const replacements = new Map([[`actors/database/decide/${replaces}.js`, `test/simulation/library/bugs/${bug}.js`]]);
+    const replacements = new Map([[`database/decide/${replaces}.js`, `test/simulation/library/bugs/${bug}.js`]]);
     const { script, remove } = copyWith(replacements, `test/http/${file}.test.js`);
     const { stdout, stderr } = spawnSync(process.execPath, [script], { encoding: 'utf8' });
     remove();

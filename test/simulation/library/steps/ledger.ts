@@ -3,8 +3,8 @@
  * and the shapes of their messages. Of the nodes' own state, it reads only whether a job is parked, and that it is being replayed.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { AppendOperation, Operation } from '../../../../actors/database/schema/operations.ts';
-import type { LoggedWrite } from '../../../../actors/database/table/committed.ts';
+import type { AppendOperation, Operation } from '../../../../database/schema/operations.ts';
+import type { LoggedWrite } from '../../../../database/table/committed.ts';
 import { VirtualClock } from '../../../../testing/virtualClock.ts';
 import { Journal } from '../promises.ts';
 import { childrenIn, type Entry } from './model.ts';

@@ -1,5 +1,5 @@
 /** The model's record of one job, and the state that follows from it, as docs/jobs.md describes that. */
-import type { Position } from '../../../../../actors/database/schema/groupRows.ts';
+import type { Position } from '../../../../../database/schema/groupRows.ts';
 import type { Draft, RunId } from '../drafts.ts';
 import type { JobKey, Letter, Outcome, Stream, Streams } from './streams.ts';
 

@@ -1,14 +1,14 @@
 /**
  * A model of the queue, with one record for each job. It follows the committed appends, timers, positions and letters. It never looks
- * at the job metadata in the nodes' rows, and shares no code with actors/database/ or the library.
+ * at the job metadata in the nodes' rows, and shares no code with database/ or the library.
  *
  * After each batch, it notes what has changed. An answer is right if it was true after some batch during its call.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { PositionOperation } from '../../../../../actors/database/schema/groupOperations.ts';
-import { crashError, type GroupRow, type Position } from '../../../../../actors/database/schema/groupRows.ts';
-import type { AppendOperation } from '../../../../../actors/database/schema/operations.ts';
-import type { LoggedWrite } from '../../../../../actors/database/table/committed.ts';
+import type { PositionOperation } from '../../../../../database/schema/groupOperations.ts';
+import { crashError, type GroupRow, type Position } from '../../../../../database/schema/groupRows.ts';
+import type { AppendOperation } from '../../../../../database/schema/operations.ts';
+import type { LoggedWrite } from '../../../../../database/table/committed.ts';
 import { batchKindOf } from '../../batches.ts';
 import { isByDeadline } from '../../leases.ts';
 import type { Journal } from '../../promises.ts';

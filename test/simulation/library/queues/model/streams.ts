@@ -3,10 +3,10 @@
  * the nodes' rows.
  */
 
-import type { PositionOperation } from '../../../../../actors/database/schema/groupOperations.ts';
-import type { Position } from '../../../../../actors/database/schema/groupRows.ts';
-import type { LettersRow } from '../../../../../actors/database/schema/letters.ts';
-import type { AppendOperation } from '../../../../../actors/database/schema/operations.ts';
+import type { PositionOperation } from '../../../../../database/schema/groupOperations.ts';
+import type { Position } from '../../../../../database/schema/groupRows.ts';
+import type { LettersRow } from '../../../../../database/schema/letters.ts';
+import type { AppendOperation } from '../../../../../database/schema/operations.ts';
 import { prefix, type RunId, type Value } from '../drafts.ts';
 
 export interface Outcome {

@@ -1,0 +1,52 @@
+/** The steps of a job, as responses show them. Pure. */
+
+import { stepKinds } from '../database/schema/stepEntries.ts';
+import * as shape from './schema/shapes.ts';
+
+export const hasSteps = shape.constant('The job has stored steps, or has been sent an event.', true);
+
+const stepFields = {
+  name: shape.text('The name of the step, which is unique in its job.'),
+  kind: shape.oneOf('The call that has begun the step.', stepKinds),
+  events: shape.optional(shape.list('For `waitFor`, the events that end it.', shape.text(''))),
+  until: shape.optional(shape.time('While it waits, when its sleep ends or its time is up.')),
+  queue: shape.optional(shape.text('For `call` and `callAll`, the queue of the children.')),
+};
+
+export const wait = shape.named(
+  'StepWait',
+  shape.object('A step that has begun to wait, and has not ended.', stepFields),
+);
+
+export const step = shape.named(
+  'Step',
+  shape.object('A step of a job. A function that is still running, or that will be tried again, is not one yet.', {
+    ...stepFields,
+    state: shape.oneOf('A wait or a call is `waiting` until it has an outcome.', ['waiting', 'done', 'failed']),
+    began_at: shape.time('When the step began.'),
+    ended_at: shape.optional(shape.time('When the step ended.')),
+    jobs: shape.optional(shape.list('For `call` and `callAll`, the ids of the children.', shape.text(''))),
+    result: shape.optional(
+      shape.anyValue(
+        'What a function or a child has returned. For `callAll` it is a list. For `waitFor` it has the `event` and its `data`, and is missing if the time was up first.',
+      ),
+    ),
+    error: shape.optional(
+      shape.object('Why the step has failed.', {
+        name: shape.text('The class of the error.'),
+        message: shape.text('What went wrong.'),
+      }),
+    ),
+    is_final: shape.optional(
+      shape.constant('The handler has gone on after this failure, so a replay of a child no longer changes it.', true),
+    ),
+  }),
+);
+
+export const jobSteps = shape.named(
+  'JobSteps',
+  shape.object('The steps of a job, as of one commit.', {
+    steps: shape.list('The steps, in the order in which they were first stored.', step),
+    count: shape.integer('How many messages its stream of steps has. To wait for the next one, park with one more.'),
+  }),
+);
