@@ -1,5 +1,5 @@
 /** `distributed-log COMMAND …`: dispatches to a subcommand. Subcommands are loaded lazily to keep startup fast. */
-import { writeVisibly } from '../server/program/visible.ts';
+import { writeVisibly } from '../server/logging/visible.ts';
 import { release } from '../server/release.ts';
 import { called } from './shared/called.ts';
 import type { Command, Io } from './shared/command.ts';

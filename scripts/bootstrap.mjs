@@ -41,7 +41,7 @@ import { checkNode } from './nodeVersion.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const scripts = {
-  cluster: 'server/cluster/main.js',
+  cluster: 'command/localCluster/main.js',
   serve: 'scripts/serve.js',
   test: 'scripts/test/main.js',
   soak: 'scripts/test/soak.js',

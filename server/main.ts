@@ -11,14 +11,14 @@
  *   to its peers (PROTOCOL R-D2).
  */
 import type { NodeFacade } from '../actors/facade.ts';
-import type { NodeReport } from './cluster/leader.ts';
+import type { NodeReport } from './chaos/messages.ts';
 import { faultLines, logFormatOf, readConfig } from './config.ts';
 import { createLogger } from './logging/logger.ts';
+import { neverWaitFor } from './logging/standardOutput.ts';
 import { messageOf } from './messageOf.ts';
 import { tuneEngine } from './node/engine.ts';
 import { type Serving, startNode } from './node/startNode.ts';
 import { blockedPortWarning, portAdvice } from './portAdvice.ts';
-import { neverWaitFor } from './program/standardOutput.ts';
 import { StartFault } from './startFault.ts';
 import { textIn } from './textFile.ts';
 

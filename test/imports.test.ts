@@ -122,7 +122,7 @@ Arrows('keep packed jobs and bulk operations to the table and the readers of the
     [],
   );
   const planted =
-    "import { PackedJobs } from '../../database/table/packed/packedJobs.ts';\nconst [first] = write.storedSteps;";
+    "import { PackedJobs } from '../database/table/packed/packedJobs.ts';\nconst [first] = write.storedSteps;";
   assert.equal(leaksOfSecrets('http/x.ts', planted), [
     'http/x.ts must not import database/table/packed/packedJobs.ts',
     'http/x.ts must not use storedSteps',
@@ -169,7 +169,7 @@ Arrows('that break the layering are reported with both file names', () => {
     ['scripts/experiment/load.ts', "import { x } from '../../actors/node.ts';", ['actors/node.ts']],
     ['scripts/experiment/pictures/chart.ts', "import { x } from 'echarts/core';", []],
     ['scripts/demo/stage.ts', "import { chromium } from 'playwright-core';", []],
-    ['server/cluster/main.ts', "import { chromium } from 'playwright-core';", ['playwright-core']],
+    ['command/localCluster/main.ts', "import { chromium } from 'playwright-core';", ['playwright-core']],
     ['ui/page.js', "import { x } from '../http/messages/json.ts';", ['http/messages/json.ts']],
     ['ui/network/page.tsx', "import type { x } from '../../actors/observation.ts';\nimport { h } from 'preact';", []],
     ['ui/feed.ts', "import { x } from 'ws';", ['ws']],

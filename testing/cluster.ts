@@ -18,7 +18,7 @@ import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { historyResponder } from '../diagnosis/incidents/recalled.ts';
 import { createHttpServer, type HttpOptions, type HttpServer } from '../http/server.ts';
 import type { NodeId } from '../protocol/epoch.ts';
-import { CuttableLinks } from '../server/cuttableLinks.ts';
+import { CuttableLinks } from '../server/chaos/cuttableLinks.ts';
 import { noFailpoints, realRandom } from '../server/node/realPorts.ts';
 import { release } from '../server/release.ts';
 import { memoryDisk } from '../storage/memoryDisk.ts';

@@ -3,7 +3,7 @@
 import { LogError } from '../../client/node.ts';
 import { nameError } from '../../database/schema/limits.ts';
 import { defaultPriority, worstPriority } from '../../database/schema/rows.ts';
-import { quoted } from '../../server/cluster/shell.ts';
+import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';

@@ -4,7 +4,7 @@
  * Messages are appended in order, so what has been written is always a prefix of the input.
  */
 import { type Log, LogError, type StreamSettings, type Tally } from '../../client/node.ts';
-import { quoted } from '../../server/cluster/shell.ts';
+import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, wordsOf } from '../shared/clientCommand.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';

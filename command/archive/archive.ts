@@ -1,5 +1,5 @@
 /** `distributed-log archive ACTION …`: dispatches to the commands that work on the archive. */
-import { reportFaults } from '../../server/program/arguments.ts';
+import { reportFaults } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { Command } from '../shared/command.ts';
 import { archiveRestore } from './archiveRestore.ts';

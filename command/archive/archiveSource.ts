@@ -6,9 +6,8 @@ import type { ObjectStore, StoreCallback } from '../../actors/ports.ts';
 import { firstWriteOf, PointRefused } from '../../actors/restore/points.ts';
 import { type Outline, outlineOf, type Source, timelinesIn } from '../../actors/restore/timelines.ts';
 import { clusterOfTimeline } from '../../protocol/archive/state.ts';
+import { writeVisibly } from '../../server/logging/visible.ts';
 import { messageOf } from '../../server/messageOf.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
-import { writeVisibly } from '../../server/program/visible.ts';
 import {
   type ArchiveLocation,
   archiveUrlForms,
@@ -16,6 +15,7 @@ import {
   parseArchiveUrl,
   splitLocation,
 } from '../../storage/archive/open.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import type { Io } from '../shared/command.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { Progress } from '../shared/progress.ts';

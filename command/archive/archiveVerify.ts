@@ -3,7 +3,7 @@ import { justAfter } from '../../actors/restore/points.ts';
 import { timelinesIn } from '../../actors/restore/timelines.ts';
 import { verify } from '../../actors/restore/verify.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
-import { Arguments, reportFaults } from '../../server/program/arguments.ts';
+import { Arguments, reportFaults } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { Command } from '../shared/command.ts';
 import { counted } from '../shared/counted.ts';

@@ -5,7 +5,7 @@ import { byHarm } from '../../diagnosis/incidents/outages.ts';
 import type { IncidentsView, NodePast } from '../../diagnosis/incidents/view.ts';
 import { causeWords, duration, factsOf, sentence } from '../../diagnosis/incidents/words.ts';
 import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/request/span.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { refuseOldNodes } from '../shared/clusterCalls.ts';
 import { ExitError } from '../shared/exitError.ts';

@@ -6,7 +6,7 @@ import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import type { SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
 import { english, keptLines, type Line, roomLines } from '../../diagnosis/cluster/space/words.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { clusterNow, type Seen } from '../shared/clusterCalls.ts';

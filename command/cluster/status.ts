@@ -1,7 +1,7 @@
 /** `distributed-log status`: shows the state of each node, and what to do about problems. */
 import type { ArchiveProgressView, ArchiveView, RescueView } from '../../diagnosis/cluster/clusterView.ts';
 import { deletedLines, keptLines, letterLines } from '../../diagnosis/cluster/space/words.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
 import { stalledGroups } from '../groups/groups.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { clusterSeenBy, type Seen } from '../shared/clusterCalls.ts';

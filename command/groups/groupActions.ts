@@ -3,7 +3,7 @@
 import { groupPathOf, objectIn } from '../../client/raw.ts';
 import { parseOffset } from '../../database/schema/envelopes.ts';
 import { nameError } from '../../database/schema/limits.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';

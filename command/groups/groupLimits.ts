@@ -2,7 +2,7 @@
 
 import type { GroupSummary, LimitStatus, TenantStatus } from '../../client/node.ts';
 import { limitBounds } from '../../database/schema/groupLimits.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import { counted } from '../shared/counted.ts';
 import { exactSpanOf, parseSpan } from '../shared/span.ts';
 import { aligned } from '../shared/table.ts';

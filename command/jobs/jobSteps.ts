@@ -1,8 +1,8 @@
 /** The part of `distributed-log jobs` that lists a job's steps, or sends it an event. */
 
 import { stepLimits } from '../../database/schema/stepEntries.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { listSteps, type StepFacts, sendEvent, stepFactsOf } from '../shared/queueCalls.ts';

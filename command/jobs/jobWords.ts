@@ -3,7 +3,7 @@
 import type { DetailedJobStatus, JobAttempt, JobStatus } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import { endOfTime } from '../../database/schema/jobNames.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
 import { counted } from '../shared/counted.ts';
 
 const causes = {

@@ -1,8 +1,8 @@
 /** `distributed-log jobs`: its help, and which of its forms the arguments ask for. */
 import { jobStates, prefixOf, queueNamePattern } from '../../database/schema/jobNames.ts';
 import { worstPriority } from '../../database/schema/rows.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { clientCommand, type Work } from '../shared/clientCommand.ts';

@@ -3,9 +3,9 @@
 import type { Job } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import { streamsOf } from '../../database/schema/jobNames.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
 import { wordsOfStepsGate } from '../groups/groups.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';

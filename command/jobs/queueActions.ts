@@ -8,8 +8,8 @@
 import { LogError } from '../../client/node.ts';
 import type { JobFilterBody } from '../../client/wire.ts';
 import { choicesFor, prefixOf } from '../../database/schema/jobNames.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
 import { warnOfFinishedLetters } from '../groups/cleanLetters.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, type Work, wordsOf } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';

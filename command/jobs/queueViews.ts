@@ -3,9 +3,9 @@
 import type { JobJson, QueueJson } from '../../client/wire.ts';
 import { jobStates } from '../../database/schema/jobNames.ts';
 import { membersOf } from '../../protocol/formats/json.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
 import { wordsOfDeletions } from '../groups/groups.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { describeQueue, listQueues, pageOfJobs } from '../shared/queueCalls.ts';
 import { StreamCalls } from '../shared/streamCalls.ts';

@@ -3,7 +3,7 @@
 import type { TypeOf } from '../../api/schema/shapes.ts';
 import type { step, wait } from '../../api/stepShapes.ts';
 import { membersOf } from '../../protocol/formats/json.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
 import type { StepFacts } from '../shared/queueCalls.ts';
 import { spanOf } from '../shared/span.ts';
 import { aligned } from '../shared/table.ts';

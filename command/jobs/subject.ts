@@ -1,7 +1,7 @@
 /** The one job that a command is about, and how messages refer to it. */
 
-import { quoted } from '../../server/cluster/shell.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
+import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
 import { ExitError } from '../shared/exitError.ts';
 

@@ -1,6 +1,6 @@
 /** `distributed-log start`: runs the same cluster as `npm start`, with its own data directory. */
 import { join } from 'node:path';
-import { runCluster } from '../../server/cluster/main.ts';
+import { runCluster } from '../localCluster/main.ts';
 import {
   clusterArguments,
   defaultOptions,
@@ -9,9 +9,9 @@ import {
   npmStart,
   planOf,
   readCluster,
-} from '../../server/cluster/plan.ts';
-import { printJson, printText } from '../../server/cluster/say.ts';
-import { optionsOrExit, parse } from '../../server/program/arguments.ts';
+} from '../localCluster/plan.ts';
+import { printJson, printText } from '../localCluster/say.ts';
+import { optionsOrExit, parse } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { Command } from '../shared/command.ts';
 

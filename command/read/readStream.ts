@@ -4,7 +4,7 @@ import { readStream, type StreamSource } from '../../client/raw.ts';
 import { nameError } from '../../database/schema/limits.ts';
 import { parsePosition } from '../../http/request/offsets.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { type Stored, type StoredMessage, storedLine } from '../shared/storedLines.ts';

@@ -7,9 +7,9 @@
 
 import { type Log, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
-import { type Accepted, Arguments, reportFaults } from '../../server/program/arguments.ts';
-import { writeVisibly } from '../../server/program/visible.ts';
+import { writeVisibly } from '../../server/logging/visible.ts';
 import { textIn } from '../../server/textFile.ts';
+import { type Accepted, Arguments, reportFaults } from './arguments.ts';
 import { called } from './called.ts';
 import { clientFor } from './clientFor.ts';
 import { clusterSeenBy } from './clusterCalls.ts';

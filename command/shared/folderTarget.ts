@@ -12,7 +12,7 @@ import { type Access, isReady, readAccess } from '../../server/embedded/access.t
 import { silentOwner } from '../../server/embedded/obstacles.ts';
 import { type Owner, ownerOf } from '../../server/embedded/owner.ts';
 import { folderAt, SharedNode } from '../../server/embedded/sharedNode.ts';
-import { writeVisibly } from '../../server/program/visible.ts';
+import { writeVisibly } from '../../server/logging/visible.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { FolderLocked } from '../../storage/lock/lock.ts';
 import type { Io } from './command.ts';

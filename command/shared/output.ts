@@ -9,8 +9,8 @@
 
 import { createWriteStream, fstatSync } from 'node:fs';
 import type { Writable } from 'node:stream';
-import { neverWaitFor } from '../../server/program/standardOutput.ts';
-import { visible, visibleLines } from '../../server/program/visible.ts';
+import { neverWaitFor } from '../../server/logging/standardOutput.ts';
+import { visible, visibleLines } from '../../server/logging/visible.ts';
 import type { OutputStream } from './command.ts';
 import { ExitError } from './exitError.ts';
 import { fileError } from './inputs.ts';

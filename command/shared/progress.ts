@@ -1,6 +1,6 @@
 /** A progress line that is erased when the work is done. It is shown only on a terminal. */
 
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
 import type { OutputStream } from './command.ts';
 
 const everyMs = 200;

@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { writeVisibly } from '../../server/program/visible.ts';
+import { writeVisibly } from '../../server/logging/visible.ts';
 import type { Io } from './command.ts';
 import { ExitError } from './exitError.ts';
 

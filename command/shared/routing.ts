@@ -1,7 +1,7 @@
 /** The options `--tenant` and `--priority`, which `append` and `streams --change` share. */
 import { maxTenantBytes, type Routing, worstPriority } from '../../database/schema/rows.ts';
 import { routingOf } from '../../http/streams/routing.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
+import type { Arguments } from './arguments.ts';
 
 export const routingOptions = ['tenant', 'priority'] as const;
 

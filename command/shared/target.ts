@@ -3,7 +3,7 @@
 import { type Environment, Reader, type ReadText } from '../../server/config/reader.ts';
 import { tokenAccepted, tokenLengthMax } from '../../server/config/variables.ts';
 import { ownUrl } from '../../server/health.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
+import type { Arguments } from './arguments.ts';
 
 export interface Target {
   readonly urls: readonly string[];

@@ -20,7 +20,7 @@ import { readStream } from '../../client/raw.ts';
 import { placeOf, siblingOf } from '../../database/schema/jobNames.ts';
 import { nameError } from '../../database/schema/limits.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
-import { quoted } from '../../server/cluster/shell.ts';
+import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { clusterNow } from '../shared/clusterCalls.ts';

@@ -5,7 +5,7 @@ import { childLinkIn } from '../../database/reading/children.ts';
 import { isStepEntry } from '../../database/reading/jobSteps.ts';
 import { placeOf, siblingOf } from '../../database/schema/jobNames.ts';
 import { nameError } from '../../database/schema/limits.ts';
-import { quoted } from '../../server/cluster/shell.ts';
+import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
 import type { Stored } from '../shared/storedLines.ts';
 import { isMissing, type StreamCalls } from '../shared/streamCalls.ts';

@@ -2,8 +2,8 @@
 
 import { parseOffset } from '../../database/schema/envelopes.ts';
 import { nameError } from '../../database/schema/limits.ts';
-import { quoted } from '../../server/cluster/shell.ts';
-import type { Arguments } from '../../server/program/arguments.ts';
+import { quoted } from '../localCluster/shell.ts';
+import type { Arguments } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';

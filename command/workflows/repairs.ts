@@ -1,8 +1,8 @@
 /** Retries, cancels, matches and deletes an instance, and checks that it has happened. */
 import { setTimeout } from 'node:timers/promises';
 import { cancelType, type Instances, type Message, Operator, retryType } from '../../client/workflows/inspection.ts';
-import { quoted } from '../../server/cluster/shell.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
+import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';

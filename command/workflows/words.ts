@@ -1,7 +1,7 @@
 /** Describes the instances of a workflow for people. */
 import type { InstanceDescription, InstanceSummary, StateValue } from '../../client/workflows/inspection.ts';
-import { quoted } from '../../server/cluster/shell.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
+import { quoted } from '../localCluster/shell.ts';
 import { aligned } from '../shared/table.ts';
 
 export const rowOf = ({ id, version, status, state, error, problem }: InstanceSummary): string[] =>

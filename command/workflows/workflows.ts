@@ -15,7 +15,7 @@ import {
   Operator,
   workflowNameError,
 } from '../../client/workflows/inspection.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { aligned } from '../shared/table.ts';

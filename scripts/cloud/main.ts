@@ -4,8 +4,8 @@
  * Exits with 2 for invalid options, and with 1 for any other failure.
  */
 
-import { reportFaults } from '../../server/program/arguments.ts';
-import { isMain } from '../../server/program/isMain.ts';
+import { reportFaults } from '../../command/shared/arguments.ts';
+import { isMain } from '../../command/shared/isMain.ts';
 import { deploy } from './deploy.ts';
 import { destroy } from './destroy.ts';
 import { publicAddress, someMachines } from './discover.ts';

@@ -4,8 +4,8 @@
  * A cluster is never public by accident: `deploy` requires --api-token, --allow-cidr or an explicit --open.
  */
 import { isIP } from 'node:net';
+import { type Arguments, type Parsed, parse } from '../../command/shared/arguments.ts';
 import { type Environment, faultLines, readConfig } from '../../server/config.ts';
-import { type Arguments, type Parsed, parse } from '../../server/program/arguments.ts';
 import { nodeEnvironment } from './cloudInit.ts';
 import { placesOf, zoneIn, zonesByDefault } from './layout.ts';
 import { type CommandName, commands, rows } from './optionTable.ts';

@@ -1,5 +1,5 @@
 /** Parses the arguments of `npm run demo`, and reports all errors together. Pure. */
-import { type Parsed, parse } from '../../server/program/arguments.ts';
+import { type Parsed, parse } from '../../command/shared/arguments.ts';
 import { type Language, languages } from './words.ts';
 
 export interface Wanted {

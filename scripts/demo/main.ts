@@ -9,8 +9,8 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { optionsOrExit } from '../../server/program/arguments.ts';
-import { isMain } from '../../server/program/isMain.ts';
+import { optionsOrExit } from '../../command/shared/arguments.ts';
+import { isMain } from '../../command/shared/isMain.ts';
 import { type AtEnd, withCleanup } from '../experiment/cleanup.ts';
 import { startCluster, Unusable } from '../experiment/cluster.ts';
 import { type Say, sayOn } from '../experiment/say.ts';

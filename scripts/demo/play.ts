@@ -5,7 +5,7 @@
  * - At the end, all three logs are compared with the responses that the clients received.
  */
 
-import { pause, pollUntil } from '../../server/cluster/waiting.ts';
+import { pause, pollUntil } from '../../command/localCluster/waiting.ts';
 import { auditOf, logsOf, violationsOf } from '../experiment/audit.ts';
 import { type Cluster, nodeOf } from '../experiment/cluster.ts';
 import { Load } from '../experiment/load.ts';

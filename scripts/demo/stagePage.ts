@@ -2,7 +2,7 @@
  * The demo's page: a heading for each node with its dashboard below, and captions at the bottom. One dashboard can be shown
  * across all three columns. The page has no logic of its own, and its `stage` object only does what it is told.
  */
-import type { Health } from '../../server/cluster/nodeClient.ts';
+import type { Health } from '../../command/localCluster/nodeClient.ts';
 
 export type Standing = 'leads' | 'follows' | 'chooses' | 'dead';
 

@@ -12,8 +12,8 @@ import { constants } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect } from '../../client/node.ts';
-import { pollUntil } from '../../server/cluster/waiting.ts';
-import { optionsOrExit, parse } from '../../server/program/arguments.ts';
+import { pollUntil } from '../../command/localCluster/waiting.ts';
+import { optionsOrExit, parse } from '../../command/shared/arguments.ts';
 import { type Cluster, leaderOf, nodeOf, settled, startCluster, Unusable } from '../experiment/cluster.ts';
 import { serveSite } from './site.ts';
 

@@ -5,8 +5,8 @@
  * no log.
  */
 
-import type { Message } from '../../server/cluster/nodeClient.ts';
-import { pollUntil } from '../../server/cluster/waiting.ts';
+import type { Message } from '../../command/localCluster/nodeClient.ts';
+import { pollUntil } from '../../command/localCluster/waiting.ts';
 import type { Cluster } from './cluster.ts';
 import type { GuaranteeCheck, WriteSample } from './results.ts';
 

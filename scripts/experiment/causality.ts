@@ -10,7 +10,7 @@
  * request, and sends each request to a different node.
  */
 
-import { jsonIn } from '../../server/cluster/nodeClient.ts';
+import { jsonIn } from '../../command/localCluster/nodeClient.ts';
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
 import { nodeOf, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';

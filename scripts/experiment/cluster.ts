@@ -11,10 +11,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Health, NodeClient } from '../../server/cluster/nodeClient.ts';
-import { Subprocess } from '../../server/cluster/nodeProcess.ts';
-import { isFree } from '../../server/cluster/ports.ts';
-import { pollUntil } from '../../server/cluster/waiting.ts';
+import { type Health, NodeClient } from '../../command/localCluster/nodeClient.ts';
+import { Subprocess } from '../../command/localCluster/nodeProcess.ts';
+import { isFree } from '../../command/localCluster/ports.ts';
+import { pollUntil } from '../../command/localCluster/waiting.ts';
 import { regionsOf } from './regions.ts';
 import type { Label } from './results.ts';
 
@@ -163,7 +163,7 @@ export interface Start {
 export async function startCluster({ nodes: count, port, wan, env }: Start): Promise<Cluster> {
   const first = await firstPort(count, port);
   const folder = mkdtempSync(join(tmpdir(), 'dlog-experiment-'));
-  const script = fileURLToPath(new URL(wan ? '../wan/main.js' : '../../server/cluster/main.js', import.meta.url));
+  const script = fileURLToPath(new URL(wan ? '../wan/main.js' : '../../command/localCluster/main.js', import.meta.url));
   const args = ['--chaos', '--nodes', `${count}`, '--port', `${first}`, '--data', join(folder, 'data')];
   const child = spawn(process.execPath, [script, ...args], {
     env: { ...environmentOf(process.env), ...env, LOG_DIR: join(folder, 'logs'), LOG_LEVEL: 'info' },

@@ -1,5 +1,5 @@
 /** Parses the arguments of `npm run experiment`, and reports all errors together. Pure. */
-import { type Arguments, type Parsed, parse } from '../../server/program/arguments.ts';
+import { type Arguments, type Parsed, parse } from '../../command/shared/arguments.ts';
 import { type ExperimentName, experimentNames, type Label, labels } from './results.ts';
 
 export const languages = ['en', 'es'] as const;

@@ -6,7 +6,7 @@
  * leadership to the preferred node.
  */
 
-import { pause } from '../../server/cluster/waiting.ts';
+import { pause } from '../../command/localCluster/waiting.ts';
 import { type RoundTrips, writeLatency } from '../wan/commitLatency.ts';
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
 import { type Cluster, leaderOf, nodeOf, Unusable } from './cluster.ts';

@@ -1,6 +1,6 @@
 /** The durability experiment. All nodes are killed at once (kill -9) during writes, and must restart with nothing lost. */
 
-import { pause, pollUntil } from '../../server/cluster/waiting.ts';
+import { pause, pollUntil } from '../../command/localCluster/waiting.ts';
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
 import { settled, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';

@@ -5,7 +5,7 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { jsonIn } from '../../server/cluster/nodeClient.ts';
+import { jsonIn } from '../../command/localCluster/nodeClient.ts';
 import { pngOf } from './pictures/png.ts';
 import { type ExperimentName, experimentNames, type Label, labels, type Run, type RunOf } from './results.ts';
 

@@ -6,7 +6,7 @@
  * that was answered before the experiment began.
  */
 
-import { pause } from '../../server/cluster/waiting.ts';
+import { pause } from '../../command/localCluster/waiting.ts';
 import type { RoundTrips } from '../wan/commitLatency.ts';
 import type { Cluster } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';

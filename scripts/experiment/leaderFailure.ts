@@ -3,7 +3,7 @@
  * agrees on a new leader, when a write is acknowledged again, and how long no write was acknowledged.
  */
 
-import { pause, pollUntil } from '../../server/cluster/waiting.ts';
+import { pause, pollUntil } from '../../command/localCluster/waiting.ts';
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
 import { type Cluster, leaderOf, majorityOf, nodeOf, settled, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';

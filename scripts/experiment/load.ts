@@ -7,9 +7,10 @@
  *   until the write is acknowledged, or until long after it was asked to stop. Other clients go on to their next message.
  * - Every attempt is a sample, so a later success does not hide a refusal or an unknown outcome.
  */
+
+import type { NodeClient } from '../../command/localCluster/nodeClient.ts';
+import { pause } from '../../command/localCluster/waiting.ts';
 import { ClosedLoop, type LoopClient } from '../../command/shared/closedLoop.ts';
-import type { NodeClient } from '../../server/cluster/nodeClient.ts';
-import { pause } from '../../server/cluster/waiting.ts';
 import { type Cluster, nodeOf } from './cluster.ts';
 import type { WriteSample } from './results.ts';
 import { ms } from './statistics.ts';

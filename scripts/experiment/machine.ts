@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem, type } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { jsonIn } from '../../server/cluster/nodeClient.ts';
+import { jsonIn } from '../../command/localCluster/nodeClient.ts';
 import type { Machine } from './results.ts';
 
 /** The directory of package.json. This file is compiled into <outDir>/scripts/experiment/. */

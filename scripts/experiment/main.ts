@@ -6,8 +6,8 @@
  * However the run ends, a temporary cluster is stopped and an existing one is healed (cluster.ts).
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { optionsOrExit } from '../../server/program/arguments.ts';
-import { isMain } from '../../server/program/isMain.ts';
+import { optionsOrExit } from '../../command/shared/arguments.ts';
+import { isMain } from '../../command/shared/isMain.ts';
 import { causality } from './causality.ts';
 import { withCleanup } from './cleanup.ts';
 import { type Cluster, checkChaos, clusterAt, leaderOf, settled, startCluster, Unusable } from './cluster.ts';

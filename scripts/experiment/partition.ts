@@ -3,7 +3,7 @@
  * minority must refuse writes, the majority must continue, and after healing nothing may be lost or duplicated.
  */
 
-import { pause, pollUntil } from '../../server/cluster/waiting.ts';
+import { pause, pollUntil } from '../../command/localCluster/waiting.ts';
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
 import { type Cluster, majorityOf, nodeOf, settled, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';

@@ -10,7 +10,7 @@
  * Times are in milliseconds. `atMs` normally counts from the start of the run. It counts from the kill request in leader-failure
  * (per round) and in durability, from the cut in partition, and from the start of the conversation in causality.
  */
-import type { Outcome } from '../../server/cluster/nodeClient.ts';
+import type { Outcome } from '../../command/localCluster/nodeClient.ts';
 
 export type { Outcome };
 

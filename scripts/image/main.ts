@@ -5,8 +5,8 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { optionsOrExit } from '../../server/program/arguments.ts';
-import { isMain } from '../../server/program/isMain.ts';
+import { optionsOrExit } from '../../command/shared/arguments.ts';
+import { isMain } from '../../command/shared/isMain.ts';
 import { Stop } from '../cloud/world.ts';
 import { type Engine, engines, help, type ImageOptions, optionsOf } from './options.ts';
 import { buildSteps, type Facts, localName, pushedName, pushSteps, toolsOf } from './plan.ts';

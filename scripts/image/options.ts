@@ -3,7 +3,7 @@
  *
  *   optionsOf(['push', '--tag', 'v2'], env)  ->  { ok: options } | { faults: [...] }
  */
-import { type Parsed, parse } from '../../server/program/arguments.ts';
+import { type Parsed, parse } from '../../command/shared/arguments.ts';
 
 export const engines = ['podman', 'docker'] as const;
 export type Engine = (typeof engines)[number];

@@ -10,8 +10,8 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { quoted } from '../../server/cluster/shell.ts';
-import { Arguments } from '../../server/program/arguments.ts';
+import { quoted } from '../../command/localCluster/shell.ts';
+import { Arguments } from '../../command/shared/arguments.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 

@@ -11,8 +11,8 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { optionsOrExit, parse } from '../../server/program/arguments.ts';
-import { isMain } from '../../server/program/isMain.ts';
+import { optionsOrExit, parse } from '../../command/shared/arguments.ts';
+import { isMain } from '../../command/shared/isMain.ts';
 import { Unusable } from '../experiment/cluster.ts';
 import { newestRuns } from '../experiment/files.ts';
 import { publish } from '../experiment/publish.ts';

@@ -3,7 +3,7 @@
  *
  * The last line is `N passed, N failed`, followed by `, N skipped` if any were skipped. The times go to results/tests.json.
  */
-import { optionsOrExit } from '../../server/program/arguments.ts';
+import { optionsOrExit } from '../../command/shared/arguments.ts';
 import { summaryLine } from './judge.ts';
 import { endAllOnSignals } from './run.ts';
 import { commit, cores, saveResult, say, seconds, TestRun, testFiles } from './testRun.ts';

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { optionsOrExit } from '../../server/program/arguments.ts';
+import { optionsOrExit } from '../../command/shared/arguments.ts';
 import { type Counts, summaryLine } from './judge.ts';
 import { endAllOnSignals } from './run.ts';
 import { partOf, seedsIn, soakOf, soakParts, usage } from './soakParts.ts';

@@ -1,5 +1,5 @@
 /** The parts of the soak. Each takes at most about an hour on two cores, and can run by itself. Pure. */
-import { type Parsed, parse } from '../../server/program/arguments.ts';
+import { type Parsed, parse } from '../../command/shared/arguments.ts';
 
 export interface SoakPart {
   readonly about: string;

@@ -1,5 +1,5 @@
 /** Decides which test files a run takes, and how thorough they are. A file's name gives its tier. Pure. */
-import { type Parsed, parse } from '../../server/program/arguments.ts';
+import { type Parsed, parse } from '../../command/shared/arguments.ts';
 
 /**
  * - `quick` (`x.test.ts`) starts no process, and shares its own with other files.

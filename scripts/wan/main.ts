@@ -5,9 +5,9 @@
  * Everything else works as with `npm start`: the dashboard, fault injection with --chaos, and restarting a single node.
  */
 
-import { runCluster } from '../../server/cluster/main.ts';
-import { optionsOrExit } from '../../server/program/arguments.ts';
-import { isMain } from '../../server/program/isMain.ts';
+import { runCluster } from '../../command/localCluster/main.ts';
+import { optionsOrExit } from '../../command/shared/arguments.ts';
+import { isMain } from '../../command/shared/isMain.ts';
 import { Cable } from './cable.ts';
 import { seededRandom } from './chance.ts';
 import { type WanOptions, type WanPlan, wanArgumentsOf, wanHelp, wanPlanOf } from './plan.ts';

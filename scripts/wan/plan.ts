@@ -17,8 +17,8 @@ import {
   planOf,
   readCluster,
   refusePeerPortsAt,
-} from '../../server/cluster/plan.ts';
-import { type Parsed, parse } from '../../server/program/arguments.ts';
+} from '../../command/localCluster/plan.ts';
+import { type Parsed, parse } from '../../command/shared/arguments.ts';
 import { commitLatencies } from './commitLatency.ts';
 import { type Link, publishedLinks, type Region, regions, rttMs } from './regions.ts';
 

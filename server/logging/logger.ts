@@ -17,8 +17,8 @@ import type { Writable } from 'node:stream';
 import Bunyan from 'bunyan';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
 import type { LogFormat, LogLevel } from '../config.ts';
-import { StandardOutput } from '../program/standardOutput.ts';
 import { RotatingFile } from './rotatingFile.ts';
+import { StandardOutput } from './standardOutput.ts';
 
 export interface LoggerOptions {
   readonly nodeId: number;

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { Arguments, parse } from '../../command/shared/arguments.ts';
 import { targetOf } from '../../command/shared/target.ts';
-import { Arguments, parse } from '../../server/program/arguments.ts';
 
 const accepted = { flags: ['json'], values: ['after', 'last', 'urls', 'timeout'], files: [0, 1] as const };
 const given = (line: string): Arguments => new Arguments(line === '' ? [] : line.split(' '), accepted);

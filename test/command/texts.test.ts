@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { LineSplitter } from '../../command/shared/lines.ts';
 import { piecesOf } from '../../command/shared/pieces.ts';
 import { jsonTexts, plainTexts, type TextReader } from '../../command/shared/texts.ts';
-import { visible } from '../../server/program/visible.ts';
+import { visible } from '../../server/logging/visible.ts';
 
 function textsIn(file: Buffer, readerOf: (name: string) => TextReader, pieceBytes = file.length): string[] {
   const cutter = new LineSplitter('x.txt');

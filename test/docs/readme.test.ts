@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { calls } from '../../api/calls.ts';
+import { argumentsOf } from '../../command/localCluster/plan.ts';
 import { errors } from '../../http/errors.ts';
-import { argumentsOf } from '../../server/cluster/plan.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
 
 /** The compiled test is one folder deeper than its source. */
@@ -107,7 +107,7 @@ Pages('name only scripts that package.json has', () => {
 });
 
 Pages('send no POST without a length, which some load balancers refuse', () => {
-  for (const page of [...pages, 'server/cluster/cluster.ts']) {
+  for (const page of [...pages, 'command/localCluster/cluster.ts']) {
     for (const [command] of textOf(page).matchAll(/\bcurl .*(?:--request|-X) ?POST.*/g))
       assert.match(command, /--data|--json|content-length/i, page);
   }
@@ -334,7 +334,7 @@ Answers('show errors as the error table defines them', () => {
 
 Answers('show what npm start prints', () => {
   const [, start = ''] = /^\$ npm start\n([\s\S]*?)^```$/m.exec(readme) ?? [];
-  const cluster = textOf('server/cluster/cluster.ts');
+  const cluster = textOf('command/localCluster/cluster.ts');
   assert.match(start, /^distributed-log: 3 nodes on this machine$/m);
   assert.is(
     [...start.matchAll(/^ {2}(\d+) {2}http:\/\/127\.0\.0\.1:\1 {2}peers on \d+ {2}pid \d+ {2}data in data\/\1$/gm)]

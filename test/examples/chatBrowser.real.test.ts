@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
-import { NodeClient } from '../../server/cluster/nodeClient.ts';
+import { NodeClient } from '../../command/localCluster/nodeClient.ts';
 import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser } from '../support/browser.ts';
 import { until } from '../support/waiting.ts';
 import { withExample } from './runner.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
-import { isFree } from '../../server/cluster/ports.ts';
+import { isFree } from '../../command/localCluster/ports.ts';
 import { run, type ScriptProcess } from '../support/clusterScript.ts';
 import { freePort, holdPort } from '../support/ports.ts';
 

@@ -114,7 +114,7 @@ const rules: readonly Rule[] = [
   { of: 'scripts/experiment/pictures/', may: ['scripts/experiment/', 'echarts/', '@resvg/resvg-js'] },
   { of: 'scripts/experiment/', may: [...fromOutside, 'http/live/protocol.ts', 'node:', 'ws'] },
   { of: 'testing/', may: ['testing/', 'server/', ...belowServer] },
-  { of: 'scripts/test/', may: ['scripts/test/', 'server/program/arguments.ts', 'node:', 'uvu/run'] },
+  { of: 'scripts/test/', may: ['scripts/test/', 'command/shared/arguments.ts', 'node:', 'uvu/run'] },
   { of: 'scripts/build/libraryNode.ts', may: ['server/', 'testing/threadMain.ts'] },
   { of: 'scripts/build/', may: ['scripts/build/', 'node:', 'esbuild'] },
   { of: 'scripts/example/', may: [...fromOutside, 'node:', 'esbuild'] },

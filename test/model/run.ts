@@ -21,8 +21,8 @@
  * It exits with 0 if nothing was violated, with 1 after printing a counterexample, and with 2 if the arguments are invalid.
  */
 
-import { type Arguments, optionsOrExit, type Parsed, parse } from '../../server/program/arguments.ts';
-import { isMain } from '../../server/program/isMain.ts';
+import { type Arguments, optionsOrExit, type Parsed, parse } from '../../command/shared/arguments.ts';
+import { isMain } from '../../command/shared/isMain.ts';
 import { check, describe, formatStatistics, type Model, type Progress } from './checker.ts';
 import { type ForwardingWorld, forwardingRules, smallForwardingWorld } from './forwarding/rules.ts';
 import { ForwardingModel } from './forwarding.ts';

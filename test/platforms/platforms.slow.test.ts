@@ -96,16 +96,16 @@ test(
 test(
   'commands are written for its shell, a terminal gets its output, the limit on files is known where there is one, a file lock excludes a second holder, and an archive takes an object',
   {
-    'server/cluster/shell.ts': 2,
+    'command/localCluster/shell.ts': 2,
     'server/node/openFiles.ts': 2,
-    'server/program/standardOutput.ts': 1,
+    'server/logging/standardOutput.ts': 1,
     'storage/archive/folder.ts': 1,
   },
   (platform, cwd) => {
     const program = `
       import { Writable } from 'node:stream';
-      import { curl, quoted } from '${built('../../server/cluster/shell.js')}';
-      import { neverWaitFor } from '${built('../../server/program/standardOutput.js')}';
+      import { curl, quoted } from '${built('../../command/localCluster/shell.js')}';
+      import { neverWaitFor } from '${built('../../server/logging/standardOutput.js')}';
       import { FolderBackend } from '${built('../../storage/archive/folder.js')}';
       import { roomForClients } from '${built('../../server/node/openFiles.js')}';
       import { lockFile } from '${built('../../storage/lock/fileLock.js')}';

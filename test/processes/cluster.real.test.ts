@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { prepareFolder } from '../../server/cluster/folder.ts';
-import { defaultOptions, planOf } from '../../server/cluster/plan.ts';
+import { prepareFolder } from '../../command/localCluster/folder.ts';
+import { defaultOptions, planOf } from '../../command/localCluster/plan.ts';
 import { aCluster, freePort, run, clusterScript as script } from '../support/clusterScript.ts';
 import { call, until, untilTrue, withCluster } from '../support/realCluster.ts';
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { warningsOf } from '../../server/cluster/folder.ts';
-import { defaultOptions, planOf } from '../../server/cluster/plan.ts';
+import { warningsOf } from '../../command/localCluster/folder.ts';
+import { defaultOptions, planOf } from '../../command/localCluster/plan.ts';
 import { blockedPortWarning } from '../../server/portAdvice.ts';
 
 const Blocked = suite('blocked ports');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { StandardOutput } from '../../server/program/standardOutput.ts';
+import { StandardOutput } from '../../server/logging/standardOutput.ts';
 
 const Output = suite('standard output');
 

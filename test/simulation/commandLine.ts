@@ -1,6 +1,6 @@
 /** Parses the arguments of `npm run simulate`. The parser is pure, and reports all invalid arguments at once. */
 
-import { type Parsed, parse } from '../../server/program/arguments.ts';
+import { type Parsed, parse } from '../../command/shared/arguments.ts';
 import { type FaultName, faultNames } from './faults.ts';
 import { type LibraryFaultName, libraryFaultNames } from './library/plan.ts';
 import { diskLosses, fragileFaults } from './plan.ts';

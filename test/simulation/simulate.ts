@@ -8,7 +8,7 @@
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { optionsOrExit } from '../../server/program/arguments.ts';
+import { optionsOrExit } from '../../command/shared/arguments.ts';
 import { invariants as historyInvariants } from '../history/checkers.ts';
 import { groupInvariants } from '../history/groupCheckers.ts';
 import { streamInvariants } from '../history/streamCheckers.ts';

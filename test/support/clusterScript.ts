@@ -4,11 +4,11 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Subprocess } from '../../server/cluster/nodeProcess.ts';
-import { pollUntil } from '../../server/cluster/waiting.ts';
+import { Subprocess } from '../../command/localCluster/nodeProcess.ts';
+import { pollUntil } from '../../command/localCluster/waiting.ts';
 import { holdPort } from './ports.ts';
 
-export const clusterScript = fileURLToPath(new URL('../../server/cluster/main.js', import.meta.url));
+export const clusterScript = fileURLToPath(new URL('../../command/localCluster/main.js', import.meta.url));
 
 export interface ScriptProcess {
   readonly child: ChildProcess;

@@ -1,5 +1,5 @@
 /** HTTP requests to a local port. */
-import { type HttpAnswer, type HttpCall, httpCall } from '../../server/cluster/httpCall.ts';
+import { type HttpAnswer, type HttpCall, httpCall } from '../../command/localCluster/httpCall.ts';
 
 export type { HttpAnswer, HttpCall };
 

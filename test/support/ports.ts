@@ -1,6 +1,6 @@
 /** Allocates local ports for tests. */
 import { createSocket } from 'node:dgram';
-import { isFree } from '../../server/cluster/ports.ts';
+import { isFree } from '../../command/localCluster/ports.ts';
 
 /** This is below the ephemeral range of outgoing connections, so a node that restarts finds its port still free. */
 const portRange = { min: 12_000, max: 31_000 };

@@ -9,8 +9,8 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { addressesOf } from '../../command/localCluster/plan.ts';
 import { Cable, type LinkFault } from '../../scripts/wan/cable.ts';
-import { addressesOf } from '../../server/cluster/plan.ts';
 import { judge } from '../history/checkers.ts';
 import type { Event } from '../history/history.ts';
 import { messagesIn } from '../history/messages.ts';

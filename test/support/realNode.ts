@@ -6,9 +6,9 @@
 import type { ChildProcess } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { NodeClient, wholeLog } from '../../server/cluster/nodeClient.ts';
-import { NodeProcess as LaunchedNode, type ProcessEnd as NodeEnd } from '../../server/cluster/nodeProcess.ts';
-import type { PlannedNode } from '../../server/cluster/plan.ts';
+import { NodeClient, wholeLog } from '../../command/localCluster/nodeClient.ts';
+import { NodeProcess as LaunchedNode, type ProcessEnd as NodeEnd } from '../../command/localCluster/nodeProcess.ts';
+import type { PlannedNode } from '../../command/localCluster/plan.ts';
 import { nodeScript } from './releases.ts';
 import { until } from './waiting.ts';
 

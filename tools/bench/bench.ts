@@ -8,7 +8,7 @@
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { optionsOrExit } from '../../server/program/arguments.ts';
+import { optionsOrExit } from '../../command/shared/arguments.ts';
 import { SampleStore } from './book.ts';
 import { type BenchOptions, type Choice, parseBenchArgs, usage } from './commandLine.ts';
 import { compare } from './comparison/compare.ts';

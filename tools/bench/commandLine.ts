@@ -1,5 +1,5 @@
 /** Parses the arguments of `npm run bench`. The parser is pure, and reports all invalid arguments together. */
-import { type Arguments, type Parsed, parse } from '../../server/program/arguments.ts';
+import { type Arguments, type Parsed, parse } from '../../command/shared/arguments.ts';
 
 export interface Described {
   readonly name: string;

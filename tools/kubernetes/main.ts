@@ -10,7 +10,7 @@ import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { optionsOrExit, parse } from '../../server/program/arguments.ts';
+import { optionsOrExit, parse } from '../../command/shared/arguments.ts';
 import { createAuthority } from './authority.ts';
 import { imageArchive } from './images.ts';
 import type { Plan } from './inside.ts';

@@ -14,7 +14,7 @@
  * See `--help`. It writes a JSON file and a chart to `results/`. If anything was violated, it exits with code 1 and also keeps
  * the nodes' data and logs there. The seed reproduces the fault schedule and the clients' choices, but not the machine's timing.
  */
-import { type Arguments, optionsOrExit, parse } from '../../server/program/arguments.ts';
+import { type Arguments, optionsOrExit, parse } from '../../command/shared/arguments.ts';
 import { lastRelease } from '../../test/support/releases.ts';
 import type { Fault } from './fault.ts';
 import { allFaults, faultsWithCables, faultsWithPackets, isOfCables, isOfPackets } from './faults.ts';

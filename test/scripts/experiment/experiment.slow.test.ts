@@ -1,6 +1,7 @@
 /** What experiments derive from their samples (statistics, guarantees, decisions), and their arguments. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { type Message, metricsIn, writtenIn } from '../../../command/localCluster/nodeClient.ts';
 import { auditOf, promisesOf } from '../../../scripts/experiment/audit.ts';
 import { happenedIn } from '../../../scripts/experiment/causality.ts';
 import { leaderNamed } from '../../../scripts/experiment/cluster.ts';
@@ -12,7 +13,6 @@ import { lightRoundTripMs, regionsOf } from '../../../scripts/experiment/regions
 import type { LeaderSpell, WriteSample } from '../../../scripts/experiment/results.ts';
 import { distributionOf, gapAround, spreadOf } from '../../../scripts/experiment/statistics.ts';
 import { spellsTold } from '../../../scripts/experiment/watch.ts';
-import { type Message, metricsIn, writtenIn } from '../../../server/cluster/nodeClient.ts';
 
 const Statistics = suite('experiment statistics');
 const Arguments = suite('experiment arguments');

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { environmentOf, restartCommand, startCommand } from '../../../command/localCluster/plan.ts';
 import { seededRandom } from '../../../scripts/wan/chance.ts';
 import { type WanOptions, wanArgumentsOf, wanHelp, wanPlanOf } from '../../../scripts/wan/plan.ts';
-import { environmentOf, restartCommand, startCommand } from '../../../server/cluster/plan.ts';
 import { readConfig } from '../../../server/config.ts';
 
 const Arguments = suite('wan arguments');

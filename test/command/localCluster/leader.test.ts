@@ -1,6 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LeaderNews, lastLeaderOf, leaderOf, type NodeReport, waitingFor } from '../../../server/cluster/leader.ts';
+import { LeaderNews, lastLeaderOf, leaderOf, waitingFor } from '../../../command/localCluster/leader.ts';
+import type { NodeReport } from '../../../server/chaos/messages.ts';
 
 const Leader = suite('cluster leader');
 const News = suite('a cluster leader announcement');

@@ -7,12 +7,12 @@
 import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
+import { emptyLogWarning } from '../../server/dataFolders.ts';
+import { blockedPortWarning } from '../../server/portAdvice.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { unfinishedPrefix } from '../../storage/fence.ts';
 import { makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemAt } from '../../storage/fileSystem.ts';
-import { emptyLogWarning } from '../dataFolders.ts';
-import { blockedPortWarning } from '../portAdvice.ts';
 import type { ClusterOptions, Plan } from './plan.ts';
 
 interface ClusterRecord {

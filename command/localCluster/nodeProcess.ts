@@ -6,8 +6,8 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Environment } from '../config.ts';
-import type { ToNode } from './chaosMessages.ts';
+import type { ToNode } from '../../server/chaos/messages.ts';
+import type { Environment } from '../../server/config.ts';
 
 /** Both fields are null if the process could not be started. */
 export interface ProcessEnd {

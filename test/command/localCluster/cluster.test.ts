@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { prepareFolder, warningsOf } from '../../../server/cluster/folder.ts';
+import { prepareFolder, warningsOf } from '../../../command/localCluster/folder.ts';
 import {
   argumentsOf,
   type ClusterOptions,
@@ -12,8 +12,8 @@ import {
   planOf,
   restartCommand,
   startCommand,
-} from '../../../server/cluster/plan.ts';
-import { quoted } from '../../../server/cluster/shell.ts';
+} from '../../../command/localCluster/plan.ts';
+import { quoted } from '../../../command/localCluster/shell.ts';
 import { readConfig } from '../../../server/config.ts';
 
 const Arguments = suite('cluster arguments');

@@ -7,9 +7,9 @@
  * A node's restart command is also built here, so that a test can feed it back into `argumentsOf`.
  */
 import { join } from 'node:path';
+import type { Environment } from '../../server/config.ts';
 import { folderLocation } from '../../storage/archive/location.ts';
-import type { Environment } from '../config.ts';
-import { type Arguments, type Parsed, parse } from '../program/arguments.ts';
+import { type Arguments, type Parsed, parse } from '../shared/arguments.ts';
 import { printText, type Say } from './say.ts';
 import { quoted } from './shell.ts';
 

@@ -11,9 +11,10 @@
  *   node still resumes on time (waking.ts), notices that its parent is gone, and exits.
  */
 import { constants } from 'node:os';
-import { isReport, isToCluster, type ToCluster } from './chaosMessages.ts';
-import { Faults } from './faults.ts';
-import { LeaderNews, lastLeaderOf, leaderOf, type NodeReport, seconds, waitingFor } from './leader.ts';
+import { Faults } from '../../server/chaos/faults.ts';
+import type { NodeReport } from '../../server/chaos/messages.ts';
+import { isReport, isToCluster, type ToCluster } from '../../server/chaos/messages.ts';
+import { LeaderNews, lastLeaderOf, leaderOf, seconds, waitingFor } from './leader.ts';
 import { NodeProcess, type ProcessEnd } from './nodeProcess.ts';
 import {
   type ClusterOptions,

@@ -5,13 +5,13 @@
  * A request that the cluster script does not answer within `replyTimeoutMs` is reported as refused, although it may have taken effect.
  */
 
-import type { Chaos, ChaosOrder } from '../http/chaos.ts';
-import type { ActiveFault } from '../http/live/protocol.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import { isToNode, type ToCluster, type ToNode } from './cluster/chaosMessages.ts';
-import { Faults } from './cluster/faults.ts';
+import type { Chaos, ChaosOrder } from '../../http/chaos.ts';
+import type { ActiveFault } from '../../http/live/protocol.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
+import type { Logger } from '../logging/logger.ts';
 import type { CuttableLinks } from './cuttableLinks.ts';
-import type { Logger } from './logging/logger.ts';
+import { Faults } from './faults.ts';
+import { isToNode, type ToCluster, type ToNode } from './messages.ts';
 
 const replyTimeoutMs = 5_000;
 /** The delay before a node kills or pauses itself, so that the response can still be sent. */

@@ -2,8 +2,8 @@
 import { createServer } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultOptions, planOf } from '../../../server/cluster/plan.ts';
-import { takenPorts } from '../../../server/cluster/ports.ts';
+import { defaultOptions, planOf } from '../../../command/localCluster/plan.ts';
+import { takenPorts } from '../../../command/localCluster/ports.ts';
 import { portAdvice } from '../../../server/portAdvice.ts';
 import { freePort } from '../../support/clusterScript.ts';
 import { slow } from '../../support/seeds.ts';

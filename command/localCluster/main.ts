@@ -6,9 +6,9 @@
  * Nothing is started or removed until the arguments are valid and all ports are free.
  */
 
-import { optionsOrExit } from '../program/arguments.ts';
-import { isMain } from '../program/isMain.ts';
-import { neverWaitFor } from '../program/standardOutput.ts';
+import { neverWaitFor } from '../../server/logging/standardOutput.ts';
+import { optionsOrExit } from '../shared/arguments.ts';
+import { isMain } from '../shared/isMain.ts';
 import { Cluster } from './cluster.ts';
 import { prepareFolder, warningsOf } from './folder.ts';
 import { argumentsOf, type ClusterOptions, help, type Plan, planOf } from './plan.ts';

@@ -10,8 +10,20 @@
 import type { ChaosOrder } from '../../http/chaos.ts';
 import type { ActiveFault } from '../../http/live/protocol.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
-import type { Cut } from '../cuttableLinks.ts';
-import type { NodeReport } from './leader.ts';
+import type { Cut } from './cuttableLinks.ts';
+
+/** The latest status that a running node has reported. */
+export interface NodeReport {
+  readonly type: 'status';
+  readonly nodeId: number;
+  readonly role: string;
+  readonly leaderId: number | null;
+  readonly epoch: number;
+  /** Whether the cluster has formed, which happens once all of its nodes have met. */
+  readonly formed: boolean;
+  /** Why the node cannot vote, or null if it can. */
+  readonly trouble: string | null;
+}
 
 export type ToCluster = { readonly type: 'chaos.order'; readonly ask: number; readonly order: ChaosOrder };
 

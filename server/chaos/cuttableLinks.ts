@@ -5,8 +5,8 @@
  * - A one-way cut drops only outgoing frames. A connection must deliver its frames in order or end, so one that has dropped a
  *   frame sends nothing more, and is closed when the link is restored.
  */
-import type { Caller, Connection, ConnectionHandlers, Links } from '../actors/ports.ts';
-import type { NodeId } from '../protocol/epoch.ts';
+import type { Caller, Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 
 type DialHandlers = Parameters<Links['dial']>[1];
 export type Cut = 'both ways' | 'outgoing';

@@ -1,6 +1,6 @@
 /** Checks the ports of a local cluster: which are taken and by what, and whether a node responds on one. */
 import { createServer } from 'node:net';
-import { reserved } from '../portAdvice.ts';
+import { reserved } from '../../server/portAdvice.ts';
 import { type Health, NodeClient } from './nodeClient.ts';
 import { type ClusterOptions, commandLine, type Plan } from './plan.ts';
 

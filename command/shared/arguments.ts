@@ -4,7 +4,7 @@
  */
 
 import { parseArgs } from 'node:util';
-import { writeVisibly } from './visible.ts';
+import { writeVisibly } from '../../server/logging/visible.ts';
 
 export interface Accepted {
   /** Options without a value. */

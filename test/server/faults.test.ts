@@ -1,10 +1,10 @@
 /** Fault injection: what is broken and until when, and that links honour their contract while they are cut. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Connection, ConnectionHandlers, Links } from '../../../actors/ports.ts';
-import type { ActiveFault } from '../../../http/live/protocol.ts';
-import { type FaultInjector, Faults } from '../../../server/cluster/faults.ts';
-import { CuttableLinks } from '../../../server/cuttableLinks.ts';
+import type { Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
+import type { ActiveFault } from '../../http/live/protocol.ts';
+import { CuttableLinks } from '../../server/chaos/cuttableLinks.ts';
+import { type FaultInjector, Faults } from '../../server/chaos/faults.ts';
 
 /** Builds `Faults` with actions that only record their calls. */
 function aTown(refuse: Partial<Record<string, string>> = {}) {

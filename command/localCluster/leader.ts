@@ -5,18 +5,7 @@ const leaderlessMs = 1_000;
 
 export const seconds = (ms: number): string => `${(ms / 1000).toFixed(ms < 995 ? 2 : 1)} s`;
 
-/** The latest status that a running node has reported. */
-export interface NodeReport {
-  readonly type: 'status';
-  readonly nodeId: number;
-  readonly role: string;
-  readonly leaderId: number | null;
-  readonly epoch: number;
-  /** Whether the cluster has formed, which happens once all of its nodes have met. */
-  readonly formed: boolean;
-  /** Why the node cannot vote, or null if it can. */
-  readonly trouble: string | null;
-}
+import type { NodeReport } from '../../server/chaos/messages.ts';
 
 /**
  * The current leader according to the reports. A node that we started counts only if it says itself that it leads, because the
