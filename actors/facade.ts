@@ -73,7 +73,7 @@ export interface Appended {
   readonly steps?: readonly Step<Operation>[];
 }
 
-/** Why a call failed. `http/errors.ts` maps each code to a status, a message and a hint. */
+/** Why a call failed. `api/errors.ts` maps each code to a status, a message and a hint. */
 export type RequestErrorCode =
   | 'NO_LEADER'
   | 'LEADER_UNREACHABLE'

@@ -4,8 +4,9 @@
  * The routers, the checks of rights and options, the parsers, `/openapi.json`, `/docs` and the clients' types all follow from it.
  * To add a call, declare it in the file of its topic, and export its `route` from a file that http/routes.ts lists.
  */
-import type { ErrorCode } from '../http/errors.ts';
+
 import type { Answer, Body, JsonAnswer, LinesAnswer } from './content.ts';
+import type { ErrorCode } from './errors.ts';
 import type { Example } from './examples.ts';
 import type { Header } from './headers.ts';
 import type { Grant, Right } from './rights.ts';

@@ -1,8 +1,9 @@
 /** The calls that inject faults for tests. They exist only if chaos is enabled, and only for clients on the same machine. */
-import type { ActiveFault } from '../http/live/protocol.ts';
+
 import { type Call, call } from './call.ts';
 import { type Body, jsonAnswer, jsonBody } from './content.ts';
 import { type Example, refused, sentJson } from './examples.ts';
+import type { ActiveFault } from './live/protocol.ts';
 import { nodeId } from './nodeShapes.ts';
 import { UnknownField } from './schema/faults.ts';
 import type { Field, Fields, ValuesOf } from './schema/fields.ts';

@@ -2,11 +2,11 @@
 
 import { offsetText } from '../database/schema/envelopes.ts';
 import { groupLimits } from '../database/schema/groupRows.ts';
-import type { ErrorCode } from '../http/errors.ts';
 import { type Call, call } from './call.ts';
 import { waitTimeout, writeQuery } from './common.ts';
 import { emptyAnswer, jsonAnswer, jsonBody } from './content.ts';
 import { envelopeContent, envelopePlace, listedRouting } from './envelopes.ts';
+import type { ErrorCode } from './errors.ts';
 import { example, exampleTime } from './examples.ts';
 import { audit, changingGroup, cutText, needsToUse } from './groupSettings.ts';
 import { failures } from './groupStatus.ts';

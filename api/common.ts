@@ -2,8 +2,8 @@
 import { parseOffset } from '../database/schema/envelopes.ts';
 import { maxTextBytes, nameError } from '../database/schema/limits.ts';
 import { maxTenantBytes, worstPriority } from '../database/schema/rows.ts';
-import { defaultTimeoutMs, maxTimeoutMs } from '../http/request/query.ts';
-import { aTime, parseTime, timeForm } from '../http/request/times.ts';
+import { defaultTimeoutMs, maxTimeoutMs } from './parsing/query.ts';
+import { aTime, parseTime, timeForm } from './parsing/times.ts';
 import { Fault } from './schema/faults.ts';
 import type { Field, ValuesOf } from './schema/fields.ts';
 import * as field from './schema/fields.ts';

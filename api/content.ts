@@ -1,6 +1,7 @@
 /** The bodies of requests and responses: their media types and shapes, and who reads or writes them. Pure. */
-import { HttpError } from '../http/errors.ts';
+
 import type { AnswerHeader } from './answerHeaders.ts';
+import { HttpError } from './errors.ts';
 import type { Field } from './schema/fields.ts';
 import { resolved, type Schema } from './schema/jsonSchema.ts';
 import { parseBody } from './schema/parse.ts';

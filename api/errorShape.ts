@@ -1,6 +1,7 @@
-/** The body of every error response. Its codes and their texts are in http/errors.ts. Pure. */
-import { type ErrorCode, errors } from '../http/errors.ts';
+/** The body of every error response. Its codes and their texts are in api/errors.ts. Pure. */
+
 import { shownOffset } from './envelopes.ts';
+import { type ErrorCode, errors } from './errors.ts';
 import * as shape from './schema/shapes.ts';
 
 const optionalInteger = (description: string) => shape.optional(shape.integer(description));

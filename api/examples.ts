@@ -4,8 +4,9 @@
  * Every example can be sent to a node unchanged, in the order of the calls, and a test does so. Its response has the same fields as
  * the real one. Only a receipt must be replaced by the one that the claim really returned.
  */
-import { type ErrorCode, errors } from '../http/errors.ts';
+
 import { mediaTypes } from './content.ts';
+import { type ErrorCode, errors } from './errors.ts';
 
 export interface ExampleBody {
   readonly type: string;

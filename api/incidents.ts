@@ -1,11 +1,12 @@
 /** The call that reports the incident history. */
-import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../http/request/span.ts';
-import { restoreZonePlus } from '../http/request/times.ts';
+
 import { call } from './call.ts';
 import { showsNodes } from './cluster.ts';
 import { jsonAnswer } from './content.ts';
 import { refused } from './examples.ts';
 import { incidents } from './incidentShapes.ts';
+import { lengthIn, momentAccepted, momentIn, spanAccepted } from './parsing/span.ts';
+import { restoreZonePlus } from './parsing/times.ts';
 import * as field from './schema/fields.ts';
 
 /** No valid time or duration is this long. */

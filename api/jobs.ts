@@ -5,7 +5,6 @@ import { deadLettersOf } from '../database/schema/groupRows.ts';
 import { choicesFor, type JobState, prefixOf, streamOf } from '../database/schema/jobNames.ts';
 import { type ActionRequest, maxJobsInStep } from '../database/schema/jobRequests.ts';
 import { maxTextBytes, timerLimits } from '../database/schema/limits.ts';
-import { aTime, parseTime } from '../http/request/times.ts';
 import { type Call, call, type Need } from './call.ts';
 import { readQuery, waitTimeout } from './common.ts';
 import { jsonAnswer, jsonBody } from './content.ts';
@@ -23,6 +22,7 @@ import {
   outcome,
   uniqueKey,
 } from './jobStatus.ts';
+import { aTime, parseTime } from './parsing/times.ts';
 import { changingQueue, jobErrors, mails, needsToRead, needsToWork, queueErrors, readingQueue } from './queues.ts';
 import * as field from './schema/fields.ts';
 import { atLeastOne, atMostOne, needs } from './schema/rules.ts';

@@ -7,13 +7,13 @@
 import { offsetText } from '../database/schema/envelopes.ts';
 import { holdScopes, limitBounds } from '../database/schema/groupLimits.ts';
 import { groupLimits, type Receipt } from '../database/schema/groupRows.ts';
-import type { ErrorCode } from '../http/errors.ts';
 import { elementsOf } from '../protocol/formats/json.ts';
 import { appendList, appendOutcome } from './appends.ts';
 import { type Call, call } from './call.ts';
 import { appendErrors, firstLease, grantedTime, secondLease } from './claims.ts';
 import { jsonAnswer, maxBodyBytes, unparsedJsonBody } from './content.ts';
 import { shownOffset } from './envelopes.ts';
+import type { ErrorCode } from './errors.ts';
 import { example, refused, sentJson } from './examples.ts';
 import { audit, changingGroup, cutText } from './groupSettings.ts';
 import { parseReceipt } from './receipts.ts';

@@ -1,8 +1,8 @@
 /** The calls that declare, change, pause and resume a queue. Pure. */
 import { prefixOf } from '../database/schema/jobNames.ts';
-import { type ErrorCode, invalid } from '../http/errors.ts';
 import { type Call, call } from './call.ts';
 import { type Body, jsonAnswer, jsonBody } from './content.ts';
+import { type ErrorCode, invalid } from './errors.ts';
 import { example } from './examples.ts';
 import { settingFields } from './groupSettings.ts';
 import { committed } from './groups.ts';

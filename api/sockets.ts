@@ -1,4 +1,4 @@
-/** The WebSockets for calls, for the dashboard and for inspectors. The dashboard's protocol is defined in http/live/protocol.ts. */
+/** The WebSockets for calls, for the dashboard and for inspectors. The dashboard's protocol is defined in api/live/protocol.ts. */
 import { call } from './call.ts';
 import { otherAnswer } from './content.ts';
 

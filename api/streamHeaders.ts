@@ -1,8 +1,8 @@
 /** The request headers of writes to one stream. http/streams/headers.ts parses them. Pure. */
 import { maxTextBytes } from '../database/schema/limits.ts';
-import { timeForm } from '../http/request/times.ts';
 import { timeNotation } from './common.ts';
 import { type Header, header } from './headers.ts';
+import { timeForm } from './parsing/times.ts';
 import type { Schema } from './schema/jsonSchema.ts';
 
 const flag: Schema = { type: 'boolean' };

@@ -1,6 +1,6 @@
 /** The name of a stream in a path. Pure. */
 import { maxTextBytes, nameError } from '../database/schema/limits.ts';
-import { HttpError, orThrow } from '../http/errors.ts';
+import { HttpError, orThrow } from './errors.ts';
 import type { Field } from './schema/fields.ts';
 import * as field from './schema/fields.ts';
 

@@ -1,7 +1,5 @@
 /** The calls that read the messages of streams, and list the streams. Pure. */
 import { offsetText } from '../database/schema/envelopes.ts';
-import { parsePosition } from '../http/request/offsets.ts';
-import { restoreZonePlus } from '../http/request/times.ts';
 import { call } from './call.ts';
 import { lineLimit, offset, queryText, readQuery, wallTime } from './common.ts';
 import { linesAnswer, mediaTypes, otherAnswer } from './content.ts';
@@ -11,6 +9,8 @@ import { exampleTime } from './examples.ts';
 import { finishLimits } from './finish.ts';
 import { listedGroups, listedPosition } from './groupStatus.ts';
 import { ifNoneMatch } from './headers.ts';
+import { parsePosition } from './parsing/offsets.ts';
+import { restoreZonePlus } from './parsing/times.ts';
 import type { Field } from './schema/fields.ts';
 import * as field from './schema/fields.ts';
 import * as shape from './schema/shapes.ts';

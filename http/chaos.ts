@@ -4,8 +4,9 @@
  * Every fault heals by itself within `faultMsMax` (api/chaos.ts). The exception is `POST /kill` without a body, after
  * which the node stays down.
  */
+
+import type { ActiveFault } from '../api/live/protocol.ts';
 import type { NodeId } from '../protocol/epoch.ts';
-import type { ActiveFault } from './live/protocol.ts';
 
 export type ChaosOrder =
   | { readonly what: 'kill'; readonly node: NodeId; readonly ms: number }

@@ -7,10 +7,10 @@
 
 import type { AnswerOf } from '../api/call.ts';
 import * as api from '../api/chaos.ts';
+import { HttpError, invalid } from '../api/errors.ts';
 import { writeAuditLog } from './auth/auditLog.ts';
 import type { ChaosOrder } from './chaos.ts';
 import type { Edge } from './edge.ts';
-import { HttpError, invalid } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 import { hasBody } from './request/body.ts';
 import { JsonText, route } from './routing/route.ts';

@@ -3,8 +3,8 @@
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogFields } from '../actors/ports.ts';
+import type { HttpError } from '../api/errors.ts';
 import type { Ailment, Sickness } from './answer/sickness.ts';
-import type { HttpError } from './errors.ts';
 
 declare module 'koa' {
   interface ExtendableContext {

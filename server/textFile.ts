@@ -1,7 +1,7 @@
 /** Reads files of settings and secrets, in whichever Unicode encoding an editor saved them. */
 import { readFileSync } from 'node:fs';
-import { HttpError } from '../http/errors.ts';
-import { utf8Of } from '../http/request/text.ts';
+import { HttpError } from '../api/errors.ts';
+import { utf8Of } from '../api/parsing/text.ts';
 import { explainDiskError } from '../storage/diskErrors.ts';
 
 /** Throws if the file cannot be read or is not valid text. */

@@ -170,6 +170,7 @@ Arrows('that break the layering are reported with both file names', () => {
     ['scripts/experiment/pictures/chart.ts', "import { x } from 'echarts/core';", []],
     ['scripts/demo/stage.ts', "import { chromium } from 'playwright-core';", []],
     ['command/localCluster/main.ts', "import { chromium } from 'playwright-core';", ['playwright-core']],
+    ['api/x.ts', "import type { x } from '../http/exchange.ts';", ['http/exchange.ts']],
     ['ui/page.js', "import { x } from '../http/messages/json.ts';", ['http/messages/json.ts']],
     ['ui/network/page.tsx', "import type { x } from '../../actors/observation.ts';\nimport { h } from 'preact';", []],
     ['ui/feed.ts', "import { x } from 'ws';", ['ws']],
@@ -187,9 +188,9 @@ Arrows("let the dashboard use a node's types but not its code", () => {
   ]) {
     assert.equal(of(source), ['ui/network/page.tsx must import only types of actors/observation.ts']);
   }
-  assert.equal(of("import { unpacked } from '../../http/live/packedTrace.ts';"), []);
-  assert.equal(importsThatRun('http/live/packedTrace.ts', "import { x } from '../json.ts';"), [
-    'http/live/packedTrace.ts must import only types of http/json.ts',
+  assert.equal(of("import { unpacked } from '../../api/live/packedTrace.ts';"), []);
+  assert.equal(importsThatRun('api/live/packedTrace.ts', "import { x } from '../json.ts';"), [
+    'api/live/packedTrace.ts must import only types of api/json.ts',
   ]);
 });
 

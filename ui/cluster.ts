@@ -7,7 +7,7 @@
 
 import type { EventView } from '../actors/observation.ts';
 import type { Role } from '../actors/status.ts';
-import type { LiveView } from '../http/live/protocol.ts';
+import type { LiveView } from '../api/live/protocol.ts';
 import type { Fitness } from '../protocol/election/fitness.ts';
 import type { Epoch, NodeId } from '../protocol/epoch.ts';
 import { oldViewMs, type SeenNode } from './state.ts';

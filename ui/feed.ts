@@ -1,5 +1,5 @@
 /**
- * The page's connection to its node: the WebSocket `/live` (http/live/protocol.ts), which reconnects indefinitely.
+ * The page's connection to its node: the WebSocket `/live` (api/live/protocol.ts), which reconnects indefinitely.
  *
  *   connecting --hello--> live --no tick for 3 s--> stale --tick--> live
  *       |                   +----------closed---------+
@@ -12,7 +12,7 @@
  *
  * All I/O goes through ports, so that tests can control the clock.
  */
-import type { liveVersion, ToClient, Want } from '../http/live/protocol.ts';
+import type { liveVersion, ToClient, Want } from '../api/live/protocol.ts';
 
 /** This stops compiling when the server moves to another protocol version. */
 export const understoodVersion: typeof liveVersion = 4;

@@ -6,7 +6,7 @@
 
 import { batch, computed, effect, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { ToClient, Want } from '../http/live/protocol.ts';
+import type { ToClient, Want } from '../api/live/protocol.ts';
 import { checkSession } from './access.ts';
 import { route } from './address.ts';
 import { announcements, leaderSentence, type Picture, pictureOf } from './announce.ts';

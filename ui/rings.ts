@@ -5,7 +5,7 @@
  * evicted first, except that ordinary messages can displace violations from at most half of the buffer.
  */
 import type { MessageView } from '../actors/observation.ts';
-import { isViolation, rareFirst } from '../http/live/newest.ts';
+import { isViolation, rareFirst } from '../api/live/newest.ts';
 
 export class MessageRing {
   #rows: readonly MessageView[] = [];

@@ -1,5 +1,5 @@
 /** Shows a node's role or reachability as a word and a symbol, never by color alone, and names injected faults. */
-import type { ActiveFault } from '../http/live/protocol.ts';
+import type { ActiveFault } from '../api/live/protocol.ts';
 import type { Standing } from './cluster.ts';
 import type { Formats } from './format.ts';
 import { words } from './preferences.ts';

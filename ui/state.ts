@@ -8,7 +8,7 @@
 import { batch, signal } from '@preact/signals';
 import type { EventView, MessageView } from '../actors/observation.ts';
 import type { ClusterStatus } from '../actors/status.ts';
-import { unpackedMessages } from '../http/live/packedMessages.ts';
+import { unpackedMessages } from '../api/live/packedMessages.ts';
 import type {
   ActiveFault,
   Application,
@@ -18,7 +18,7 @@ import type {
   SeenView,
   Tick,
   ToClient,
-} from '../http/live/protocol.ts';
+} from '../api/live/protocol.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import type { Connection } from './feed.ts';
 import { MessageRing, type Point, PointRing } from './rings.ts';

@@ -1,5 +1,5 @@
 /** What is wrong with a value of a request, and where that value is. Pure. */
-import { type ErrorCode, HttpError } from '../../http/errors.ts';
+import { type ErrorCode, HttpError } from '../errors.ts';
 
 const maxShownLength = 60;
 

@@ -6,9 +6,9 @@
  * - A parser throws a `Fault`. The lists and objects around it add their place, and `parse.ts` turns it into the client's error.
  */
 
-import type { ErrorCode } from '../../http/errors.ts';
-import { nameIn, parseInteger } from '../../http/request/query.ts';
 import { elementsOf, membersOf, parsed } from '../../protocol/formats/json.ts';
+import type { ErrorCode } from '../errors.ts';
+import { nameIn, parseInteger } from '../parsing/query.ts';
 import { Fault, jsonTypeOf, mismatch, UnknownField } from './faults.ts';
 import { type JsonType, orNull, resolved, type Scalar, type Schema } from './jsonSchema.ts';
 import type { Rule } from './rules.ts';

@@ -1,7 +1,7 @@
 /** Parses the path, the query and the body of a request by their fields. Each function throws an `HttpError` for bad input. Pure. */
-import { orThrow } from '../../http/errors.ts';
-import { checkedJson } from '../../http/request/json.ts';
-import type { Query } from '../../http/request/query.ts';
+import { orThrow } from '../errors.ts';
+import { checkedJson } from '../parsing/json.ts';
+import type { Query } from '../parsing/query.ts';
 import { Fault } from './faults.ts';
 import type { Field, Fields, ValuesOf } from './fields.ts';
 

@@ -1,12 +1,12 @@
 /** Reads a new job's value and options, and filters of jobs, from the command line. */
 
+import { aTime, normalizeTime, parseTime } from '../../api/parsing/times.ts';
 import type { Parsed } from '../../api/schema/shapes.ts';
 import type { JobOptions } from '../../client/node.ts';
 import type { JobsQuery } from '../../client/wire.ts';
 import { type JobState, streamOf } from '../../database/schema/jobNames.ts';
 import { inWordsOfJobs } from '../../database/schema/jobWording.ts';
 import { nameError, timerLimits } from '../../database/schema/limits.ts';
-import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
 import { visible } from '../../server/logging/visible.ts';
 import type { Arguments } from '../shared/arguments.ts';
 import { ExitError } from '../shared/exitError.ts';

@@ -1,9 +1,9 @@
 /** `distributed-log read --stream NAME`. */
 
+import { parsePosition } from '../../api/parsing/offsets.ts';
+import { aTime, normalizeTime, parseTime } from '../../api/parsing/times.ts';
 import { readStream, type StreamSource } from '../../client/raw.ts';
 import { nameError } from '../../database/schema/limits.ts';
-import { parsePosition } from '../../http/request/offsets.ts';
-import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
 import type { Arguments } from '../shared/arguments.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';

@@ -1,7 +1,7 @@
 /** Turns lines into messages. Plain text follows the rules of docs/append.mjs, and NDJSON those of `POST /messages`. */
 
 import { maxMessageBytes } from '../../api/messageShapes.ts';
-import { loneSurrogate } from '../../http/request/text.ts';
+import { loneSurrogate } from '../../api/parsing/text.ts';
 import { InputFault, type Line } from './lines.ts';
 
 /** Returns the messages in the next lines. It may keep state, so each file needs its own. */

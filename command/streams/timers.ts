@@ -1,8 +1,8 @@
 /** `distributed-log timers STREAM`: lists, sets or cancels the timers and schedules of a stream. */
 
+import { aTime, normalizeTime, parseTime } from '../../api/parsing/times.ts';
 import { scheduleLimits } from '../../database/decide/streams/schedules.ts';
 import { nameError, timerLimits } from '../../database/schema/limits.ts';
-import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
 import { timersIn } from '../../http/streams/timerFields.ts';
 import { visible } from '../../server/logging/visible.ts';
 import { quoted } from '../localCluster/shell.ts';

@@ -3,8 +3,8 @@
  * sees `respond = false` and stays out of the way. Routes that are not on a hot path still use Koa.
  */
 
+import type { ErrorCode, HttpError } from '../../api/errors.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import type { ErrorCode, HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { offHeapIfLarge } from '../load/answerTurn.ts';
 import { isEventSource } from '../request/accept.ts';

@@ -1,6 +1,6 @@
 /** The page that a person gets instead of JSON when a URL needs a token. It links to the dashboard's sign-in, which leads back. */
 import type { IncomingMessage } from 'node:http';
-import type { HttpError } from '../errors.ts';
+import type { HttpError } from '../../api/errors.ts';
 import { negotiate } from '../request/accept.ts';
 import { languageOf } from '../request/language.ts';
 import { policyForStyle } from './fixedAnswer.ts';

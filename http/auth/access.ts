@@ -12,10 +12,10 @@ import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypt
 import type { IncomingMessage } from 'node:http';
 import { calls } from '../../api/calls.ts';
 import { covers, prefixWarning } from '../../api/covers.ts';
+import { HttpError } from '../../api/errors.ts';
 import { type Caller, type Grant, rights, type TokenFor } from '../../api/rights.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import { type ClientRequest, opensWrites } from '../connections/upgrades.ts';
-import { HttpError } from '../errors.ts';
 import { requestTestOf } from '../routing/paths.ts';
 
 /** One line of the token file. */

@@ -12,9 +12,9 @@
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { calls } from '../../api/calls.ts';
+import { HttpError } from '../../api/errors.ts';
 import { keyHeaders, sessionHeaders } from '../../api/headers.ts';
 import { opensReads } from '../connections/upgrades.ts';
-import { HttpError } from '../errors.ts';
 import type { Answer } from '../exchange.ts';
 import { type Access, isWrite } from './access.ts';
 

@@ -2,10 +2,10 @@
 
 import type { Need } from '../../api/call.ts';
 import { covers } from '../../api/covers.ts';
+import { type HttpError, orThrow } from '../../api/errors.ts';
 import type { Grant } from '../../api/rights.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
-import { type HttpError, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 
 /** A call can name a thousand jobs. Beyond this many needs, it remembers the token's own rights that met them, which calls share. */

@@ -1,7 +1,7 @@
 /** The routes for signing a browser in and out. */
 
+import { HttpError } from '../../api/errors.ts';
 import * as api from '../../api/session.ts';
-import { HttpError } from '../errors.ts';
 import { route } from '../routing/route.ts';
 
 /** Tells a page whether it must sign in before it can show anything. */

@@ -7,15 +7,15 @@
 import { isError, type OrderOutcome, type RequestError } from '../../actors/facade.ts';
 import * as api from '../../api/cluster.ts';
 import { covers, grantFor } from '../../api/covers.ts';
+import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
+import { parseInteger } from '../../api/parsing/query.ts';
 import { archiveProgressOf } from '../../diagnosis/cluster/archiveProgress.ts';
 import { viewOf } from '../../diagnosis/cluster/clusterView.ts';
 import { spaceViewOf } from '../../diagnosis/cluster/space/facts.ts';
 import type { MayRead } from '../../diagnosis/cluster/space/keptPrefixes.ts';
 import type { Access } from '../auth/access.ts';
-import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { lamportTimeOf } from '../request/lamportTime.ts';
-import { parseInteger } from '../request/query.ts';
 import { route } from '../routing/route.ts';
 
 /** The ETag is the revision, so a client can make a change conditional with `If-Match`. */

@@ -1,10 +1,10 @@
 /** `GET /incidents`: what happened to the cluster in a given period and why, as far as the reachable nodes know. */
 
 import type { QueryOf } from '../../api/call.ts';
+import { invalid } from '../../api/errors.ts';
 import * as api from '../../api/incidents.ts';
 import { incidentsIn } from '../../diagnosis/incidents/investigate.ts';
 import type { Span } from '../../diagnosis/incidents/leaderTerms.ts';
-import { invalid } from '../errors.ts';
 import { answered, route } from '../routing/route.ts';
 
 const hourMs = 3_600_000;

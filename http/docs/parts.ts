@@ -2,10 +2,10 @@
 
 import type { Call, Language, WebSocketTalk } from '../../api/call.ts';
 import { type Contents, mediaTypes } from '../../api/content.ts';
+import { type ErrorCode, errors } from '../../api/errors.ts';
 import type { Example } from '../../api/examples.ts';
 import type { Schema } from '../../api/schema/jsonSchema.ts';
 import { html, type Markup, type Part, prose } from '../answer/markup.ts';
-import { type ErrorCode, errors } from '../errors.ts';
 import { curlOf, streamCommandOf } from './openapi/commands.ts';
 import { templateOf } from './openapi/document.ts';
 import { byStatus, errorValue, ownErrorsOf, rightsOf } from './openapi/errorAnswers.ts';

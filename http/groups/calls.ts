@@ -2,6 +2,7 @@
 
 import { isError, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
 import { grantFor } from '../../api/covers.ts';
+import { type ErrorCode, HttpError, orThrow } from '../../api/errors.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../database/schema/groupOperations.ts';
 import { deadLettersOf, type GroupRow, groupLimits } from '../../database/schema/groupRows.ts';
 import { isBeingDeleted } from '../../database/schema/jobMetadata.ts';
@@ -10,7 +11,6 @@ import type { Refusal } from '../../database/schema/operations.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { type ErrorCode, HttpError, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { type FailureReason, failureOf, setHeaders } from '../streams/answers.ts';
 import { objectionToGroup } from '../streams/queueRights.ts';

@@ -6,12 +6,12 @@
  */
 
 import { isError, type RequestError, type StreamsView } from '../../actors/facade.ts';
+import { HttpError, refusalOf } from '../../api/errors.ts';
 import { maxLetterBytes } from '../../database/decide/groups/deadLetters.ts';
 import { claimBytes, type LeasedMessage } from '../../database/decide/groups/delivery.ts';
 import { deadLettersOf, type GroupRow, type Position } from '../../database/schema/groupRows.ts';
 import { bytesOf } from '../../database/schema/steps.ts';
 import { all, type Task } from '../../protocol/task.ts';
-import { HttpError, refusalOf } from '../errors.ts';
 import { unreadable } from '../streams/reader.ts';
 import { errorFor } from './calls.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';

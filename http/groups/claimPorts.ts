@@ -2,6 +2,7 @@
 
 import type { RangeResult, StreamsFacade } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
+import type { HttpError } from '../../api/errors.ts';
 import type { StreamRange } from '../../database/reading/reading.ts';
 import type { ClaimRequest } from '../../database/schema/groupRequests.ts';
 import type { Operation } from '../../database/schema/operations.ts';
@@ -9,7 +10,6 @@ import type { StreamRequest } from '../../database/schema/requests.ts';
 import type { Step } from '../../database/schema/steps.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import type { Task } from '../../protocol/task.ts';
-import type { HttpError } from '../errors.ts';
 import type { ClaimQueue } from './claimQueue.ts';
 
 export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {

@@ -6,10 +6,10 @@
  */
 
 import type { NodeFacade, StreamsFacade } from '../../actors/facade.ts';
+import { HttpError } from '../../api/errors.ts';
 import type { GroupId } from '../../database/schema/groupRows.ts';
 import type { StreamId } from '../../database/schema/rows.ts';
 import type { Group } from '../../database/table/groups/group.ts';
-import { HttpError } from '../errors.ts';
 
 /** On a full disk, the leader's background tasks can take arbitrarily long. */
 const maxWaitMs = 1_000;

@@ -5,13 +5,13 @@
  * another node. An operation that changes no row then carries its request here through the log.
  */
 
+import { HttpError } from '../../api/errors.ts';
 import { isShutOut } from '../../database/reading/jobSteps.ts';
 import type { ClaimRequest } from '../../database/schema/groupRequests.ts';
 import type { Position } from '../../database/schema/groupRows.ts';
 import type { Operation } from '../../database/schema/operations.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { type Task, wait } from '../../protocol/task.ts';
-import { HttpError } from '../errors.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
 import { giveBackOf } from './leases.ts';
 

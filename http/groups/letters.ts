@@ -2,6 +2,7 @@
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import { lettersInWrite } from '../../api/deadLetters.ts';
+import { HttpError } from '../../api/errors.ts';
 import { type Letter, letterOf, originalOf } from '../../database/decide/groups/deadLetters.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
 import type { LettersRequest } from '../../database/schema/groupRequests.ts';
@@ -9,7 +10,6 @@ import { covers, deadLettersOf } from '../../database/schema/groupRows.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { HttpError } from '../errors.ts';
 import { type Reading, SkippingReader } from '../streams/reader.ts';
 
 /** Which letters a call is about. `letters` are offsets in `dead/GROUP`, and not empty. Without either, it is about all. */

@@ -6,10 +6,10 @@
  */
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import type { GroupHistory, GroupStall } from '../../api/live/protocol.ts';
 import { rangeFor } from '../../database/reading/reading.ts';
 import { isInChosenWait } from '../../database/schema/groupRows.ts';
 import type { Group } from '../../database/table/groups/group.ts';
-import type { GroupHistory, GroupStall } from '../live/protocol.ts';
 import { limitCauseOf } from './limitStatus.ts';
 
 const stallMs = 30_000;

@@ -1,13 +1,13 @@
 /** Explains why the cluster has no capacity for another queue, in terms of queues. */
 
 import { isError } from '../../actors/facade.ts';
+import { HttpError, refusalOf } from '../../api/errors.ts';
 import { wouldCrowd } from '../../database/decide/groups/decide.ts';
 import { room } from '../../database/decide/groups/room.ts';
 import { groupLimits } from '../../database/schema/groupRows.ts';
 import { streamsOf } from '../../database/schema/jobNames.ts';
 import { queueCountOf, remedyForQueues } from '../../diagnosis/cluster/limitUse.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, refusalOf } from '../errors.ts';
 
 /** Call this after the leader has refused the queue's group with `tooManyGroups`. */
 export function noRoomForQueue({ node }: Pick<Edge, 'node'>, name: string): HttpError {

@@ -1,6 +1,7 @@
 /** `ack`, `fail` and `renew`. Each part of such a call is one write, together with its results (R54). */
 
 import type { Part } from '../../actors/facade.ts';
+import { HttpError } from '../../api/errors.ts';
 import { rightsToUse } from '../../api/groupSettings.ts';
 import * as api from '../../api/leases.ts';
 import type { Field } from '../../api/schema/fields.ts';
@@ -9,7 +10,6 @@ import { outcomeFor } from '../../database/reading/jobMessages.ts';
 import { type GroupId, groupLimits } from '../../database/schema/groupRows.ts';
 import { prefixOf, queueNameOf } from '../../database/schema/jobNames.ts';
 import { requireRights } from '../auth/routeRights.ts';
-import { HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { answered, type Input, route } from '../routing/route.ts';

@@ -1,6 +1,7 @@
 /** `POST /v1/restore`: sets the positions of paused groups, and resumes groups, in one write (R82). It also begins and ends the restore of queues. */
 
 import type { StreamsView } from '../../actors/facade.ts';
+import { HttpError, invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/restore.ts';
 import type { GroupRequest } from '../../database/schema/groupRequests.ts';
 import type { GroupId } from '../../database/schema/groupRows.ts';
@@ -8,7 +9,6 @@ import type { PutQueueRequest } from '../../database/schema/jobRequests.ts';
 import { shortened } from '../../database/schema/limits.ts';
 import type { RefusalReason } from '../../database/schema/operations.ts';
 import { refusalIn } from '../cluster/clusterRoutes.ts';
-import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { putQueues } from '../queues/restoring.ts';
 import { nextToken } from '../request/lamportTime.ts';

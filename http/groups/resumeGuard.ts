@@ -2,10 +2,11 @@
  * Keeps operators from resuming a group whose positions a restore has not set yet, because its workers would get finished messages again.
  * Nor may they resume a queue that is partly deleted.
  */
+
+import { HttpError, orThrow } from '../../api/errors.ts';
 import { unfinishedRestoreIn } from '../../database/reading/restores.ts';
 import type { GroupId } from '../../database/schema/groupRows.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, orThrow } from '../errors.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { viewAt } from '../streams/views.ts';
 import { deletionError } from './calls.ts';

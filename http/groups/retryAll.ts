@@ -5,11 +5,11 @@
  */
 
 import { isError, type StreamsView } from '../../actors/facade.ts';
+import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import type * as api from '../../api/groups.ts';
 import type { ControlRequest } from '../../database/schema/groupRequests.ts';
 import type { Position } from '../../database/schema/groupRows.ts';
 import type { Step } from '../../database/schema/steps.ts';
-import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';

@@ -1,11 +1,11 @@
 /** Turns the bodies of `ack`, `fail` and `renew` into typed requests. Each function throws an `HttpError` for invalid appends. Pure. */
 
+import { orThrow } from '../../api/errors.ts';
 import type * as api from '../../api/leases.ts';
 import type { ValueOf } from '../../api/schema/fields.ts';
 import type { ReceiptRequest } from '../../database/schema/groupRequests.ts';
 import type { GroupId, Receipt } from '../../database/schema/groupRows.ts';
 import { shortened } from '../../database/schema/limits.ts';
-import { orThrow } from '../errors.ts';
 import { type Appends, appendsOf } from '../streams/appends.ts';
 import { thrownOf } from './thrown.ts';
 

@@ -1,12 +1,12 @@
 /** Creating, changing, pausing and deleting a group. */
 
+import { HttpError, invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/groups.ts';
 import { queueOfDeadGroup } from '../../database/decide/jobs/migration/deadGroup.ts';
 import type { ControlRequest, PutGroupRequest } from '../../database/schema/groupRequests.ts';
 import type { GroupId } from '../../database/schema/groupRows.ts';
 import { streamsOf } from '../../database/schema/jobNames.ts';
 import type { StreamRequest } from '../../database/schema/requests.ts';
-import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { route, WithStatus } from '../routing/route.ts';

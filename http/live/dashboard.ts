@@ -12,10 +12,10 @@ import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import type { Context, Middleware, Next } from 'koa';
 import serveStatic from 'koa-static';
+import { HttpError } from '../../api/errors.ts';
 import { refuse, send } from '../answer/answer.ts';
 import { fixedAnswer, sendFixed } from '../answer/fixedAnswer.ts';
 import { html } from '../answer/markup.ts';
-import { HttpError } from '../errors.ts';
 import { negotiate } from '../request/accept.ts';
 import { FileCache } from './fileShelf.ts';
 

@@ -9,13 +9,13 @@
  */
 import type { NodeFacade, Watching } from '../../actors/facade.ts';
 import type { NodeView, SeenView } from '../../actors/observation.ts';
+import { type Hello, liveVersion, type Tick, type Want } from '../../api/live/protocol.ts';
 import type { Waits } from '../../diagnosis/incidents/view.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { Chaos } from '../chaos.ts';
 import { openCountOf } from '../groups/letters.ts';
 import { failingCountOf, type GroupMonitor } from '../groups/monitor.ts';
 import { History } from './history.ts';
-import { type Hello, liveVersion, type Tick, type Want } from './protocol.ts';
 import { type Arrived, asSeen, Groups, nowMs, type Outlet, Viewer } from './viewers.ts';
 
 const tickMs = 100;

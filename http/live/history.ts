@@ -5,10 +5,9 @@
  * recorded while there are viewers.
  */
 import type { EventView, MessageView, NodeView, TraceEvent } from '../../actors/observation.ts';
-import type { NodeId } from '../../protocol/epoch.ts';
-import { isViolation, newest, rareFirst } from './newest.ts';
-import { packedMessages } from './packedMessages.ts';
-import { packed } from './packedTrace.ts';
+import { isViolation, newest, rareFirst } from '../../api/live/newest.ts';
+import { packedMessages } from '../../api/live/packedMessages.ts';
+import { packed } from '../../api/live/packedTrace.ts';
 import {
   type EventsByNode,
   type Hello,
@@ -16,7 +15,8 @@ import {
   historyPoints,
   historyTraceEvents,
   type PackedPoint,
-} from './protocol.ts';
+} from '../../api/live/protocol.ts';
+import type { NodeId } from '../../protocol/epoch.ts';
 
 const maxEventsPerNode = 200;
 

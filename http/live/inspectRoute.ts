@@ -3,10 +3,10 @@
  * get 404.
  */
 
+import { HttpError } from '../../api/errors.ts';
 import * as api from '../../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
-import { HttpError } from '../errors.ts';
 import { answered, koaRoute } from '../routing/route.ts';
 import { brokenBy, outletOf } from './route.ts';
 

@@ -1,7 +1,7 @@
 /** Merges consecutive views of one node, for a viewer that receives them less often than they are produced. Pure. */
 import { maxNodeEvents, maxShownMessages, maxTraceEvents, type NodeView } from '../../actors/observation.ts';
+import { isViolation, newest, rareFirst } from '../../api/live/newest.ts';
 import { newestEvents } from './history.ts';
-import { isViolation, newest, rareFirst } from './newest.ts';
 
 /** Takes the numbers from the later view, and concatenates the lists within their usual limits. */
 export function mergeViews(earlier: NodeView, later: NodeView): NodeView {

@@ -1,9 +1,9 @@
 /** The WebSocket at `GET /live`: turns a handshake into a viewer, and validates what the viewer sends. */
 
+import { HttpError } from '../../api/errors.ts';
 import * as api from '../../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
-import { HttpError } from '../errors.ts';
 import { answered, koaRoute } from '../routing/route.ts';
 import { parseWant } from './want.ts';
 

@@ -6,11 +6,11 @@
  * notified of how many it missed.
  */
 import type { NodeView, Wanted } from '../../actors/observation.ts';
+import { packedMessages } from '../../api/live/packedMessages.ts';
+import { packed } from '../../api/live/packedTrace.ts';
+import type { ActiveFault, EventsByNode, LiveView, SeenView, Tick, Want } from '../../api/live/protocol.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { mergeViews } from './mergeViews.ts';
-import { packedMessages } from './packedMessages.ts';
-import { packed } from './packedTrace.ts';
-import type { ActiveFault, EventsByNode, LiveView, SeenView, Tick, Want } from './protocol.ts';
 import { paceOf } from './want.ts';
 
 /** The part of a WebSocket that a viewer needs. */

@@ -3,8 +3,9 @@
  *
  * These messages decide how much work a node does for its viewers, so every field is bounded and unknown fields are refused.
  */
+
+import type { Want } from '../../api/live/protocol.ts';
 import { maxOneOf } from '../../protocol/formats/watching.ts';
-import type { Want } from './protocol.ts';
 
 /** A `want` is normally about 100 bytes. */
 export const maxWantBytes = 1024;

@@ -1,9 +1,9 @@
 /** One call's use of the memory budget for large responses (answerRoom.ts). A call with a small response never touches it. */
 
 import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
+import { HttpError } from '../../api/errors.ts';
 import type { StreamChunk } from '../../database/schema/chunks.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
-import { HttpError } from '../errors.ts';
 import type { Exchange, LiveAnswer } from '../exchange.ts';
 import type { AnswerRoom, Unsent } from './answerRoom.ts';
 import { sizeOfParts } from './archiveWait.ts';

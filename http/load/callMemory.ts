@@ -11,8 +11,8 @@
  */
 
 import { type Call, waitsForNews, writesToLog } from '../../api/call.ts';
+import { HttpError } from '../../api/errors.ts';
 import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
-import { HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 
 const shares = { readOfNews: 0.8, read: 0.9, write: 1 } as const;

@@ -1,12 +1,12 @@
 /** The WebSocket route `GET /append`. It validates the upgrade request, runs an append stream, and records how that ended. */
 import type { IncomingMessage } from 'node:http';
 import type { QueryOf } from '../../api/call.ts';
+import { HttpError, invalid, orThrow, refusalOf } from '../../api/errors.ts';
 import * as api from '../../api/messages.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensWrites } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, invalid, orThrow, refusalOf } from '../errors.ts';
 import { Holding } from '../load/callMemory.ts';
 import { lamportTimeOf } from '../request/lamportTime.ts';
 import { answered, koaRoute } from '../routing/route.ts';

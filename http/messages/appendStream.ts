@@ -12,18 +12,18 @@
  * - Large frames take turns with large request bodies to be read and parsed. Whatever follows such a frame waits behind it.
  */
 import { type Appended, isError, type RequestError, type RunOutcomes } from '../../actors/facade.ts';
+import { type ErrorCode, HttpError, refusalOf } from '../../api/errors.ts';
 import { maxMessageBytes } from '../../api/messageShapes.ts';
+import { utf8Of } from '../../api/parsing/text.ts';
 import { bodyHashOf, keyIn } from '../../protocol/dedup/keys.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
 import { bytesUnderWay } from '../connections/liveness.ts';
 import type { ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
-import { type ErrorCode, HttpError, refusalOf } from '../errors.ts';
 import type { Holding } from '../load/callMemory.ts';
 import { largeBodyBytes } from '../request/body.ts';
 import { checkForReplacedLog } from '../request/lamportTime.ts';
-import { utf8Of } from '../request/text.ts';
 import { parseBatch } from './requests.ts';
 
 export type AppendStreamNeeds = Pick<

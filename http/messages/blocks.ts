@@ -1,11 +1,11 @@
 /** A block is the part of the log that is read for a client at once. It is encoded piece by piece, as the client consumes it. */
 import type { NodeFacade } from '../../actors/facade.ts';
+import { type HttpError, refusalOf } from '../../api/errors.ts';
+import { maxTimeoutMs } from '../../api/parsing/query.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
-import { type HttpError, refusalOf } from '../errors.ts';
 import { archiveRead } from '../load/archiveWait.ts';
 import type { LimitedReads } from '../load/limitedReads.ts';
 import type { Turns } from '../load/turns.ts';
-import { maxTimeoutMs } from '../request/query.ts';
 import { encodePieces, type Form, type Piece, type Range } from './encode.ts';
 
 export interface Source {

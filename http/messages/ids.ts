@@ -5,7 +5,7 @@
  * starts before a gap shows the gap by its ids.
  */
 import type { NodeFacade } from '../../actors/facade.ts';
-import { HttpError } from '../errors.ts';
+import { HttpError } from '../../api/errors.ts';
 
 type Node = Pick<NodeFacade, 'idsAfter'>;
 

@@ -9,9 +9,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade, ReadPoint } from '../../actors/facade.ts';
 import type { QueryOf } from '../../api/call.ts';
+import { HttpError, invalid } from '../../api/errors.ts';
 import type { listMessages } from '../../api/messages.ts';
-import { HttpError, invalid } from '../errors.ts';
-import { parseInteger } from '../request/query.ts';
+import { parseInteger } from '../../api/parsing/query.ts';
 import type { Range } from './encode.ts';
 import { idAhead, idBeforeLast } from './ids.ts';
 

@@ -2,19 +2,19 @@
  * Parses request bodies into messages. Pure.
  *
  * - A message is valid UTF-8 of at most `maxMessageBytes`, stored byte for byte. A JSON string is kept whole, and any other
- *   text loses only a leading byte order mark (request/text.ts).
+ *   text loses only a leading byte order mark (api/parsing/text.ts).
  * - An error names the element or line, and also the position if the JSON text is no longer than 1 MiB.
  * - No body can block the process for long: one that is cheap to send but slow to parse is refused without parsing.
  */
 
 import { maxBodyBytes } from '../../api/content.ts';
+import { type ErrorFields, HttpError, invalid } from '../../api/errors.ts';
 import { maxMessageBytes } from '../../api/messageShapes.ts';
+import { hasMorePunctuationThan, jsonFaultAt } from '../../api/parsing/jsonFault.ts';
+import { ampersandAdvice, nameIn, parseForm } from '../../api/parsing/query.ts';
+import { loneSurrogate, utf8Of } from '../../api/parsing/text.ts';
 import { elementsOf, namesOf } from '../../protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
-import { type ErrorFields, HttpError, invalid } from '../errors.ts';
-import { hasMorePunctuationThan, jsonFaultAt } from '../request/jsonFault.ts';
-import { ampersandAdvice, nameIn, parseForm } from '../request/query.ts';
-import { loneSurrogate, utf8Of } from '../request/text.ts';
 
 /** Roughly the number of JSON values allowed in a body. It is enough for 10,000 messages with a few extra members each. */
 const maxMarks = 100_000;

@@ -9,11 +9,11 @@
  */
 import type { Context } from 'koa';
 import type { ReadPoint } from '../../actors/facade.ts';
+import { HttpError } from '../../api/errors.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { begin, refuse, send } from '../answer/answer.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError } from '../errors.ts';
 import { type Block, readBlock, turnsFor } from './blocks.ts';
 import type { Form, Piece, Range } from './encode.ts';
 import { gapAfter } from './ids.ts';

@@ -9,14 +9,14 @@
  */
 import type { Context } from 'koa';
 import type { NodeFacade, ReadPoint, RequestError } from '../../actors/facade.ts';
+import { HttpError } from '../../api/errors.ts';
+import { defaultTimeoutMs, maxTimeoutMs } from '../../api/parsing/query.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { begin, retryEventOf } from '../answer/answer.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError } from '../errors.ts';
 import { isEventSource } from '../request/accept.ts';
 import { otherLog } from '../request/lamportTime.ts';
-import { defaultTimeoutMs, maxTimeoutMs } from '../request/query.ts';
 import { turnsFor } from './blocks.ts';
 import { eventStream } from './encode.ts';
 import { gapAfter, idAhead } from './ids.ts';

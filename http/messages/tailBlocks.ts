@@ -1,6 +1,6 @@
 /** Lets live tails at the same position share one read and one encoding. Most tails are at the end of the log. */
 import type { NodeFacade } from '../../actors/facade.ts';
-import { HttpError } from '../errors.ts';
+import { HttpError } from '../../api/errors.ts';
 import type { LimitedReads } from '../load/limitedReads.ts';
 import { Block, readBlock, type Source } from './blocks.ts';
 import { eventStream, type Piece, type Range } from './encode.ts';

@@ -1,12 +1,12 @@
 /** `POST /` and `POST /messages`. Each turns a request into one write, and the write's outcome into a response. */
 import { type Appended, isError } from '../../actors/facade.ts';
 import { maxBodyBytes } from '../../api/content.ts';
+import { HttpError, invalid, orThrow, refusalOf } from '../../api/errors.ts';
 import { maxMessageBytes, maxSingleBodyBytes } from '../../api/messageShapes.ts';
 import * as api from '../../api/messages.ts';
 import { bodyHashOf } from '../../protocol/dedup/keys.ts';
 import { refuse, sendMessages } from '../answer/answer.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, invalid, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { hasBody } from '../request/body.ts';
 import { checkForReplacedLog, nextToken } from '../request/lamportTime.ts';

@@ -1,12 +1,12 @@
 /** Finds a queue for a call that needs the states of all its jobs. */
 
 import { isError, type StreamsView } from '../../actors/facade.ts';
+import { HttpError, refusalOf } from '../../api/errors.ts';
 import { isActive, queueNamed } from '../../database/reading/jobState.ts';
 import { isUnsweptQueue } from '../../database/schema/groupRows.ts';
 import { shortened } from '../../database/schema/limits.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, refusalOf } from '../errors.ts';
 import { deletionError } from '../groups/calls.ts';
 import { waitForChore, waitForLetters } from '../groups/deaths.ts';
 

@@ -1,5 +1,6 @@
 /** `POST /v1/queues/NAME/retry`, `…/cancel` and `…/job/cancel` (R92). */
 
+import { HttpError, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/jobs.ts';
 import { asJob, isActive, queueNamed } from '../../database/reading/jobState.ts';
 import { streamOf } from '../../database/schema/jobNames.ts';
@@ -8,7 +9,6 @@ import { shortened } from '../../database/schema/limits.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { bodyHashOf } from '../../protocol/dedup/keys.ts';
 import { objectIn } from '../../protocol/formats/json.ts';
-import { HttpError, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { errorFor } from '../groups/calls.ts';
 import { unwrittenLettersError, waitForAllLetters } from '../groups/deaths.ts';

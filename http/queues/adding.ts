@@ -1,9 +1,9 @@
 /** `POST /v1/queues/NAME/jobs`: adds a job, and declares its queue if necessary. */
 import { createHash, randomBytes } from 'node:crypto';
+import { orThrow } from '../../api/errors.ts';
 import * as api from '../../api/jobs.ts';
 import { keyOf, streamOf } from '../../database/schema/jobNames.ts';
 import type { Edge } from '../edge.ts';
-import { orThrow } from '../errors.ts';
 import { errorFor } from '../groups/calls.ts';
 import type { Write } from '../request/writes.ts';
 import { route } from '../routing/route.ts';

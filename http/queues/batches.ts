@@ -1,12 +1,12 @@
 /** `POST /v1/queues/NAME/add-many` and `…/complete-many` (R95). This node leaves out the jobs that it cannot pass on, and the leader others. */
 
 import * as api from '../../api/batches.ts';
+import { orThrow } from '../../api/errors.ts';
 import { type BatchReply, timesOfBatch } from '../../database/decide/jobs/batches.ts';
 import { outcomeFor } from '../../database/reading/jobMessages.ts';
 import { prefixOf, streamOf } from '../../database/schema/jobNames.ts';
 import type { BatchRequest, PlainJob } from '../../database/schema/jobRequests.ts';
 import type { Routing } from '../../database/schema/rows.ts';
-import { orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';

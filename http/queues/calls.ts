@@ -1,6 +1,7 @@
 /** What the calls to a queue have in common: checking rights, and finding or declaring the queue. */
 
 import { isError, type StreamsView } from '../../actors/facade.ts';
+import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import { newGroupOf } from '../../database/decide/jobs/declaring.ts';
 import { isActive, queueNamed } from '../../database/reading/jobState.ts';
 import { prefixOf } from '../../database/schema/jobNames.ts';
@@ -8,7 +9,6 @@ import type { StreamRequest } from '../../database/schema/requests.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { deletionError, denialToUse, errorFor, groupFailureOf } from '../groups/calls.ts';
 import { noRoomForQueue } from '../groups/queueRoom.ts';

@@ -1,6 +1,7 @@
 /** Chooses the jobs for one step of a call on many jobs, from this node's table (R92). The leader checks each of them again. */
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { orThrow } from '../../api/errors.ts';
 import { recordToFind } from '../../api/jobs.ts';
 import { isChosen } from '../../database/decide/jobs/actions.ts';
 import { areTied, jobDelayedBy } from '../../database/decide/jobs/dueOrder.ts';
@@ -15,7 +16,6 @@ import type { Timer } from '../../database/schema/timers.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { orThrow } from '../errors.ts';
 import { deadRowOf } from '../groups/letters.ts';
 import { SkippingReader } from '../streams/reader.ts';
 import type { Cursor, Filter } from './filter.ts';

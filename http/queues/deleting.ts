@@ -11,6 +11,7 @@
  */
 
 import type { StreamsView } from '../../actors/facade.ts';
+import { HttpError, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/queueDeletion.ts';
 import { partsOf, type QueueSize, sizeOf, streamsIn } from '../../database/reading/queueParts.ts';
 import type { GroupId } from '../../database/schema/groupRows.ts';
@@ -19,7 +20,6 @@ import { jobsInStep } from '../../database/schema/jobRequests.ts';
 import type { StreamRequest } from '../../database/schema/requests.ts';
 import { writeAuditLog } from '../auth/auditLog.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, orThrow } from '../errors.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';

@@ -1,10 +1,10 @@
 /** Which jobs a call on many jobs is about, and the cursor that leads from one of its steps to the next. Pure. */
 import { crc32 } from 'node:zlib';
+import { invalid } from '../../api/errors.ts';
 import type { JobState } from '../../database/schema/jobMetadata.ts';
 import type { ActionRequest } from '../../database/schema/jobRequests.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { objectIn } from '../../protocol/formats/json.ts';
-import { invalid } from '../errors.ts';
 
 export interface Filter {
   readonly queue: string;

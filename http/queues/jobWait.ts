@@ -6,13 +6,13 @@
  * all gathering waits have left, which keeps the work of asking again to a small share of the node's time.
  */
 
+import { HttpError } from '../../api/errors.ts';
 import { recordToFind } from '../../api/jobs.ts';
 import { type JobRow, statusOf } from '../../database/reading/jobState.ts';
 import { lastOffsetOf, type StreamChunk } from '../../database/schema/chunks.ts';
 import { isOpen } from '../../database/schema/jobMetadata.ts';
 import type { StreamId } from '../../database/schema/rows.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError } from '../errors.ts';
 import { pieceBytes } from '../streams/reader.ts';
 import { type Queue, readyQueue } from './calls.ts';
 import { recordNamed, recordWithId, type Snapshot } from './snapshots.ts';

@@ -6,6 +6,7 @@
  */
 
 import type { StreamsFacade } from '../../actors/facade.ts';
+import { invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/jobs.ts';
 import { deadJobIn } from '../../database/decide/jobs/letters.ts';
 import { asListed, recordOfLetter } from '../../database/decide/jobs/replay.ts';
@@ -14,7 +15,6 @@ import { prefixOf } from '../../database/schema/jobNames.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { invalid, orThrow } from '../errors.ts';
 import { waitForAllLetters } from '../groups/deaths.ts';
 import { deadRowOf, openCountOf } from '../groups/letters.ts';
 import type { AnswerTurn } from '../load/answerTurn.ts';

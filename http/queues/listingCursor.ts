@@ -1,11 +1,11 @@
 /** The filters of a listing of jobs, and the cursor that leads from one of its pages to the next. Pure. */
 
+import { invalid } from '../../api/errors.ts';
 import { includesDead } from '../../api/jobs.ts';
 import type { JobState } from '../../database/schema/jobMetadata.ts';
 import { prefixOf } from '../../database/schema/jobNames.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { objectIn } from '../../protocol/formats/json.ts';
-import { invalid } from '../errors.ts';
 
 /** The dead letters after an offset. A listing ends at `upTo`, so that it does not chase jobs that are retried and die again. */
 export interface LetterRange {

@@ -2,6 +2,7 @@
 
 import type { BodyOf } from '../../api/call.ts';
 import { maxBodyBytes } from '../../api/content.ts';
+import { HttpError } from '../../api/errors.ts';
 import type { addJob } from '../../api/jobs.ts';
 import { timeText } from '../../database/schema/envelopes.ts';
 import { lastPartOf, ownTimer, streamOf } from '../../database/schema/jobNames.ts';
@@ -10,7 +11,6 @@ import { type AppendRequest, noMessage } from '../../database/schema/requests.ts
 import type { Step } from '../../database/schema/steps.ts';
 import { noTimers, type TimerRequest } from '../../database/schema/timers.ts';
 import { oneLine } from '../../protocol/formats/json.ts';
-import { HttpError } from '../errors.ts';
 import { objectJson } from './objectJson.ts';
 
 export interface NewJob extends BodyOf<typeof addJob> {

@@ -1,6 +1,7 @@
 /** Turns a new step or an event into the appends that the library would send for it, so that either can continue the other's job. Pure. */
 
 import type { BodyOf } from '../../api/call.ts';
+import { HttpError } from '../../api/errors.ts';
 import type { sendEvent, storeStep } from '../../api/steps.ts';
 import { timeText } from '../../database/schema/envelopes.ts';
 import { siblingOf } from '../../database/schema/jobNames.ts';
@@ -9,7 +10,6 @@ import { keptAppend } from '../../database/schema/requests.ts';
 import type { CallEntry, EndEntry, EventEntry, WaitEntry } from '../../database/schema/stepEntries.ts';
 import { noTimers, type TimerRequest } from '../../database/schema/timers.ts';
 import { oneLine } from '../../protocol/formats/json.ts';
-import { HttpError } from '../errors.ts';
 import { thrownOf } from '../groups/thrown.ts';
 import type { AppendStep, Appends } from '../streams/appends.ts';
 import { appendsForJob } from './newJob.ts';

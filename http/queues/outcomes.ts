@@ -2,16 +2,16 @@
 
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { ReadQuery } from '../../api/common.ts';
+import { HttpError, orThrow } from '../../api/errors.ts';
 import type { outcome as outcomeShape } from '../../api/jobStatus.ts';
 import * as api from '../../api/jobs.ts';
+import { defaultTimeoutMs } from '../../api/parsing/query.ts';
 import type { TypeOf } from '../../api/schema/shapes.ts';
 import { outcomeIn } from '../../database/reading/jobMessages.ts';
 import { isOpen } from '../../database/schema/jobMetadata.ts';
 import { requireNeeds } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, orThrow } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
-import { defaultTimeoutMs } from '../request/query.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
 import { readyQueue } from './calls.ts';
 import { endingOf } from './jobJson.ts';

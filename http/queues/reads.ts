@@ -2,9 +2,9 @@
 
 import { isError, type StreamsFacade } from '../../actors/facade.ts';
 import type { ReadQuery } from '../../api/common.ts';
+import { HttpError, refusalOf } from '../../api/errors.ts';
 import { recordToFind } from '../../api/jobs.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, refusalOf } from '../errors.ts';
 import type { Exchange, LiveExchange } from '../exchange.ts';
 import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';
 import { setHeaders } from '../streams/answers.ts';

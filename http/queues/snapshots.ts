@@ -6,6 +6,7 @@
  */
 
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
+import { type ErrorCode, HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import {
   attemptsOf,
   maxAttempts,
@@ -18,7 +19,6 @@ import { isOutdated, type StreamMessage } from '../../database/reading/reading.t
 import { isOpen } from '../../database/schema/jobMetadata.ts';
 import { siblingOf } from '../../database/schema/jobNames.ts';
 import type { StreamId, StreamRow } from '../../database/schema/rows.ts';
-import { type ErrorCode, HttpError, orThrow, refusalOf } from '../errors.ts';
 import { messagesBefore } from '../streams/scrollback.ts';
 import type { Queue } from './calls.ts';
 import { openWaitsOf, type Wait } from './stepJson.ts';

@@ -1,12 +1,12 @@
 /** `GET /v1/queues/NAME/job`: the status of one job. */
 
+import { invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/jobs.ts';
+import { maxTimeoutMs } from '../../api/parsing/query.ts';
 import { siblingOf } from '../../database/schema/jobNames.ts';
 import type { Edge } from '../edge.ts';
-import { invalid, orThrow } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
 import { waitForLetters } from '../groups/deaths.ts';
-import { maxTimeoutMs } from '../request/query.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
 import { noSuchJob } from './access.ts';
 import { readyQueue } from './calls.ts';

@@ -1,12 +1,12 @@
 /** `GET /v1/queues/NAME/steps`, `POST …/step` and `POST …/send`. Parking a job is one way to release it (workers.ts). */
 
 import { isError } from '../../actors/facade.ts';
+import { HttpError, orThrow } from '../../api/errors.ts';
 import { recordToFind } from '../../api/jobs.ts';
 import * as api from '../../api/steps.ts';
 import { isActive, stepsOf } from '../../database/reading/jobState.ts';
 import { streamOf } from '../../database/schema/jobNames.ts';
 import { nameError } from '../../database/schema/limits.ts';
-import { HttpError, orThrow } from '../errors.ts';
 import { errorFor } from '../groups/calls.ts';
 import { renewalWith } from '../groups/settlements.ts';
 import { answered, JsonText, route } from '../routing/route.ts';

@@ -1,13 +1,13 @@
 /** Reads the stream of a job's steps. */
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { HttpError } from '../../api/errors.ts';
 import { type JobRow, stepsOf } from '../../database/reading/jobState.ts';
 import { timerLimits } from '../../database/schema/limits.ts';
 import { keptAppend } from '../../database/schema/requests.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { StepFold } from '../../database/schema/stepEntries.ts';
 import { timersOf } from '../../database/schema/timers.ts';
-import { HttpError } from '../errors.ts';
 import type { Appends } from '../streams/appends.ts';
 import { SkippingReader } from '../streams/reader.ts';
 import { entryIn } from './stepJson.ts';

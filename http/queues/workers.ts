@@ -1,6 +1,8 @@
 /** The calls of a worker that knows nothing of streams. Each becomes the matching request to the queue's group. */
 
 import { defaultLeaseMessages } from '../../api/claims.ts';
+import { HttpError, orThrow } from '../../api/errors.ts';
+import { defaultTimeoutMs } from '../../api/parsing/query.ts';
 import * as api from '../../api/workers.ts';
 import { isActive, type JobRow, jobAt } from '../../database/reading/jobState.ts';
 import { limitsConcurrency, type Position, type Receipt } from '../../database/schema/groupRows.ts';
@@ -9,11 +11,9 @@ import { nameError } from '../../database/schema/limits.ts';
 import { keptAppend } from '../../database/schema/requests.ts';
 import { oneLine } from '../../protocol/formats/json.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, orThrow } from '../errors.ts';
 import { runClaim } from '../groups/claimRoute.ts';
 import { endLeases, failLeases, renewLeases, type Settle } from '../groups/receiptRoutes.ts';
 import { acknowledgementOf, failureOf, renewalOf, type Settlement } from '../groups/settlements.ts';
-import { defaultTimeoutMs } from '../request/query.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';

@@ -16,7 +16,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { gunzipSync } from 'node:zlib';
-import { HttpError } from '../errors.ts';
+import { HttpError } from '../../api/errors.ts';
 import type { Answer } from '../exchange.ts';
 import { Turns } from '../load/turns.ts';
 

@@ -14,9 +14,9 @@
 
 import type { IncomingMessage } from 'node:http';
 import { errorKind, isError, type NodeFacade, type RequestError } from '../../actors/facade.ts';
+import { HttpError } from '../../api/errors.ts';
+import { parseInteger } from '../../api/parsing/query.ts';
 import { type Lamport, lamportGuard } from '../../protocol/epoch.ts';
-import { HttpError } from '../errors.ts';
-import { parseInteger } from './query.ts';
 
 /** Parses the request's `Lamport-Time`, after checking that its `Log-Id`, if any, names this log. */
 export function lamportTimeOf(node: NodeFacade, { headers }: IncomingMessage): Lamport | undefined | HttpError {

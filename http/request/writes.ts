@@ -1,12 +1,12 @@
 /** Reads what all writes have in common, whether they go to the log, to a stream or to a consumer group. */
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade } from '../../actors/facade.ts';
+import { HttpError, orThrow } from '../../api/errors.ts';
+import { parseInteger } from '../../api/parsing/query.ts';
 import { maxKeyBytes } from '../../protocol/dedup/keys.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { HttpError, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { lamportTimeOf } from './lamportTime.ts';
-import { parseInteger } from './query.ts';
 
 export interface WriteOptions {
   readonly timeoutMs: number;

@@ -1,7 +1,7 @@
 /** Reads the body of a call, and counts it in the call's holding. */
 
+import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Holding } from '../load/callMemory.ts';
 import { largeBodyBytes, readBody } from '../request/body.ts';

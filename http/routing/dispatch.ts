@@ -8,6 +8,8 @@
 
 import { type Call, writesToLog } from '../../api/call.ts';
 import { maxBodyBytes } from '../../api/content.ts';
+import { HttpError, invalid, orThrow, refusalOf } from '../../api/errors.ts';
+import { parametersOf, parseQuery, type Query, withOnly } from '../../api/parsing/query.ts';
 import { parseParameters } from '../../api/schema/parse.ts';
 import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { abandon, jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
@@ -15,11 +17,9 @@ import { writeAuditLog } from '../auth/auditLog.ts';
 import { isLocal } from '../auth/guards.ts';
 import { requireNeeds, requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, invalid, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { AnswerTurn } from '../load/answerTurn.ts';
 import { Holding } from '../load/callMemory.ts';
-import { parametersOf, parseQuery, type Query, withOnly } from '../request/query.ts';
 import { type Write, type WriteOptions, writeOptionsOf } from '../request/writes.ts';
 import { bodyOf } from './body.ts';
 import { wordedFor } from './jobWording.ts';

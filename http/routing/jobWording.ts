@@ -1,9 +1,9 @@
 /** Words the errors of the calls below /v1/queues/NAME in terms of jobs. Their codes and fields stay. Pure. */
 
 import type { Call } from '../../api/call.ts';
+import type { HttpError } from '../../api/errors.ts';
 import { queueNamePattern, recordOfSteps } from '../../database/schema/jobNames.ts';
 import { inWordsOfJobs, wordingOf } from '../../database/schema/jobWording.ts';
-import type { HttpError } from '../errors.ts';
 
 /** The error of any other call stays as it is. `name` comes from the path, and may be invalid. */
 export function wordedFor({ path }: Call, error: HttpError, name = ''): HttpError {

@@ -6,9 +6,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { Call } from '../../api/call.ts';
 import { calls } from '../../api/calls.ts';
+import { HttpError } from '../../api/errors.ts';
 import { keyHeaders } from '../../api/headers.ts';
-import { HttpError } from '../errors.ts';
-import { nameIn } from '../request/query.ts';
+import { nameIn } from '../../api/parsing/query.ts';
 
 const headersOf = ({ isKeyed, headers = [] }: Call): readonly string[] =>
   [...(isKeyed ? keyHeaders : []), ...headers].map(({ name }) => name);

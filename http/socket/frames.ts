@@ -6,9 +6,9 @@
  * and its body has one line for each.
  */
 
-import { HttpError } from '../errors.ts';
+import { HttpError } from '../../api/errors.ts';
+import { nameIn } from '../../api/parsing/query.ts';
 import type { RawPart } from '../exchange.ts';
-import { nameIn } from '../request/query.ts';
 
 export interface CallRecord {
   readonly id: number;

@@ -1,12 +1,12 @@
 /** The WebSocket route `GET /v1/socket`, and the calls that it carries. */
 
 import type { IncomingMessage } from 'node:http';
+import { HttpError, invalid } from '../../api/errors.ts';
 import * as api from '../../api/sockets.ts';
 import { refuse } from '../answer/answer.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, invalid } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
 import { dispatcherOf } from '../routing/dispatch.ts';
 import { type PathMatcher, pathMatcherOf } from '../routing/paths.ts';

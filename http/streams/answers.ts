@@ -1,5 +1,6 @@
 /** The responses of stream calls. */
 
+import { type ErrorCode, HttpError } from '../../api/errors.ts';
 import { offsetText } from '../../database/schema/envelopes.ts';
 import type { GroupRefusalReason } from '../../database/schema/groupOperations.ts';
 import { streamLimits } from '../../database/schema/limits.ts';
@@ -7,7 +8,6 @@ import type { Refusal, RefusalReason } from '../../database/schema/operations.ts
 import type { Producer, StreamRow } from '../../database/schema/rows.ts';
 import { stepLimits } from '../../database/schema/stepEntries.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { type ErrorCode, HttpError } from '../errors.ts';
 import type { Exchange, LiveExchange } from '../exchange.ts';
 
 export type HeaderValues = Readonly<Record<string, string | number | false | null | undefined>>;

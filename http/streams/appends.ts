@@ -1,5 +1,7 @@
 /** Parses a list of appends to several streams, which a transaction or an acknowledgement of a group carries. Pure. */
 
+import { HttpError, invalid } from '../../api/errors.ts';
+import { checkedJson } from '../../api/parsing/json.ts';
 import { scheduleLimits } from '../../database/decide/streams/schedules.ts';
 import { textOf } from '../../database/reading/jobMessages.ts';
 import { parseOffset } from '../../database/schema/envelopes.ts';
@@ -11,8 +13,6 @@ import type { Step } from '../../database/schema/steps.ts';
 import { noTimers } from '../../database/schema/timers.ts';
 import { elementsOf, membersOf, objectIn, parsed } from '../../protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
-import { HttpError, invalid } from '../errors.ts';
-import { checkedJson } from '../request/json.ts';
 import { finishLimitsOf } from './finish.ts';
 import { routingOf } from './routing.ts';
 import { type ShortcutWish, shortcutIn } from './shortcutFields.ts';

@@ -7,13 +7,13 @@ import {
   type RequestError,
   type StreamWriteOptions,
 } from '../../actors/facade.ts';
+import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import { deletingQueueOf } from '../../database/reading/jobState.ts';
 import type { Operation } from '../../database/schema/operations.ts';
 import type { StreamRequest } from '../../database/schema/requests.ts';
 import type { Step } from '../../database/schema/steps.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';

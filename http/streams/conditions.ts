@@ -2,11 +2,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isError, type NodeFacade, type StreamsView } from '../../actors/facade.ts';
+import { HttpError, orThrow } from '../../api/errors.ts';
+import { defaultTimeoutMs } from '../../api/parsing/query.ts';
 import { settingHeaders } from '../../api/streamHeaders.ts';
 import { streamLimits } from '../../database/schema/limits.ts';
 import type { StreamId } from '../../database/schema/rows.ts';
-import { HttpError, orThrow } from '../errors.ts';
-import { defaultTimeoutMs } from '../request/query.ts';
 import type { Result } from './calls.ts';
 import { createRequestOf } from './headers.ts';
 import { viewAt } from './views.ts';

@@ -1,14 +1,14 @@
 /** Parses the headers of a stream call into requests for the leader. Pure. */
 import type { IncomingHttpHeaders } from 'node:http';
+import { HttpError } from '../../api/errors.ts';
+import { parsePosition } from '../../api/parsing/offsets.ts';
+import { parseInteger } from '../../api/parsing/query.ts';
+import { normalizeTime } from '../../api/parsing/times.ts';
 import { decodedName } from '../../api/streamPath.ts';
 import { parseOffset } from '../../database/schema/envelopes.ts';
 import { maxTextBytes } from '../../database/schema/limits.ts';
 import { type AppendRequest, type CreateRequest, type ForkRequest, noMessage } from '../../database/schema/requests.ts';
 import type { Producer } from '../../database/schema/rows.ts';
-import { HttpError } from '../errors.ts';
-import { parsePosition } from '../request/offsets.ts';
-import { parseInteger } from '../request/query.ts';
-import { normalizeTime } from '../request/times.ts';
 
 const streamsPath = '/v1/stream/';
 

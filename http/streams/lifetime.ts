@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsView } from '../../actors/facade.ts';
+import { HttpError, invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/streams.ts';
 import { isIdle } from '../../database/decide/streams/lifetime.ts';
 import { finishOf } from '../../database/schema/finish.ts';
@@ -9,7 +10,6 @@ import { streamSizes } from '../../database/schema/limits.ts';
 import type { Stream } from '../../database/schema/packing.ts';
 import type { StreamRequest } from '../../database/schema/requests.ts';
 import { type NameRange, rangeBelow } from '../../database/table/streams/streamMap.ts';
-import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';
 import type { WriteOptions } from '../request/writes.ts';

@@ -5,11 +5,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Envelope } from '../../api/envelopes.ts';
+import { HttpError } from '../../api/errors.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
 import { offsetText, timeText } from '../../database/schema/envelopes.ts';
 import type { TableSnapshot } from '../../database/table/table.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { HttpError } from '../errors.ts';
 import { indexAt, messagesBelow } from './prefixReader.ts';
 import { pieceBytes } from './reader.ts';
 

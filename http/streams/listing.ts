@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { mediaTypes } from '../../api/content.ts';
+import { invalid } from '../../api/errors.ts';
 import type { ListedPosition } from '../../api/groupStatus.ts';
 import * as api from '../../api/streamReads.ts';
 import { limitsOf, queueOfRecord } from '../../database/reading/jobCleanup.ts';
@@ -15,7 +16,6 @@ import type { StreamTable, TableSnapshot } from '../../database/table/table.ts';
 import { begin, send } from '../answer/answer.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
-import { invalid } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
 import { groupsLineOf, positionsIn } from '../groups/progress.ts';
 import type { AnswerTurn } from '../load/answerTurn.ts';

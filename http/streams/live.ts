@@ -1,15 +1,15 @@
 /** Live reads of a stream: long-polling and server-sent events. Both follow this node's commit, and end after a while. */
 
 import { isError } from '../../actors/facade.ts';
+import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
+import { defaultTimeoutMs, parseInteger } from '../../api/parsing/query.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
 import { isJson, offsetText } from '../../database/schema/envelopes.ts';
 import { mediaTypeOf } from '../../database/schema/rows.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
 import { withArchiveWait } from '../load/archiveWait.ts';
-import { defaultTimeoutMs, parseInteger } from '../request/query.ts';
 import { answer, beginAnswer, etagOf, isUnchanged, pieceHeaders, streamHeaders } from './answers.ts';
 import { EventText, maxCarriedBytes, mayContinue } from './eventText.ts';
 import type { Reader } from './reader.ts';

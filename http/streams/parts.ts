@@ -8,8 +8,8 @@
  *   partsIn --> writeParts --> answerParts
  */
 import type { Part } from '../../actors/facade.ts';
+import { HttpError } from '../../api/errors.ts';
 import { jsonType, refuse, send } from '../answer/answer.ts';
-import { HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { checkKey, type Write, type WriteOptions } from '../request/writes.ts';
 import { setHeaders } from './answers.ts';

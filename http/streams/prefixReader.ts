@@ -5,6 +5,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
+import { HttpError, refusalOf } from '../../api/errors.ts';
 import { readableWritesOf } from '../../database/reading/readableWrites.ts';
 import { hasGapBefore, isOutdated, messagesIn, type StreamMessage } from '../../database/reading/reading.ts';
 import { streamSizes } from '../../database/schema/limits.ts';
@@ -12,7 +13,6 @@ import type { StreamRow } from '../../database/schema/rows.ts';
 import { type NameRange, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Index, Lamport } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
-import { HttpError, refusalOf } from '../errors.ts';
 import { firstPiece, offsetGone, pieceBytes, type Reader, unreadable } from './reader.ts';
 
 /** One call scans at most this much, and may then return nothing but a later offset. */

@@ -8,6 +8,7 @@
  */
 
 import type { Part, StreamsView } from '../../actors/facade.ts';
+import { HttpError } from '../../api/errors.ts';
 import type { Grant } from '../../api/rights.ts';
 import { queueOfDeadGroup, type WantedGroup, wouldDeclare } from '../../database/decide/jobs/migration/deadGroup.ts';
 import { childLinkIn } from '../../database/reading/children.ts';
@@ -27,7 +28,6 @@ import type { StreamRequest } from '../../database/schema/requests.ts';
 import type { Step } from '../../database/schema/steps.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { viewAt } from './views.ts';
 

@@ -1,9 +1,9 @@
 /** Checks which parameters of a stream read go together. Pure. */
 
 import type { QueryOf } from '../../api/call.ts';
+import { invalid } from '../../api/errors.ts';
 import type { readStream } from '../../api/streamReads.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { invalid } from '../errors.ts';
 
 export interface ReadQuery {
   readonly offset: Lamport | 'first' | 'last' | 'now';

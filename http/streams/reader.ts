@@ -1,6 +1,7 @@
 /** One client's position in a stream. It returns every message once and in order, or says that some are gone (R50). */
 
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
+import { HttpError, refusalOf } from '../../api/errors.ts';
 import {
   hasGapBefore,
   isOutdated,
@@ -17,7 +18,6 @@ import { offsetText } from '../../database/schema/envelopes.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { bytesOf } from '../../database/schema/steps.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { HttpError, refusalOf } from '../errors.ts';
 import { beginsInArchive } from '../load/archiveWait.ts';
 import { failureOf } from './answers.ts';
 

@@ -1,13 +1,13 @@
 /** `GET` and `HEAD /v1/stream/NAME`, and `GET /v1/stream/PREFIX/*`. Live reads continue in live.ts. */
 
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
+import { HttpError, invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/streamReads.ts';
 import { cutOf, isOutdated, type StreamMessage } from '../../database/reading/reading.ts';
 import { offsetText } from '../../database/schema/envelopes.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
-import { HttpError, invalid, orThrow } from '../errors.ts';
 import type { LiveExchange } from '../exchange.ts';
 import type { AnswerTurn } from '../load/answerTurn.ts';
 import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';

@@ -1,11 +1,11 @@
 /** Reads the leader's reply to a request (R92). If the request has repeated a key, the reply is read from the log again. */
 
+import { HttpError } from '../../api/errors.ts';
+import { defaultTimeoutMs } from '../../api/parsing/query.ts';
 import { rangeOfPart } from '../../database/reading/reading.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { Edge } from '../edge.ts';
-import { HttpError } from '../errors.ts';
 import { archiveWaitFor, readWithArchiveWait } from '../load/archiveWait.ts';
-import { defaultTimeoutMs } from '../request/query.ts';
 import type { Result } from './calls.ts';
 import { viewAt } from './views.ts';
 

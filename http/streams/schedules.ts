@@ -6,11 +6,11 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { mediaTypes } from '../../api/content.ts';
+import { invalid } from '../../api/errors.ts';
 import * as api from '../../api/timers.ts';
 import type { SortedMap } from '../../database/collections/packedMap.ts';
 import { type Timer, timerKeyOf } from '../../database/schema/timers.ts';
 import { send } from '../answer/answer.ts';
-import { invalid } from '../errors.ts';
 import { answered, route } from '../routing/route.ts';
 import { lineBytesOf, timerLineOf } from './timers.ts';
 import { viewToRead } from './views.ts';

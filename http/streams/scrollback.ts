@@ -1,12 +1,12 @@
 /** Reads a stream or a prefix backwards, for a client that wants its newest messages. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { HttpError, refusalOf } from '../../api/errors.ts';
 import { isOutdated, messagesIn, partsOf, rangeOfPart, type StreamMessage } from '../../database/reading/reading.ts';
 import { streamSizes } from '../../database/schema/limits.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { HttpError, refusalOf } from '../errors.ts';
 import { failureOf } from './answers.ts';
 import { indexesAround, messagesBelow } from './prefixReader.ts';
 import { firstPiece, offsetGone, pieceBytes, unreadable } from './reader.ts';

@@ -7,12 +7,12 @@
 
 import type { StreamsView } from '../../actors/facade.ts';
 import { grantFor } from '../../api/covers.ts';
+import { defaultTimeoutMs } from '../../api/parsing/query.ts';
 import type { ShortcutRequest } from '../../database/schema/groupRequests.ts';
 import { deadLettersOf, type GroupId } from '../../database/schema/groupRows.ts';
 import type { Step } from '../../database/schema/steps.ts';
 import type { Exchange } from '../exchange.ts';
 import { GrantedLease, giveBackOf } from '../groups/leases.ts';
-import { defaultTimeoutMs } from '../request/query.ts';
 import type { Appends } from './appends.ts';
 import { type WriteNeeds, write } from './calls.ts';
 import { objectionToGroup, objectionToStream } from './queueRights.ts';

@@ -7,12 +7,12 @@
  */
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import { cutOf, partsOf } from '../../database/reading/reading.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import type { Index, Lamport } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import type { CompactedBody } from '../../protocol/formats/compactedBatch.ts';
-import { HttpError, orThrow, refusalOf } from '../errors.ts';
 import { offsetGone, SkippingReader, unreadable } from './reader.ts';
 import type { ReadQuery } from './readQuery.ts';
 

@@ -1,12 +1,12 @@
 /** `GET /v1/timers/NAME`: the pending timers of a stream, by name, a page at a time. */
 
 import { mediaTypes } from '../../api/content.ts';
+import { orThrow } from '../../api/errors.ts';
 import * as api from '../../api/timers.ts';
 import { timeText } from '../../database/schema/envelopes.ts';
 import { type Repetition, type Timer, timersOf } from '../../database/schema/timers.ts';
 import { nextAfter } from '../../database/table/streams/streamMap.ts';
 import { send } from '../answer/answer.ts';
-import { orThrow } from '../errors.ts';
 import { answered, route } from '../routing/route.ts';
 import { rowIn, viewToRead } from './views.ts';
 

@@ -1,9 +1,9 @@
 /** Reports reads of streams that have a time to live to the leader, at most once within each stream's slack (R47). */
 
 import { errorKind, type StreamsFacade } from '../../actors/facade.ts';
+import { defaultTimeoutMs } from '../../api/parsing/query.ts';
 import { slackMsOf } from '../../database/decide/streams/expiry.ts';
 import type { StreamId, StreamRow } from '../../database/schema/rows.ts';
-import { defaultTimeoutMs } from '../request/query.ts';
 
 const maxRemembered = 100_000;
 

@@ -1,11 +1,11 @@
 /** Turns a request body into a stream's messages, and messages back into a response body. */
 
+import { HttpError } from '../../api/errors.ts';
+import { checkedJson } from '../../api/parsing/json.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
 import { envelopeFieldsOf, isJson } from '../../database/schema/envelopes.ts';
 import { elementsOf } from '../../protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
-import { HttpError } from '../errors.ts';
-import { checkedJson } from '../request/json.ts';
 
 const jsonType = 'application/json';
 /** One place in a write is taken by its operation. */

@@ -2,9 +2,9 @@
 
 import { isError, type NodeFacade, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
 import type { ReadQuery } from '../../api/common.ts';
+import { type HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { type HttpError, orThrow, refusalOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { lamportTimeOf, nextToken } from '../request/lamportTime.ts';
 import { failureOf, setHeaders } from './answers.ts';

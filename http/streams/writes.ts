@@ -1,13 +1,13 @@
 /** `PUT`, `POST` and `DELETE /v1/stream/NAME`. Each becomes one write, and is answered from what the leader logged (R44). */
 
 import type { NodeFacade } from '../../actors/facade.ts';
+import { errors, HttpError, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/streams.ts';
 import { isJson } from '../../database/schema/envelopes.ts';
 import type { Refusal } from '../../database/schema/operations.ts';
 import { type AppendRequest, type CreateRequest, type ForkRequest, noMessage } from '../../database/schema/requests.ts';
 import type { Step } from '../../database/schema/steps.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { errors, HttpError, orThrow } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';
 import type { Write } from '../request/writes.ts';

@@ -5,9 +5,9 @@
  * always noticed late, never early.
  */
 import { WebSocket } from 'ws';
+import type { Hello, Tick, Want } from '../../api/live/protocol.ts';
 import type { Health, NodeClient } from '../../command/localCluster/nodeClient.ts';
 import { pause } from '../../command/localCluster/waiting.ts';
-import type { Hello, Tick, Want } from '../../http/live/protocol.ts';
 import { type Cluster, leaderNamed, leaderOfAll, majorityOf } from './cluster.ts';
 import type { LeaderSpell, StoryMark } from './results.ts';
 import { ms } from './statistics.ts';

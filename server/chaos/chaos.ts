@@ -5,8 +5,8 @@
  * A request that the cluster script does not answer within `replyTimeoutMs` is reported as refused, although it may have taken effect.
  */
 
+import type { ActiveFault } from '../../api/live/protocol.ts';
 import type { Chaos, ChaosOrder } from '../../http/chaos.ts';
-import type { ActiveFault } from '../../http/live/protocol.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { Logger } from '../logging/logger.ts';
 import type { CuttableLinks } from './cuttableLinks.ts';

@@ -5,8 +5,8 @@
  * - A node, or a pair of nodes, has at most one fault of each kind. A new fault replaces the old one.
  */
 
+import type { ActiveFault } from '../../api/live/protocol.ts';
 import type { ChaosOrder } from '../../http/chaos.ts';
-import type { ActiveFault } from '../../http/live/protocol.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 
 /** Applies faults. A method that can fail returns the reason, or undefined on success. */

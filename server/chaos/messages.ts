@@ -7,8 +7,8 @@
  *                   cluster script --active, cut, mend--> every affected node
  */
 
+import type { ActiveFault } from '../../api/live/protocol.ts';
 import type { ChaosOrder } from '../../http/chaos.ts';
-import type { ActiveFault } from '../../http/live/protocol.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { Cut } from './cuttableLinks.ts';
 

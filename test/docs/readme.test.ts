@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { calls } from '../../api/calls.ts';
+import { errors } from '../../api/errors.ts';
 import { argumentsOf } from '../../command/localCluster/plan.ts';
-import { errors } from '../../http/errors.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
 
 /** The compiled test is one folder deeper than its source. */

@@ -7,7 +7,7 @@ import { Agent, request } from 'node:http';
 import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { errors } from '../../http/errors.ts';
+import { errors } from '../../api/errors.ts';
 import { anHttpWorld, type HttpWorld, until } from '../support/httpWorld.ts';
 import { anyDamage, anyText, damaged, holds, wholeText } from './property.ts';
 import { asSent, textOf } from './savedText.ts';

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { errors } from '../../http/errors.ts';
+import { errors } from '../../api/errors.ts';
 import { anHttpWorld, type HttpWorld } from '../support/httpWorld.ts';
 import { anyDamage, damaged, holds, part } from './property.ts';
 

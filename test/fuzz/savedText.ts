@@ -1,4 +1,4 @@
-/** A second implementation of http/request/text.ts, written only for clarity, to serve as an oracle. */
+/** A second implementation of api/parsing/text.ts, written only for clarity, to serve as an oracle. */
 
 /** Throws if the bytes are not valid text. */
 export function textOf(bytes: Buffer): string {

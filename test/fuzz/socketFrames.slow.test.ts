@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
-import { HttpError } from '../../http/errors.ts';
+import { HttpError } from '../../api/errors.ts';
 import { recordsIn } from '../../http/socket/frames.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
 import { anyDamage, damaged, holds, record } from './property.ts';

@@ -1,8 +1,8 @@
 /** The chaos (fault injection) routes: when they exist, who may call them, and what they accept. */
 import * as assert from 'uvu/assert';
 import { faultMsMax } from '../../api/chaos.ts';
+import type { ActiveFault } from '../../api/live/protocol.ts';
 import type { Chaos, ChaosOrder } from '../../http/chaos.ts';
-import type { ActiveFault } from '../../http/live/protocol.ts';
 import { paths } from '../../ui/chaos/orders.ts';
 import { httpSuite, until } from '../support/httpWorld.ts';
 import { LiveClient } from '../support/liveClient.ts';

@@ -1,12 +1,12 @@
 /** The pure parts of the HTTP layer: integers, queries, Accept, JSON error positions and message bodies. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { HttpError } from '../../http/errors.ts';
+import { HttpError } from '../../api/errors.ts';
+import { jsonFaultAt } from '../../api/parsing/jsonFault.ts';
+import { parseForm, parseInteger, parseQuery } from '../../api/parsing/query.ts';
 import { encodePieces, jsonArray } from '../../http/messages/encode.ts';
 import { bodyTypeOf, parseBatch, parseMessage } from '../../http/messages/requests.ts';
 import { negotiate } from '../../http/request/accept.ts';
-import { jsonFaultAt } from '../../http/request/jsonFault.ts';
-import { parseForm, parseInteger, parseQuery } from '../../http/request/query.ts';
 import { checkKey } from '../../http/request/writes.ts';
 import { bodyHashOf } from '../../protocol/dedup/keys.ts';
 import { encodeBatch } from '../../protocol/formats/batch.ts';

@@ -29,11 +29,7 @@ const logFormats = 'protocol/formats/logFormats.ts';
 const pure = ['protocol/', 'database/'];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', ...pure];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
-const shown = [
-  'api/',
-  ...['actors/status.ts', 'actors/observation.ts', ...pure],
-  ...['http/live/protocol.ts', 'diagnosis/incidents/view.ts'],
-];
+const shown = ['api/', ...['actors/status.ts', 'actors/observation.ts', ...pure], 'diagnosis/incidents/view.ts'];
 /** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
 const atBothEnds = [
   jobNames,
@@ -42,7 +38,7 @@ const atBothEnds = [
   stepEntries,
   sha256,
   'api/covers.ts',
-  ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
+  ...['api/live/newest.ts', 'api/live/packedMessages.ts', 'api/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts', 'diagnosis/cluster/oldFormat.ts'],
   ...['protocol/election/fitness.ts', 'diagnosis/cluster/sickness.ts', 'diagnosis/incidents/sickSpells.ts'],
   ...['compaction', 'size', 'sizeLimit', 'spaceView', 'words'].map((name) => `diagnosis/cluster/space/${name}.ts`),
@@ -55,10 +51,7 @@ const branches = ['ingress', 'reads', 'election', 'membership', 'replication', '
   (name) => `actors/${name}/`,
 );
 const belowBranches = [...edge, 'actors/runtime/', 'xstate-pinned', 'node:buffer', 'node:zlib'];
-const belowDeclarations = [
-  ...['api/schema/', 'http/errors.ts', ...edge],
-  ...['json', 'offsets', 'query', 'span', 'times'].map((name) => `http/request/${name}.ts`),
-];
+const belowToolkit = ['api/parsing/', 'api/errors.ts', ...edge];
 const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
 const building = ['node:', 'esbuild', 'elkjs'];
 const belowServer = [...pure, 'api/', 'actors/', 'transport/', 'storage/', 'diagnosis/', 'http/', 'client/', 'node:'];
@@ -85,8 +78,9 @@ const rules: readonly Rule[] = [
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', ...pure, 'node:'] },
   { of: 'diagnosis/', may: ['diagnosis/', ...edge, 'node:timers/promises', 'node:zlib'] },
   // The declarations do no I/O and know no handler, so that the clients can take their types from them.
-  { of: 'api/schema/', may: belowDeclarations },
-  { of: 'api/', may: ['api/', 'http/live/protocol.ts', 'diagnosis/', ...belowDeclarations] },
+  { of: 'api/parsing/', may: [...belowToolkit, 'node:buffer'] },
+  { of: 'api/schema/', may: ['api/schema/', ...belowToolkit] },
+  { of: 'api/', may: ['api/', 'diagnosis/', ...edge] },
   { of: 'http/', may: ['http/', 'api/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
   { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
@@ -112,7 +106,7 @@ const rules: readonly Rule[] = [
   { of: 'ui/', may: ['ui/', 'client/', ...shown, ...atBothEnds, ...drawing] },
   // Experiments see a cluster only from outside: through its responses and the types of its live feed.
   { of: 'scripts/experiment/pictures/', may: ['scripts/experiment/', 'echarts/', '@resvg/resvg-js'] },
-  { of: 'scripts/experiment/', may: [...fromOutside, 'http/live/protocol.ts', 'node:', 'ws'] },
+  { of: 'scripts/experiment/', may: [...fromOutside, 'api/live/protocol.ts', 'node:', 'ws'] },
   { of: 'testing/', may: ['testing/', 'server/', ...belowServer] },
   { of: 'scripts/test/', may: ['scripts/test/', 'command/shared/arguments.ts', 'node:', 'uvu/run'] },
   { of: 'scripts/build/libraryNode.ts', may: ['server/', 'testing/threadMain.ts'] },

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
-import type { ActiveFault } from '../../http/live/protocol.ts';
+import type { ActiveFault } from '../../api/live/protocol.ts';
 import { aCluster, type ScriptProcess } from '../support/clusterScript.ts';
 import { LiveClient } from '../support/liveClient.ts';
 import { call, freePort, type HttpAnswer, longTimeouts, NodeProcess, untilTrue } from '../support/realCluster.ts';

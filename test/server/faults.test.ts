@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
-import type { ActiveFault } from '../../http/live/protocol.ts';
+import type { ActiveFault } from '../../api/live/protocol.ts';
 import { CuttableLinks } from '../../server/chaos/cuttableLinks.ts';
 import { type FaultInjector, Faults } from '../../server/chaos/faults.ts';
 

@@ -2,10 +2,10 @@
 
 import * as assert from 'uvu/assert';
 import type { Appended, RequestError, StreamsView } from '../../actors/facade.ts';
+import { HttpError } from '../../api/errors.ts';
 import type { StreamRequest } from '../../database/schema/requests.ts';
 import type { Step } from '../../database/schema/steps.ts';
 import type { StreamTable } from '../../database/table/table.ts';
-import { HttpError } from '../../http/errors.ts';
 import { StreamReader } from '../../http/streams/reader.ts';
 import { messagesBefore } from '../../http/streams/scrollback.ts';
 import type { NodeId } from '../../protocol/epoch.ts';

@@ -5,7 +5,7 @@
  *   feed.tick({ views: [seen(aView(8001, { lamport: 9 }))] });
  *
  * Like a real node, it keeps sending ticks: it repeats the latest views so that the page does not consider it dead, unless
- * `isSilent` is set. It speaks http/live/protocol.ts. POST requests get the response that `onPost` returns.
+ * `isSilent` is set. It speaks api/live/protocol.ts. POST requests get the response that `onPost` returns.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -16,10 +16,8 @@ import { fileURLToPath } from 'node:url';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { LinkView, MessageView, MetricsView, NodeView, StatusView } from '../../actors/observation.ts';
 import type { ClusterStatus } from '../../actors/status.ts';
-import type { SpaceAdvice } from '../../diagnosis/cluster/space/spaceView.ts';
-import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
-import { packedMessages } from '../../http/live/packedMessages.ts';
-import { packed } from '../../http/live/packedTrace.ts';
+import { packedMessages } from '../../api/live/packedMessages.ts';
+import { packed } from '../../api/live/packedTrace.ts';
 import {
   type Hello,
   type LiveView,
@@ -27,7 +25,9 @@ import {
   type SeenView,
   type Tick,
   type Want,
-} from '../../http/live/protocol.ts';
+} from '../../api/live/protocol.ts';
+import type { SpaceAdvice } from '../../diagnosis/cluster/space/spaceView.ts';
+import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { exampleIncidents } from './incidents.ts';
 

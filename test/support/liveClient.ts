@@ -2,8 +2,8 @@
 
 import { WebSocket } from 'ws';
 import type { NodeView } from '../../actors/observation.ts';
-import { unpackedMessages } from '../../http/live/packedMessages.ts';
-import type { Hello, Tick } from '../../http/live/protocol.ts';
+import { unpackedMessages } from '../../api/live/packedMessages.ts';
+import type { Hello, Tick } from '../../api/live/protocol.ts';
 import { inWorld, until } from './httpWorld.ts';
 
 /** Like `inWorld`, except that viewers get only the views that the test shows them. */

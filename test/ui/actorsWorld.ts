@@ -3,7 +3,7 @@
 import { nodeMachine } from '../../actors/node.ts';
 import type { ActorView, ChartView } from '../../actors/observation.ts';
 import { chartsOf } from '../../actors/observer/chart.ts';
-import type { Hello } from '../../http/live/protocol.ts';
+import type { Hello } from '../../api/live/protocol.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { aHello, aView, seen, voters } from '../support/fakeFeed.ts';
 

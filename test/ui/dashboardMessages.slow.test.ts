@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { packed } from '../../http/live/packedTrace.ts';
+import { packed } from '../../api/live/packedTrace.ts';
 import { accessibilityViolations, clippedTexts, hasBrowser } from '../support/browser.ts';
 import { all, onPage, rowsOf, see, showsRows, type World } from '../support/dashboardPage.ts';
 import { aCluster, aHello, aLogLine, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStatus } from '../../actors/status.ts';
-import type { LiveView } from '../../http/live/protocol.ts';
+import type { LiveView } from '../../api/live/protocol.ts';
 import { announcements, pictureOf } from '../../ui/announce.ts';
 import { leaderOf, type Member, membersOf } from '../../ui/cluster.ts';
 import { fitnessNotes, fitnessWords } from '../../ui/fitness/words.ts';

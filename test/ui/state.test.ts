@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { EventView } from '../../actors/observation.ts';
-import type { LiveView } from '../../http/live/protocol.ts';
+import type { LiveView } from '../../api/live/protocol.ts';
 import { announcements, type Picture } from '../../ui/announce.ts';
 import { disagreement, leaderlessSince, type Member, membersOf, roundOf, standingOf } from '../../ui/cluster.ts';
 import { LiveState, type SeenNode } from '../../ui/state.ts';

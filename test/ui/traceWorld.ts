@@ -1,7 +1,7 @@
 /** Generates traces from a seed: nodes send, receive and lose frames, and vector clocks give the ground truth. */
 import type { TraceEvent } from '../../actors/observation.ts';
-import { packed } from '../../http/live/packedTrace.ts';
-import type { Hello } from '../../http/live/protocol.ts';
+import { packed } from '../../api/live/packedTrace.ts';
+import type { Hello } from '../../api/live/protocol.ts';
 import { type Traced, TraceRecord } from '../../ui/trace/record.ts';
 import { aHello, voters } from '../support/fakeFeed.ts';
 import { SeededRandom } from '../support/seededRandom.ts';

@@ -6,6 +6,8 @@
  *   must agree.
  * - If the library reports a write as done without giving its position, the write must still be in the log (T7).
  */
+
+import { errors } from '../../api/errors.ts';
 import {
   type CallOptions,
   type Log,
@@ -15,7 +17,6 @@ import {
   type ReadOptions,
   type Session,
 } from '../../client/node.ts';
-import { errors } from '../../http/errors.ts';
 import type { Append, List, Outcome, Read, ShownMessage } from '../../test/history/history.ts';
 import { now } from '../../test/support/loadClient.ts';
 import type { SeededRandom } from '../../test/support/seededRandom.ts';

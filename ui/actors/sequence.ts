@@ -5,7 +5,7 @@
  * from the list, and show as gaps in its numbers. Clocks decide nothing: many events share a millisecond.
  */
 import type { ActorView } from '../../actors/observation.ts';
-import { rareFirst } from '../../http/live/newest.ts';
+import { rareFirst } from '../../api/live/newest.ts';
 import type { Change } from './drawing.ts';
 
 export interface Step {

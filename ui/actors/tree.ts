@@ -1,6 +1,6 @@
 /** Merges the actors of all nodes into one tree, with a row per actor that holds its state on each node. Pure. */
 import type { ActorView, ChartView } from '../../actors/observation.ts';
-import type { LiveView } from '../../http/live/protocol.ts';
+import type { LiveView } from '../../api/live/protocol.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 
 export interface ActorRow {

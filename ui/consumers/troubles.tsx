@@ -1,5 +1,5 @@
 /** The part of the health line that names stalls, failing work, failed workflows and open dead letters, with links to them. */
-import type { Application } from '../../http/live/protocol.ts';
+import type { Application } from '../../api/live/protocol.ts';
 import { isUrgent } from '../health.ts';
 import { state } from '../live.ts';
 import { format } from '../preferences.ts';

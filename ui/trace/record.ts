@@ -8,8 +8,8 @@
  * - Each node's events are in the order in which they happened (boot, seq), without duplicates.
  */
 import type { TraceEvent } from '../../actors/observation.ts';
-import { unpacked } from '../../http/live/packedTrace.ts';
-import type { LiveView } from '../../http/live/protocol.ts';
+import { unpacked } from '../../api/live/packedTrace.ts';
+import type { LiveView } from '../../api/live/protocol.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 
 export const maxRecorded = 4000;

@@ -1,7 +1,7 @@
 /** The state of the space-time page: the record, which persists while other pages are shown, and the current view of it. */
 import { computed, signal } from '@preact/signals';
-import { unpacked } from '../../http/live/packedTrace.ts';
-import type { SeenView, ToClient } from '../../http/live/protocol.ts';
+import { unpacked } from '../../api/live/packedTrace.ts';
+import type { SeenView, ToClient } from '../../api/live/protocol.ts';
 import { place } from '../address.ts';
 import { knownLeader, members, state } from '../live.ts';
 import { format, language, wordsOf } from '../preferences.ts';

@@ -1,10 +1,10 @@
-/** Error responses, derived from the table in ../../errors.ts: which call can return which codes, by status. */
+/** Error responses, derived from the table in api/errors.ts: which call can return which codes, by status. */
 
 import type { AnswerHeader } from '../../../api/answerHeaders.ts';
 import { type Call, writesToLog } from '../../../api/call.ts';
 import { mediaTypes } from '../../../api/content.ts';
+import { type ErrorCode, errors, HttpError } from '../../../api/errors.ts';
 import { type Right, rights } from '../../../api/rights.ts';
-import { type ErrorCode, errors, HttpError } from '../../errors.ts';
 
 /** Errors from limits and header checks, which apply before routing. */
 export const everyCall: readonly ErrorCode[] = [

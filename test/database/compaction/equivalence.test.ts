@@ -2,11 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StreamsFacade } from '../../../actors/facade.ts';
+import { HttpError, orThrow } from '../../../api/errors.ts';
 import { liveBytesOf } from '../../../database/compaction/compaction.ts';
 import { holdingsOf } from '../../../database/compaction/judge.ts';
 import { cutOf, messagesIn, partsOf, rangeOfPart } from '../../../database/reading/reading.ts';
 import type { StreamRow } from '../../../database/schema/rows.ts';
-import { HttpError, orThrow } from '../../../http/errors.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { messagesBefore } from '../../../http/streams/scrollback.ts';

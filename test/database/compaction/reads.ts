@@ -1,6 +1,7 @@
 /** Whole reads of a log, as text that can be compared. An error is its code. */
+
+import { HttpError } from '../../../api/errors.ts';
 import type { StreamMessage } from '../../../database/reading/reading.ts';
-import { HttpError } from '../../../http/errors.ts';
 import type { Reader } from '../../../http/streams/reader.ts';
 import { prefixMessagesBefore } from '../../../http/streams/scrollback.ts';
 import type { Log, TwoLogs } from './twoLogs.ts';

@@ -3,10 +3,10 @@ import { request } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
+import { errors, HttpError } from '../../../api/errors.ts';
 import { FailureLog, maxWarningsPerSecond } from '../../../http/answer/failureLog.ts';
 import { Access } from '../../../http/auth/access.ts';
 import { createGuard } from '../../../http/auth/guards.ts';
-import { errors, HttpError } from '../../../http/errors.ts';
 import { requestError } from '../../support/faultyFacade.ts';
 import { type HttpWorld, httpSuite, inWorld, RawClient } from '../../support/httpWorld.ts';
 

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { MessageView } from '../../../actors/observation.ts';
-import { packedMessages, unpackedMessages } from '../../../http/live/packedMessages.ts';
+import { packedMessages, unpackedMessages } from '../../../api/live/packedMessages.ts';
 import { holds, record } from '../../fuzz/property.ts';
 
 const Packed = suite('packed messages');

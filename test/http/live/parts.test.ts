@@ -2,11 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeView, TraceEvent } from '../../../actors/observation.ts';
+import { unpackedMessages } from '../../../api/live/packedMessages.ts';
+import { packed, unpacked } from '../../../api/live/packedTrace.ts';
+import { historyMessages, historyPoints, historyTraceEvents } from '../../../api/live/protocol.ts';
 import { History } from '../../../http/live/history.ts';
 import { mergeViews } from '../../../http/live/mergeViews.ts';
-import { unpackedMessages } from '../../../http/live/packedMessages.ts';
-import { packed, unpacked } from '../../../http/live/packedTrace.ts';
-import { historyMessages, historyPoints, historyTraceEvents } from '../../../http/live/protocol.ts';
 import { paceOf, parseWant } from '../../../http/live/want.ts';
 import { aMessage, anEvent, aTrace, aView, idsOf } from '../../support/liveClient.ts';
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { HttpError } from '../../../http/errors.ts';
+import { HttpError } from '../../../api/errors.ts';
 import { parseBatch } from '../../../http/messages/requests.ts';
 import { isFull } from '../../support/seeds.ts';
 

@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { streamAppend } from '../../../api/appends.ts';
+import { HttpError } from '../../../api/errors.ts';
 import { Fault } from '../../../api/schema/faults.ts';
-import { HttpError } from '../../../http/errors.ts';
 import { appendsIn } from '../../../http/streams/appends.ts';
 
 const test = suite('appends');

@@ -1,8 +1,8 @@
 /** Decoding text in whatever encoding an editor, shell or spreadsheet has saved it. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { HttpError } from '../../../http/errors.ts';
-import { utf8Of } from '../../../http/request/text.ts';
+import { HttpError } from '../../../api/errors.ts';
+import { utf8Of } from '../../../api/parsing/text.ts';
 
 const Text = suite('saved text');
 

@@ -1,10 +1,10 @@
 /** Every place that takes a time reads it in the same way. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { HttpError } from '../../../api/errors.ts';
+import { momentIn } from '../../../api/parsing/span.ts';
+import { parseTime, restoreZonePlus } from '../../../api/parsing/times.ts';
 import { settingsOf } from '../../../command/backup/streamsFile.ts';
-import { HttpError } from '../../../http/errors.ts';
-import { momentIn } from '../../../http/request/span.ts';
-import { parseTime, restoreZonePlus } from '../../../http/request/times.ts';
 import { createRequestOf } from '../../../http/streams/headers.ts';
 
 const Times = suite('times');

@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StreamListener, StreamsFacade, StreamsView } from '../../../actors/facade.ts';
+import { HttpError } from '../../../api/errors.ts';
 import type { StreamChunk } from '../../../database/schema/chunks.ts';
-import { HttpError } from '../../../http/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { append, create, StreamWorld } from '../../support/streamWorld.ts';
 

@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { RequestError } from '../../../actors/facade.ts';
 import type { ArchiveProgress } from '../../../actors/status.ts';
+import { HttpError } from '../../../api/errors.ts';
 import type { StreamChunk } from '../../../database/schema/chunks.ts';
 import { requestCodec } from '../../../database/schema/requests.ts';
-import { HttpError } from '../../../http/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import type { NodeId } from '../../../protocol/epoch.ts';
 import type { Batch } from '../../../protocol/formats/batch.ts';

@@ -6,11 +6,11 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { StreamsFacade, StreamsView } from '../../../actors/facade.ts';
+import { HttpError } from '../../../api/errors.ts';
 import { rangeOfFirst, type StreamMessage } from '../../../database/reading/reading.ts';
 import { parseOffset } from '../../../database/schema/envelopes.ts';
 import { erasedLetter } from '../../../database/schema/letters.ts';
 import type { StreamRow } from '../../../database/schema/rows.ts';
-import { HttpError } from '../../../http/errors.ts';
 import { messageLinesOf } from '../../../http/streams/listedMessages.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { type Reader, StreamReader } from '../../../http/streams/reader.ts';

@@ -5,11 +5,11 @@ import type { Appended, RequestError, StreamsView } from '../../../actors/facade
 import type { Node } from '../../../actors/node.ts';
 import { streamRequestOf } from '../../../actors/nodeFacade.ts';
 import { type ReadRange, readMany } from '../../../actors/reads/manyRanges.ts';
+import { HttpError } from '../../../api/errors.ts';
 import type { GroupRow } from '../../../database/schema/groupRows.ts';
 import type { Operation } from '../../../database/schema/operations.ts';
 import { requestCodec, type StreamRequest } from '../../../database/schema/requests.ts';
 import type { Step } from '../../../database/schema/steps.ts';
-import { HttpError } from '../../../http/errors.ts';
 import { Claim, type ClaimAnswer } from '../../../http/groups/claim.ts';
 import type { ClaimOptions, ClaimPorts } from '../../../http/groups/claimPorts.ts';
 import { ClaimQueue } from '../../../http/groups/claimQueue.ts';

@@ -4,12 +4,12 @@
  */
 
 import type { StreamsView } from '../../../actors/facade.ts';
+import { HttpError } from '../../../api/errors.ts';
 import { controlActions } from '../../../database/schema/groupRequests.ts';
 import { covers, deadLettersOf } from '../../../database/schema/groupRows.ts';
 import type { StreamRequest } from '../../../database/schema/requests.ts';
 import type { Step } from '../../../database/schema/steps.ts';
 import type { Group } from '../../../database/table/groups/group.ts';
-import { HttpError } from '../../../http/errors.ts';
 import { OpenLetters, requestsFor } from '../../../http/groups/letters.ts';
 import type { NodeId } from '../../../protocol/epoch.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';

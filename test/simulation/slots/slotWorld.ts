@@ -1,11 +1,11 @@
 /** A simulated cluster whose queue has mostly plain jobs. Every response of its nodes is compared with the log's expansion (I39). */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { HttpError } from '../../../api/errors.ts';
 import type { StreamMessage } from '../../../database/reading/reading.ts';
 import type { Position } from '../../../database/schema/groupRows.ts';
 import type { StreamRow } from '../../../database/schema/rows.ts';
 import { rangeBelow } from '../../../database/table/streams/streamMap.ts';
-import { HttpError } from '../../../http/errors.ts';
 import { messageLinesOf } from '../../../http/streams/listedMessages.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import type { NodeId } from '../../../protocol/epoch.ts';

@@ -6,11 +6,11 @@
 import type { Appended, RequestError, StreamsView } from '../../../actors/facade.ts';
 import { Leading } from '../../../actors/replication/leader/leading.ts';
 import type { Pipeline } from '../../../actors/replication/pipeline.ts';
+import { HttpError } from '../../../api/errors.ts';
 import { cutOf, type StreamRange } from '../../../database/reading/reading.ts';
 import type { StreamChunk } from '../../../database/schema/chunks.ts';
 import { requestCodec } from '../../../database/schema/requests.ts';
 import type { StreamRow } from '../../../database/schema/rows.ts';
-import { HttpError } from '../../../http/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { bodyHashOf } from '../../../protocol/dedup/keys.ts';
 import type { Lamport, NodeId } from '../../../protocol/epoch.ts';

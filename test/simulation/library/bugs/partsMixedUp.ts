@@ -1,5 +1,5 @@
 /** A part that fails before it is written gives up its place, so the parts behind it get each other's answers. */
-import { HttpError } from '../../../../http/errors.ts';
+import { HttpError } from '../../../../api/errors.ts';
 import * as real from '../../../../http/streams/parts.ts';
 
 export * from '../../../../http/streams/parts.ts';
