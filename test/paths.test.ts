@@ -85,7 +85,7 @@ Paths('lead to a file from every comment', () => {
     [],
   );
   assert.equal(
-    missingPaths('http/load/x.ts', 'See ../errors.ts, api/call.ts, protocol/epoch.ts and answer/errors.ts.'),
+    missingPaths('http/load/x.ts', 'See ../server.ts, api/call.ts, protocol/epoch.ts and answer/errors.ts.'),
     ['http/load/x.ts: answer/errors.ts does not exist'],
   );
 });
