@@ -5,7 +5,7 @@ import type { BenchResult } from '../../tools/bench/result.ts';
 
 export const wanted: BenchOptions = {
   ...{ scenarios: [], systems: ['ours'], clients: [1], runs: 3, seconds: 0.05, tryMs: 50, warmMs: 20 },
-  ...{ rounds: 1, calmMs: 0, million: 0, dir: '', out: '' },
+  ...{ rounds: 1, million: 0, dir: '', out: '' },
 };
 
 export const row = (id: string, unit = 'messages/s', best: Row['best'] = 'high'): Row => ({
@@ -40,7 +40,6 @@ export const result: BenchResult = {
     loadAverage: 0,
   },
   systems: [],
-  limits: ['koa'],
   missing: { redis: 'not installed' },
   ...book.measured(),
 };

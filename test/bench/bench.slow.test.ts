@@ -4,8 +4,6 @@ import * as assert from 'uvu/assert';
 import { median, SampleStore } from '../../tools/bench/book.ts';
 import { type Choice, parseBenchArgs, usage } from '../../tools/bench/commandLine.ts';
 import { Histogram } from '../../tools/bench/histogram.ts';
-import { keptTheLead, keyed, loads, rowsOf } from '../../tools/bench/keyed.ts';
-import { ours } from '../../tools/bench/ours.ts';
 import { figureWords, tableOf } from '../../tools/bench/table.ts';
 import { result, row } from './aResult.ts';
 
@@ -170,39 +168,5 @@ Figures('the table shows the systems side by side', () => {
   ]);
 });
 
-const Keyed = suite('bench: keyed streams');
-
-Keyed('are measured alternately with and without keys, for the requested number of runs', () => {
-  assert.equal(
-    loads.map(({ window, isKeyed }) => `${window} ${isKeyed}`),
-    ['512 true', '512 false', '4096 true', '4096 false'],
-  );
-  assert.is('runsOf' in keyed && keyed.runsOf(wantedOf('--runs', '3')).length, 12);
-});
-Keyed('have a separate row for each load and metric', () => {
-  const rows = loads.flatMap((load) => Object.values(rowsOf(load)));
-  assert.is(rows.length, 20);
-  assert.is(new Set(rows.map(({ id }) => id)).size, rows.length);
-  assert.is(new Set(rows.map(({ words }) => words)).size, rows.length);
-});
-Keyed('are measured only for this log', () => {
-  assert.equal(keyed.systems, [ours]);
-});
-Keyed('report a leader change in one of several runs, even though the median hides it', () => {
-  const found = new SampleStore();
-  const [calm, lost] = loads.map(rowsOf);
-  for (const elections of [0, 0, 0]) found.add(calm!.elections, 'ours', elections);
-  assert.is(keptTheLead(found.measured(), 'ours').held, true);
-  for (const elections of [0, 1, 0]) found.add(lost!.elections, 'ours', elections);
-  assert.is(found.measured().figures[1]!.median, 0);
-  const { held, lines } = keptTheLead(found.measured(), 'ours');
-  assert.is(held, false);
-  assert.equal(lines, [
-    'held: 8 streams x 512 in flight, with keys: elections in each run 0, 0, 0',
-    'NOT HELD: 8 streams x 512 in flight, without keys: elections in each run 0, 1, 0',
-  ]);
-});
-
 Arguments.run();
 Figures.run();
-Keyed.run();

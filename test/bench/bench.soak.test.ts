@@ -56,7 +56,7 @@ async function inFolder(use: (folder: string) => Promise<void>): Promise<void> {
 
 Bench('measures a real cluster and produces a table, a JSON file and a chart', async () => {
   await inFolder(async (out) => {
-    const only = 'single,delivery,failover,million';
+    const only = 'versus-single,versus-delivery,failover,million';
     const args = [
       '--quick',
       '--seconds',
@@ -106,7 +106,7 @@ Bench('measures a real cluster and produces a table, a JSON file and a chart', a
 
 Bench('stops the nodes and removes their data when interrupted', async () => {
   await inFolder(async (out) => {
-    const run = bench('--quick', '--only', 'single', '--systems', 'ours', '--out', out);
+    const run = bench('--quick', '--only', 'versus-single', '--systems', 'ours', '--out', out);
     try {
       await until('a first figure', () => (run.said().includes('one message each: ours') ? true : undefined), 120_000);
       assert.is(nodesIn(out).length, 6, 'one cluster for the WebSocket, and one for HTTP');

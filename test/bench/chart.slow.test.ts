@@ -46,13 +46,6 @@ Picture('has a proportional bar for each result, and renders all labels as text'
   assert.match(svg, 'prefers-color-scheme:dark');
   assert.not.match(svg, 'NaN');
 });
-Picture('machine limits are grey and systems are coloured', () => {
-  const isGrey = barsIn(pictureOf(result)).map(({ fill }) => {
-    const values = [...Buffer.from(fill, 'hex')];
-    return Math.max(...values) - Math.min(...values) < 32;
-  });
-  assert.equal(isGrey, [false, false, true, false, false]);
-});
 
 const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8');
 

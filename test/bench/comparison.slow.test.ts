@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SampleStore } from '../../tools/bench/book.ts';
-import { type Contest, compare, judging, noWorse, type Side } from '../../tools/bench/comparison/compare.ts';
+import { type Contest, compare, judging, keepsPace, type Side } from '../../tools/bench/comparison/compare.ts';
 import { readBack, single } from '../../tools/bench/comparison/contests.ts';
 import { allSteps } from '../../tools/bench/publish/plan.ts';
 import { systemOf } from '../../tools/bench/registry.ts';
@@ -74,7 +74,7 @@ Comparison(
         }
       },
     };
-    const aims = judging(['same', 'worse', 'absent'], ['a', 'b'], noWorse('low'));
+    const aims = judging(['same', 'worse', 'absent'], ['a', 'b'], keepsPace('low'));
     const { verdicts } = await compared([{ ...echo('a'), skipsWarmUp: true }], [counting, aims]);
     assert.equal(
       verdicts.map(({ held }) => held),
@@ -104,7 +104,7 @@ Comparison('has each published scenario under a name of its own, and runs only t
       .filter(({ isLong }) => !isLong)
       .map(({ name }) => name)
       .sort(),
-    ['batches', 'delivery', 'failover', 'limits', 'million', 'peaks', 'single'],
+    ['failover', 'million', 'versus-batches', 'versus-delivery', 'versus-single'],
   );
 });
 

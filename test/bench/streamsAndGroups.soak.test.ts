@@ -39,7 +39,6 @@ const wanted = {
   scenarios: [],
   clients: [],
   tryMs: 0,
-  calmMs: 0,
   dir: '',
   out: '',
 };
@@ -67,10 +66,9 @@ async function eachRecordsFigures(system: System, names: readonly string[]): Pro
 }
 
 Scenarios('each scenario for streams records its figures', () =>
-  eachRecordsFigures(oneNode, ['stream-appends', 'stream-conditional', 'stream-readers', 'stream-cold']),
+  eachRecordsFigures(oneNode, ['stream-appends', 'stream-conditional']),
 );
 
-// `group-failover` comes last, because it leaves a node dead.
 Scenarios('each scenario for groups records its figures', () => {
   const start = (folder: string) => startOurs(folder, { env: { ...longTimeouts, STABLE_MS: '0' } });
   return eachRecordsFigures({ ...ours, start }, [
@@ -80,9 +78,6 @@ Scenarios('each scenario for groups records its figures', () => {
     'workflows-wake',
     'steps-parked',
     'steps-parent',
-    'group-wake',
-    'replica-start',
-    'group-failover',
   ]);
 });
 
@@ -94,11 +89,7 @@ Scenarios('each variant of the application records its figures', () =>
     'application-backlog',
     'application-limits',
     'application-steady',
-    'versus-release',
-    'release-times',
-    'ordered-adds',
     'ordinary',
-    'cold-and-warm',
   ]),
 );
 

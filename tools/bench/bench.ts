@@ -1,5 +1,5 @@
 /**
- * `npm run bench`: compares this log's speed with other systems and with the machine's limits, all with the same load generator.
+ * `npm run bench`: compares this log's speed with other systems, all with the same load generator.
  *
  *   npm run bench -- --help
  *
@@ -12,7 +12,6 @@ import { optionsOrExit } from '../../command/shared/arguments.ts';
 import { SampleStore } from './book.ts';
 import { type BenchOptions, type Choice, parseBenchArgs, usage } from './commandLine.ts';
 import { compare } from './comparison/compare.ts';
-import { limitNames } from './limits.ts';
 import { machineOf } from './machine.ts';
 import { pictureOf } from './picture.ts';
 import { allSteps } from './publish/plan.ts';
@@ -119,7 +118,6 @@ async function measure(wanted: BenchOptions): Promise<number> {
     wanted: { ...wanted, dir: '', out: '' },
     machine,
     systems: [...book.systems.values()],
-    limits: limitNames,
     missing: Object.fromEntries(missing),
     ...book.measured(),
   };

@@ -26,29 +26,25 @@ export interface BenchOptions {
   readonly warmMs: number;
   /** The minimum number of times to kill the leader. */
   readonly rounds: number;
-  /** How long the `wan` scenario must run without an election. */
-  readonly calmMs: number;
-  /** The default number of messages for scenarios such as `million` and `keyed`. */
+  /** The default number of messages in `million` and `first-views`. */
   readonly million: number;
-  /** Overrides the number of messages in `million`, `keyed`, `learner`, `catch-up`, `replica-start`, `soak` and `keep`. */
+  /** Overrides the number of messages in `million` and `first-views`, and of jobs in `compaction`. */
   readonly messages?: number;
-  /** Overrides the number of streams in the `stream-…`, `group-…`, `application…` and `workflows` scenarios. */
+  /** Overrides the number of streams in the `stream-…`, `application…` and `workflows` scenarios. */
   readonly streams?: number;
   /** Overrides the number of waiting instances in `workflows`, and of parked jobs in `steps-parked`. */
   readonly instances?: number;
   /** Overrides the number of events of the long instance in `workflows-wake`. */
   readonly events?: number;
-  /** Overrides the size of the log in `stream-cold`, `archive`, `workflows` and the `application…` scenarios. */
+  /** Overrides the size of the log in `archive`, `workflows` and the `application…` scenarios. */
   readonly logMb?: number;
-  /** Selects the long part of `archive`, and says how much it writes. */
-  readonly gb?: number;
   /** Overrides the duration of `application-steady` and `memory-cap`. */
   readonly minutes?: number;
-  /** Overrides the smaller number of jobs in the `jobs-…` scenarios, and the number in `ordinary`, `cold-and-warm`, `workflows`, `steps-parent` and `queue`. */
+  /** Overrides the smaller number of jobs in the `jobs-…` scenarios, and the number in `ordinary`, `workflows`, `steps-parent` and `queue`. */
   readonly jobs?: number;
   /** The exact numbers of jobs in the `jobs-…` scenarios, in ascending order. It overrides `jobs` there. */
   readonly sizes?: readonly number[];
-  /** Selects the small sizes of the aged log, `bad-days`, `ordinary`, `cold-and-warm`, `queue`, `steps-parent` and the `jobs-…` scenarios. */
+  /** Selects the small sizes of the aged log, `bad-days`, `ordinary`, `queue`, `steps-parent` and the `jobs-…` scenarios. */
   readonly isQuick?: boolean;
   readonly dir: string;
   readonly out: string;
@@ -72,7 +68,7 @@ export interface Choice {
 
 export const usage = ({ systems }: Choice): string =>
   `npm run bench -- [--only a,b] [--systems a,b] [--runs N] [--seconds S] [--warm S] [--quick] [--clients a,b]
-                [--messages N] [--streams N] [--instances N] [--events N] [--log-mb N] [--gb N] [--minutes N]
+                [--messages N] [--streams N] [--instances N] [--events N] [--log-mb N] [--minutes N]
                 [--jobs N] [--sizes a,b] [--rows a,b] [--dir FOLDER] [--out FOLDER]
 npm run bench -- --list      lists the scenarios, and the rows that --rows can select
 npm run bench -- --publish   measures all published figures in at most 110 minutes, saves them in docs/speed.json, and rewrites
@@ -88,19 +84,18 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --seconds S     duration of each measurement (default: 3)
   --warm S        the basic warm-up time; some scenarios use a multiple of it (default: 3)
   --quick         one short run of each scenario, and only of this log unless --systems is given
-  --clients a,b   client counts for the scenarios single and limits (default: 1,16,64,256)
-  --messages N    message count for million, keyed, learner, catch-up and replica-start (default: 1,000,000), soak (10,000,000)
-                  and keep (50,000,000), and the job count of the rows files-… in compaction (10,000,000)
-  --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), page (100,000), stream-table (5,000,000),
-                  and the aged log of application…, queue, jobs-…, bad-days, workflows and versus-release (200,000, or 100 with --quick)
+  --clients a,b   client counts for versus-single (default: 1,16,64,256)
+  --messages N    message count for million and first-views (default: 1,000,000),
+                  and the job count of the rows files-… in compaction (10,000,000)
+  --streams N     stream count for stream-appends (default: 1,000), first-views (100,000), stream-table (5,000,000),
+                  and the aged log of application…, queue, jobs-…, bad-days and workflows (200,000, or 100 with --quick)
   --instances N   number of waiting instances in workflows, and of jobs in steps-parked (default: the same as --streams if that is given, or else 100,000)
   --events N      number of events of the long instance in workflows-wake (default: 10,000)
-  --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300), compaction (200) and the aged log (200, or 2 with --quick)
-  --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
+  --log-mb N      size of the log in MB, for archive (default: 300), compaction (200) and the aged log (200, or 2 with --quick)
   --minutes N     duration of application-steady (default: 10), memory-cap (20) and compaction (20 under load, 15 quiet); with --quick, 0.1
   --jobs N        makes the jobs-… scenarios run with N jobs and with ten times N (default: 2,000 to 100,000, or 200 with --quick);
                   also the jobs that each side of ordinary and workflows runs after a start (default: 250, or 100 with --quick),
-                  the jobs in each row of cold-and-warm (150, or 50 with --quick), the single jobs in compaction (100,000),
+                  the single jobs in compaction (100,000),
                   the children in steps-parent (10,000, or 200 with --quick),
                   and the finished jobs with which queue begins (100,000, or 1,000 with --quick)
   --sizes a,b     makes the jobs-… scenarios run with exactly these numbers of jobs
@@ -122,7 +117,6 @@ const settings = [
   'instances',
   'events',
   'log-mb',
-  'gb',
   'minutes',
   'jobs',
   'sizes',
@@ -203,7 +197,6 @@ function settingsOf(
   const events = given.integer('events', { min: 10, max: 1_000_000 });
   const jobs = given.integer('jobs', { min: 100, max: 400_000 });
   const logMb = given.integer('log-mb', { min: 1, max: 1e6 });
-  const gb = given.number('gb', 'a number from 0.5 to 1000', (n) => n >= 0.5 && n <= 1_000);
   const minutes =
     given.number('minutes', 'a number from 0.1 to 600', (n) => n >= 0.1 && n <= 600) ?? (quick ? 0.1 : undefined);
   const clients = integersOf(given, 'clients', 1, 10_000) ?? [1, 16, 64, 256];
@@ -216,7 +209,6 @@ function settingsOf(
     tryMs: quick ? 400 : 1_500,
     warmMs: 1000 * (warm ?? (quick ? 0.5 : 3)),
     rounds: quick ? 1 : 5,
-    calmMs: quick ? 5_000 : 60_000,
     million: quick ? 100_000 : 1_000_000,
     ...(rows && { rows }),
     ...(sizes && { sizes: [...new Set(sizes)].sort((a, b) => a - b) }),
@@ -226,7 +218,6 @@ function settingsOf(
     ...(events !== undefined && { events }),
     ...(jobs !== undefined && { jobs }),
     ...(logMb !== undefined && { logMb }),
-    ...(gb !== undefined && { gb }),
     ...(minutes !== undefined && { minutes }),
     ...(quick && { isQuick: true }),
   };

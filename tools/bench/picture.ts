@@ -9,7 +9,7 @@ import type { Measurement, Row } from './book.ts';
 import type { BenchResult } from './result.ts';
 import { figureWords, systemsIn } from './table.ts';
 
-type Chart = Pick<BenchResult, 'rows' | 'figures' | 'limits'>;
+type Chart = Pick<BenchResult, 'rows' | 'figures'>;
 
 const english = words('en');
 const width = 1200;
@@ -28,8 +28,6 @@ const systemColours = [
   '#B8A800',
   '#7B4FB3',
 ];
-/** The machine's limits are grey, because they are not competitors. */
-const limitColours = ['#57606a', '#8a949e', '#c3cbd3', '#6e7781'];
 const darkMode =
   '<style>@media (prefers-color-scheme:dark){[fill="#ffffff"]{fill:#0d1117}' +
   `[fill="${colours.ink}"]{fill:#e6edf3}[fill="${colours.grey}"]{fill:#9198a1}[stroke="${colours.faint}"]{stroke:#30363d}}</style>`;
@@ -42,14 +40,8 @@ const titles: Readonly<Record<string, string>> = {
   delivery: 'Delivery',
   failover: 'Losing the leader',
   million: 'After many messages',
-  limits: 'The disk alone',
-  soak: 'Soak',
   overload: 'Overload',
-  keyed: 'One idempotency key per message',
   regions: 'Latency in three regions (simulated)',
-  wan: 'Three regions (simulated)',
-  profile: 'CPU time',
-  viewers: 'Dashboard viewers',
 };
 
 /** A linear scale starts at 0. A logarithmic one starts at the power of ten below the smallest value. */
@@ -62,7 +54,7 @@ export function scaleOf(values: readonly number[]): { type: 'value' | 'log'; min
   return { type: 'log', min: 10 ** Math.floor(Math.log10(low / 1.5)), max: 10 ** Math.ceil(Math.log10(high)) };
 }
 
-/** Groups the rows by scenario and unit, in their original order. A limit shares its panel with the results that it bounds. */
+/** Groups the rows by scenario and unit, in their original order. */
 function panelsOf(rows: readonly Row[]): Row[][] {
   const keyOf = ({ scenario, unit }: Row): string => `${scenario} ${unit}`;
   return [...new Set(rows.map(keyOf))].map((key) => rows.filter((row) => keyOf(row) === key));
@@ -126,16 +118,13 @@ function panel(result: Chart, rows: readonly Row[], index: number, top: number) 
 }
 
 function colourOf(result: Chart, system: string): string {
-  const isLimit = result.limits.includes(system);
-  const palette = isLimit ? limitColours : systemColours;
-  const alike = systemsIn(result).filter((each) => result.limits.includes(each) === isLimit);
-  return palette[alike.indexOf(system) % palette.length]!;
+  return systemColours[systemsIn(result).indexOf(system) % systemColours.length]!;
 }
 
 export function pictureOf(result: BenchResult): string {
-  const { machine, wanted, began, limits } = result;
+  const { machine, wanted, began } = result;
   const systems = systemsIn(result);
-  const heading = `Three nodes on one machine: ${systems.filter((system) => !limits.includes(system)).join(', ')}`;
+  const heading = `Three nodes on one machine: ${systems.join(', ')}`;
   const setting = [
     `${began.slice(0, 16).replace('T', ' ')} UTC; ${machine.cores} x ${machine.cpu}, ${machine.memoryGiB} GiB, ${machine.fileSystem}, Node.js ${machine.node.slice(1)}`,
     `Median and range of ${wanted.runs} runs of ${wanted.seconds} s each. Only the ratios carry over to other machines.`,

@@ -7,10 +7,49 @@
  * - Delivery runs from the call of a writer next to the leader to the arrival at a reader next to the node.
  */
 import { connect, type Log } from '../../client/node.ts';
-import { type Region, regions } from '../../scripts/wan/regions.ts';
+import { publishedLinks, type Region, regions, rttMs } from '../../scripts/wan/regions.ts';
+import type { RealCluster } from '../../test/support/realCluster.ts';
 import { median, rowMaker } from './book.ts';
+import { ours, startOurs } from './ours.ts';
+import { clusterOf } from './own.ts';
 import { pause, type Stage, times, words } from './stage.ts';
-import { clusterLedFrom, endpointOf, type Place, placeOf } from './wan.ts';
+import type { Endpoint, System } from './systems.ts';
+
+/** The same defaults as in `npm run wan`. */
+const jitterMs = 2;
+const lossPart = 0.0001;
+
+const nodeIn = (region: Region): number => regions.indexOf(region) + 1;
+const regionOf = (node: number): Region => regions[node - 1] as Region;
+
+/** The cluster with its leader in the given region. Each such system is one column in the results. */
+const clusterLedFrom = (leader: Region): System => ({
+  ...ours,
+  name: `led from ${leader}`,
+  start: (folder) => {
+    const envOf = (id: number): NodeJS.ProcessEnv => ({ NODE_PRIORITY: id === nodeIn(leader) ? '1' : '0' });
+    return startOurs(folder, { cables: true, envOf }, nodeIn(leader), (cluster) => {
+      for (const cable of cluster.cables) {
+        const delayMs = rttMs(publishedLinks, regionOf(cable.from), regionOf(cable.to)) / 2;
+        cable.impose({ delayMs, jitterMs, lossPart });
+      }
+    });
+  },
+});
+
+interface Place extends Stage {
+  readonly cluster: RealCluster;
+  readonly leader: Region;
+}
+const placeOf = (stage: Stage): Place => ({
+  ...stage,
+  cluster: clusterOf(stage),
+  leader: regions.find((region) => stage.system.name === clusterLedFrom(region).name) as Region,
+});
+const endpointOf = ({ cluster }: Place, region: Region): Endpoint => ({
+  host: '127.0.0.1',
+  port: cluster.node(nodeIn(region)).port,
+});
 
 const callsPerRun = 10;
 const text = 'x'.repeat(100);

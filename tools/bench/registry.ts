@@ -1,5 +1,4 @@
-/** Looks up systems by name: this log, the peer systems, and the bare servers that mark the limits of this machine. */
-import { bareServers } from './limits.ts';
+/** Looks up systems by name: this log and its rivals. */
 import { comparedReleaseNodes, ours } from './ours.ts';
 import { peers } from './peers/index.ts';
 import { postgres } from './peers/postgres.ts';
@@ -11,7 +10,7 @@ import type { System } from './systems.ts';
 export const comparedSystems: readonly System[] = [ours, comparedReleaseNodes(), ...peers, rabbitmq, restate, postgres];
 
 export function systemOf(name: string): System {
-  const found = [...comparedSystems, reference, ...bareServers].find((system) => system.name === name);
+  const found = [...comparedSystems, reference].find((system) => system.name === name);
   if (!found) throw new Error(`unknown system: ${name}`);
   return found;
 }

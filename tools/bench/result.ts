@@ -9,8 +9,6 @@ export interface BenchResult extends Measured {
   readonly wanted: BenchOptions;
   readonly machine: Machine;
   readonly systems: readonly SystemRecord[];
-  /** The names in `figures` that stand for the machine's limits rather than for real logs. */
-  readonly limits: readonly string[];
   /** Why systems were left out. */
   readonly missing: Readonly<Record<string, string>>;
 }

@@ -18,10 +18,6 @@ export const wakeUps = (pid: number): number =>
     return sum + Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(status)?.[1] ?? 0);
   }, 0);
 
-/** The bytes that the process has read from a storage device, as opposed to the page cache. */
-export const diskReadBytes = (pid: number): number =>
-  Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1] ?? 0);
-
 /** The bytes that the process has caused to be written to a storage device. */
 export const diskWrittenBytes = (pid: number): number =>
   Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1] ?? 0);

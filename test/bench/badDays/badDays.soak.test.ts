@@ -17,7 +17,7 @@ import { allowed } from '../../support/needs.ts';
 
 const wanted: BenchOptions = {
   ...{ isQuick: true, streams: 10, logMb: 1, systems: ['ours', comparedRelease, 'redis'] },
-  ...{ runs: 1, seconds: 0, warmMs: 0, rounds: 1, million: 0, tryMs: 0, calmMs: 0 },
+  ...{ runs: 1, seconds: 0, warmMs: 0, rounds: 1, million: 0, tryMs: 0 },
   ...{ scenarios: [], clients: [], dir: '', out: '' },
 };
 

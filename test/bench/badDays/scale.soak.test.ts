@@ -15,7 +15,7 @@ const jobs = 100;
 /** BullMQ is left out if Redis is not installed. */
 const wanted: BenchOptions = {
   ...{ isQuick: true, jobs, systems: ['ours', comparedRelease, 'redis'] },
-  ...{ runs: 1, seconds: 0, warmMs: 0, rounds: 1, million: 0, tryMs: 0, calmMs: 0 },
+  ...{ runs: 1, seconds: 0, warmMs: 0, rounds: 1, million: 0, tryMs: 0 },
   ...{ scenarios: [], clients: [], dir: '', out: '' },
 };
 

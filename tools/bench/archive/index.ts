@@ -2,16 +2,14 @@
 import { VerdictBuilder } from '../own.ts';
 import type { Stage } from '../stage.ts';
 import { measureLag } from './lag.ts';
-import { measureLongRun } from './longRun.ts';
 import { measureReads } from './reads.ts';
 import { archived, scenario } from './setup.ts';
 import { measureWrites } from './writes.ts';
 
 async function run(stage: Stage): Promise<void> {
   const judge = new VerdictBuilder();
-  const parts = stage.wanted.gb === undefined ? [measureReads, measureWrites, measureLag] : [measureLongRun];
   try {
-    for (const measure of parts) await measure(stage, judge);
+    for (const measure of [measureReads, measureWrites, measureLag]) await measure(stage, judge);
   } finally {
     if (judge.lines.length > 0) stage.book.verdicts.push(judge.verdict(scenario, stage.system.name));
   }

@@ -4,10 +4,10 @@ import { BucketView } from '../../../test/support/bucketView.ts';
 import { type ClusterOptions, type RealNode, until, untilTrue } from '../../../test/support/realCluster.ts';
 import { type Seaweed, startSeaweed } from '../../../test/support/seaweed.ts';
 import { type Row, rowMaker } from '../book.ts';
-import { change } from '../keep.ts';
 import { LoadProcess } from '../load.ts';
 import { type OwnRunning, ours, startOurs } from '../ours.ts';
 import type { Stage } from '../stage.ts';
+import { request } from '../streams/calls.ts';
 import type { Load, System } from '../systems.ts';
 
 export const scenario = 'archive';
@@ -97,7 +97,7 @@ export async function fill(running: OwnRunning, { wanted }: Stage, bytes: number
 /** Removes all messages before this id from the disks, which leaves them only in the bucket. */
 export async function trim(running: Archived, id: number): Promise<void> {
   await running.reaches(id);
-  await change(await running.cluster.leader(), { first_id: id });
+  await request((await running.endpoints()).leader, 'PATCH', '/cluster', JSON.stringify({ first_id: id }));
   for (const node of running.cluster.nodes)
     await untilTrue(`${node.id} to trim`, async () => (await node.call('/cluster')).json.first_id === id);
 }

@@ -72,9 +72,6 @@ const ratiosTo = (samples: readonly (readonly number[])[], side: number): number
 type Pair = readonly [side: string, divisor: string];
 export type Limit = Pick<Aim, 'least' | 'most'>;
 
-/** The limit on a ratio that must not get worse. A difference of less than a tenth is noise. */
-export const noWorse = (best: Row['best']): Limit => (best === 'high' ? { least: 0.9 } : { most: 1.1 });
-
 /** The limit on a ratio to the last release: this build must keep 0.95 of its speed. */
 export const keepsPace = (best: Row['best']): Limit => (best === 'high' ? { least: 0.95 } : { most: 1.05 });
 

@@ -17,7 +17,7 @@ import { type Cluster, type Contest, type Entrant, ratesOf, record, recordWithRa
 type Enter = (cluster: Cluster, bench: Bench) => Promise<(Entrant & { readonly note?: string }) | undefined>;
 
 /** Rows are grouped by `scenario` in the chart. Presets that share a row add their columns to it. */
-export function throughput(scenario: string, id: string, text: string, enter: Enter, save = record): Contest {
+export function throughput(scenario: string, id: string, text: string, enter: Enter): Contest {
   const row: Row = { id: `${scenario} ${id}`, scenario, words: text, unit: 'messages/s', best: 'high' };
   return {
     words: text,
@@ -29,7 +29,7 @@ export function throughput(scenario: string, id: string, text: string, enter: En
         if (entrant) entrants.push(entrant);
       }
       const rates = await ratesOf(bench, entrants, { turns: runs, ms: seconds * 1000, warmMs: warmMs / 2 });
-      save(bench, row, entrants, rates);
+      record(bench, row, entrants, rates);
     },
   };
 }
@@ -69,13 +69,13 @@ export const batches = (batch: number, bytes: number): Contest =>
 
 /** Tries each load once. The best one is measured again afterwards, so having more candidates does not favour a system. */
 const bestLoad =
-  (bytes: number, fits: (load: Load) => boolean): Enter =>
+  (bytes: number): Enter =>
   async (cluster, bench) => {
     const ms = Math.min(bench.wanted.tryMs, bench.wanted.seconds * 1000);
     const tried = new Map<string, { readonly entrant: Entrant; readonly rate: number }>();
     for (const { way, load } of [...peakLoads(cluster.system, bytes), batchesOf(cluster, 512)]) {
       const note = `${way}: ${load.clients} clients x ${load.window} in flight x ${load.batch} per request`;
-      if (!fits(load) || tried.has(note)) continue;
+      if (tried.has(note)) continue;
       const entrant = { ...cluster, way, load, bytes, note };
       tried.set(note, { entrant, rate: (await ratesOf(bench, [entrant], { turns: 1, ms, warmMs: 0 }))[0]![0]! });
     }
@@ -83,20 +83,7 @@ const bestLoad =
   };
 
 export const peak = (bytes: number): Contest =>
-  throughput(
-    'peaks',
-    `${bytes}`,
-    `the best load, messages of ${bytes} B`,
-    bestLoad(bytes, () => true),
-  );
-
-export const pipelined = (bytes: number): Contest =>
-  throughput(
-    'peaks',
-    `pipelined ${bytes}`,
-    `the best pipeline of single messages of ${bytes} B`,
-    bestLoad(bytes, ({ batch }) => batch === 1),
-  );
+  throughput('peaks', `${bytes}`, `the best load, messages of ${bytes} B`, bestLoad(bytes));
 
 /** Checks that each side took writes and has stored at least what it acknowledged, and that this log refused and lost nothing. */
 export const readBack: Contest = {

@@ -4,16 +4,16 @@ import type { ClusterOptions } from '../../../test/support/realCluster.ts';
 import { badDayContests, badDays } from '../badDays/index.ts';
 import { comparedRelease } from '../badDays/libraries.ts';
 import { scaledComparisons } from '../badDays/scale/index.ts';
+import { rowMaker } from '../book.ts';
 import type { BenchOptions } from '../commandLine.ts';
 import { rateLimitUse } from '../groups/rateLimit.ts';
-import { bareServers, diskAlone } from '../limits.ts';
 import { comparedReleaseNodes, ours, startOurs } from '../ours.ts';
 import { rabbitmq } from '../peers/rabbitmq.ts';
 import { loneRedis } from '../peers/redis.ts';
 import { logsAmong, systemOf } from '../registry.ts';
 import { age } from '../shop/ageing.ts';
 import { bullShop } from '../shop/bullShop.ts';
-import { bill, billing, billWithLimits, place, placeWithConflicts, placing, wake, warmUp } from '../shop/contests.ts';
+import { bill, billing, billWithLimits, place, placeWithConflicts, placing, warmUp } from '../shop/contests.ts';
 import { natsShop } from '../shop/natsShop.ts';
 import { buryingShop } from '../shop/ourShop.ts';
 import { queueComparison } from '../shop/queueComparison.ts';
@@ -21,21 +21,9 @@ import { rabbitShop } from '../shop/rabbitShop.ts';
 import { textBytes, words } from '../stage.ts';
 import { appendingSides, conditionalSides } from '../streams/sides.ts';
 import type { System } from '../systems.ts';
-import { type Comparison, recordWithRatios, type Side } from './compare.ts';
-import {
-  alike,
-  atFollower,
-  batches,
-  clientWords,
-  closedLoop,
-  delivery,
-  peak,
-  pipelined,
-  readBack,
-  single,
-  throughput,
-} from './contests.ts';
-import { logSize, memoryAfterAgeing, memoryAfterMessages } from './costs.ts';
+import { bytesIn } from '../usage.ts';
+import { type Comparison, type Contest, record, type Side } from './compare.ts';
+import { alike, atFollower, batches, closedLoop, delivery, peak, readBack, single, throughput } from './contests.ts';
 
 // ------------------------------------------------------------------------------------------------------------- sides
 
@@ -84,14 +72,6 @@ const onBull = inShop({ ...sideOf(loneRedis, 'bullmq'), openShop: bullShop });
 const shops = (wanted: BenchOptions): Side[] =>
   among(wanted, [aged, onRabbit, inShop({ ...sideOf(systemOf('nats')), openShop: natsShop }), onBull]);
 const agedRelease = inShop({ name: comparedRelease, system: comparedReleaseNodes(), way: 'none', prepare: age });
-const plainAppends = (clients: number) =>
-  throughput(
-    'versus-release',
-    `plain ${clients}`,
-    `plain appends, ${clientWords(clients)}`,
-    alike({ load: closedLoop(clients) }),
-    recordWithRatios,
-  );
 /** What one caller could reach at best. */
 const bareAppend = throughput(
   'application',
@@ -100,55 +80,33 @@ const bareAppend = throughput(
   async (cluster) => (cluster.system === ours ? { ...cluster, load: closedLoop(1) } : undefined),
 );
 
+/** Records how much each of this log's clusters holds. `when` says at which point of the run. */
+const logSize = (when: string): Contest => ({
+  words: `the size of the log ${when}`,
+  run: async (bench, clusters) => {
+    const row = rowMaker(bench.scenario, `${bench.scenario} `)(`size ${when}`, `size of the log ${when}`, 'MB');
+    for (const cluster of clusters.filter(({ system }) => system.name === 'ours'))
+      record(bench, row, [cluster], [[(await bytesIn(cluster.running.folders[0]!)) / 1e6]]);
+  },
+});
+
 export const presets: readonly Comparison[] = [
   {
-    name: 'single',
-    words: '1, 16, 64 and 256 clients, each with one 100 B message in flight; also 64 clients at a follower',
-    sides: (wanted) => withHttp(selected(wanted)),
-    contests: singles,
-  },
-  {
-    name: 'batches',
-    words: 'requests of 16, 64 and 512 messages, 100 B and 1 KiB, 8 clients',
-    sides: selected,
-    contests: () => sizes.flatMap((bytes) => batchSizes.map((batch) => batches(batch, bytes))),
-  },
-  {
-    name: 'peaks',
-    words: 'peak throughput for 100 B and 1 KiB, with pipelined single messages and with the fastest method',
-    sides: selected,
-    contests: () => sizes.flatMap((bytes) => [pipelined(bytes), peak(bytes)]),
-  },
-  {
-    name: 'delivery',
-    words: 'the time from a write at the leader of an idle cluster until a live reader at the slower follower has it',
-    sides: selected,
-    contests: () => delivery('idle'),
-  },
-  {
-    name: 'limits',
-    words: "the machine's limits: bare node:http, bare Koa, a TCP echo, and group commit on one disk",
-    sides: () => bareServers.map((system) => sideOf(system)),
-    contests: ({ clients }) => [...clients.map(single), diskAlone],
-  },
-  {
     name: 'versus-single',
-    words: 'the published rows for single messages, which are those of single',
-    isLong: true,
+    words: '1, 16, 64 and 256 clients, each with one 100 B message in flight; also 64 clients at a follower',
     sides: (wanted) => withHttp(versus(wanted)),
     contests: singles,
   },
   {
     name: 'versus-batches',
-    words: "the published rows for requests of 16, 64 and 512 messages, and for each system's best load",
-    isLong: true,
+    words: "requests of 16, 64 and 512 messages, and each system's best load",
     sides: versus,
     contests: () => [...batchSizes.map((batch) => batches(batch, textBytes)), ...sizes.map(peak)],
   },
   {
     name: 'versus-delivery',
-    words: 'the published rows for delivery: when idle, and at 100 and 1,000 writes per second',
-    isLong: true,
+    words:
+      'the time from a write until a live reader at a follower has it: when idle, and at 100 and 1,000 writes per second',
     sides: versus,
     contests: () => delivery('idle', 100, 1000),
   },
@@ -212,21 +170,6 @@ export const presets: readonly Comparison[] = [
     isLong: true,
     sides: () => [inShop(own)],
     contests: () => [warmUp, billWithLimits, rateLimitUse],
-  },
-  {
-    name: 'versus-release',
-    words: 'the time to an idle handler, memory and plain appends, beside the nodes of the last release',
-    isLong: true,
-    sides: () => [own, variant(comparedRelease, { release: comparedRelease })].map(inShop),
-    // Memory comes before the plain appends, of which the faster side would store more.
-    contests: ({ messages, million }) => [
-      warmUp,
-      wake('wake new', ', new log'),
-      memoryAfterMessages(messages ?? million),
-      memoryAfterAgeing,
-      wake('wake aged', ', aged log'),
-      ...[64, 1].map(plainAppends),
-    ],
   },
   // TLS raised the CPU time of a peer frame, at both ends together, from 27 to 45 µs for 200 B, and from 60 to 208 µs for 60 kB.
   {

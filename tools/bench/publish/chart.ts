@@ -24,7 +24,6 @@ const barsOf = (saved: Saved) => ({
         : [{ row: published.words, system: systemNames[system], median, min, max, samples: [] }];
     }),
   ),
-  limits: [],
 });
 
 export function chartOf(saved: Saved): string {

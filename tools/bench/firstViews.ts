@@ -1,7 +1,4 @@
-/**
- * Opens the dashboard in a real browser on a node with a long log and many streams. Measures how soon each page shows its first
- * view, and how much CPU time an open page costs the node.
- */
+/** Opens the dashboard in a real browser on a node with a long log and many streams, and measures how soon each page shows its first view. */
 import type { Browser } from 'playwright-core';
 import { median } from './book.ts';
 import { LoadProcess } from './load.ts';
@@ -15,22 +12,17 @@ import { cpuMs } from './usage.ts';
 
 const newest = 'the newest of all';
 const firstViewMostMs = 1000;
-const mostPercent = 1;
-const windowMs = 8000;
 
 interface View {
   readonly hash: string;
   /** The first view is complete once each of these selectors matches an element that contains the text. */
   readonly shows: Readonly<Record<string, string>>;
-  /** Whether to measure the node's CPU use too. */
-  readonly isWatched?: boolean;
 }
 
 interface Visit {
   readonly ms: number;
   /** The CPU time of the page's main thread and of the node until the first view. A busy machine distorts it less than `ms`. */
   readonly cpu: string;
-  readonly percent: number;
 }
 
 /** Half of the streams are in one folder, which a consumer group reads. The others are spread over 500 folders. */
@@ -38,14 +30,14 @@ const streamOf = (i: number): string => (i % 2 === 0 ? `rooms/${i}` : `shops/${i
 const group = 'moderators';
 const lastRoom = 'rooms/98';
 const views: readonly View[] = [
-  { hash: 'overview', shows: { main: newest }, isWatched: true },
-  { hash: 'messages', shows: { main: newest, '[role=tree]': 'shops/' }, isWatched: true },
+  { hash: 'overview', shows: { main: newest } },
+  { hash: 'messages', shows: { main: newest, '[role=tree]': 'shops/' } },
   {
     hash: `messages/stream/${lastRoom}`,
     shows: { '.rows': textOf(98, textBytes).slice(0, 20), '[role=tree] [aria-selected=true]': '98' },
   },
   { hash: 'consumers', shows: { 'main table': group } },
-  { hash: `consumers/${group}`, shows: { 'main table': 'rooms/' }, isWatched: true },
+  { hash: `consumers/${group}`, shows: { 'main table': 'rooms/' } },
   { hash: 'incidents', shows: { '.time-line .lane': '' } },
   { hash: 'trace', shows: { '.space-time': '', '.connection.live': '' } },
   { hash: 'actors', shows: { '.stage .drawing svg': '' } },
@@ -69,14 +61,6 @@ async function fill({ system, running, wanted }: Stage): Promise<number> {
   return (await untilAcknowledged(load, wanted.messages ?? wanted.million).finally(() => load.end())).acknowledged;
 }
 
-/** A process's CPU usage, as a percentage of one core. */
-async function percentOf(pid: number): Promise<number> {
-  await pause(2000);
-  const before = cpuMs(pid);
-  await pause(windowMs);
-  return ((cpuMs(pid) - before) * 100) / windowMs;
-}
-
 /** Runs in the browser. */
 function timeIfShown(shows: View['shows']): number | false {
   const { document } = globalThis as unknown as {
@@ -88,8 +72,7 @@ function timeIfShown(shows: View['shows']): number | false {
 }
 
 /** Visits a page with an empty browser cache. The time counts from the start of the navigation. */
-async function visit(browser: Browser, port: number, pid: number, { hash, shows, isWatched }: View): Promise<Visit> {
-  const alone = isWatched ? await percentOf(pid) : 0;
+async function visit(browser: Browser, port: number, pid: number, { hash, shows }: View): Promise<Visit> {
   const tab = await browser.newPage();
   const devTools = await tab.context().newCDPSession(tab);
   await devTools.send('Performance.enable');
@@ -102,12 +85,11 @@ async function visit(browser: Browser, port: number, pid: number, { hash, shows,
   const nodeMs = cpuMs(pid) - nodeMsBefore;
   const { metrics } = await devTools.send('Performance.getMetrics');
   const pageMs = 1000 * (metrics.find(({ name }) => name === 'ThreadTime')?.value ?? Number.NaN);
-  const watched = isWatched ? await percentOf(pid) : 0;
   await tab.close();
-  return { ms, cpu: `${words(pageMs)} ms in the page and ${nodeMs} ms in the node`, percent: watched - alone };
+  return { ms, cpu: `${words(pageMs)} ms in the page and ${nodeMs} ms in the node` };
 }
 
-async function run(stage: Stage, scenario: string, shown: readonly View[]): Promise<void> {
+async function run(stage: Stage): Promise<void> {
   const { system, wanted, book, say } = stage;
   const { hasBrowser, inBrowser } = await import('../../test/support/browser.ts');
   if (!hasBrowser()) throw new Error('chromium is not installed (apt-get install chromium)');
@@ -121,43 +103,28 @@ async function run(stage: Stage, scenario: string, shown: readonly View[]): Prom
   judge.tell(`${words(count)} messages and ${words(streams)} streams`);
   const measure = async (browser: Browser): Promise<void> => {
     // A browser that has just started is slow on any page. Each visit still gets an empty cache.
-    for (const view of shown.slice(-2)) await visit(browser, node.port, node.process?.pid ?? 0, view);
-    for (const view of shown) {
+    for (const view of views.slice(-2)) await visit(browser, node.port, node.process?.pid ?? 0, view);
+    for (const view of views) {
       const visits: Visit[] = [];
       for (const _ of times(wanted.runs)) visits.push(await visit(browser, node.port, node.process?.pid ?? 0, view));
       for (const { ms, cpu } of visits) say(`    #${view.hash}: first view after ${words(ms)} ms; CPU time: ${cpu}`);
-      const [ms, percent] = [median(visits.map((one) => one.ms)), median(visits.map((one) => one.percent))];
+      const ms = median(visits.map((one) => one.ms));
       judge.aim(
         view.hash,
         ms,
         { most: firstViewMostMs },
         `#${view.hash}, first view: ${words(ms)} ms, limit ${firstViewMostMs}`,
       );
-      if (!view.isWatched) continue;
-      const open = `#${view.hash}, open: ${percent.toFixed(2)} % of a core`;
-      // The other pages poll the node, at a cost that grows with the number of streams.
-      if (view.hash === 'overview') judge.look(percent < mostPercent, `${open}, limit ${mostPercent}`);
-      else judge.tell(open);
     }
   };
   await inBrowser(measure, ['chromium']); // People use the whole browser, not its faster headless shell.
-  book.verdicts.push(judge.verdict(scenario, system.name));
+  book.verdicts.push(judge.verdict('first-views', system.name));
 }
 
-export const page = {
-  name: 'page',
-  words:
-    "the dashboard in a browser, with a million messages and 100,000 streams: time to each page's first view, and the node's CPU use",
+export const firstViews = {
+  name: 'first-views',
+  words: "the dashboard in a browser, with a million messages and 100,000 streams: time to each page's first view",
   isLong: true,
   systems: [{ ...ours, start: (folder: string) => startOurs(folder, { env: { INSPECT: 'actors' } }) }], // As in `npm start`.
-  run: (stage: Stage): Promise<void> => run(stage, 'page', views),
-};
-
-const unwatched = views.map((view) => ({ ...view, isWatched: false }));
-
-export const firstViews = {
-  ...page,
-  name: 'first-views',
-  words: "like page, but without the node's CPU use, which takes minutes to measure",
-  run: (stage: Stage): Promise<void> => run(stage, 'first-views', unwatched),
+  run,
 };
