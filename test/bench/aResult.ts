@@ -1,7 +1,7 @@
 /** A small benchmark result, for the tests of the table and the chart. */
-import { type Row, SampleStore } from '../../tools/bench/book.ts';
-import type { BenchOptions } from '../../tools/bench/commandLine.ts';
-import type { BenchResult } from '../../tools/bench/result.ts';
+import { type Row, SampleStore } from '../../tools/bench/engine/book.ts';
+import type { BenchOptions } from '../../tools/bench/engine/commandLine.ts';
+import type { BenchResult } from '../../tools/bench/engine/result.ts';
 
 export const wanted: BenchOptions = {
   ...{ scenarios: [], systems: ['ours'], clients: [1], runs: 3, seconds: 0.05, tryMs: 50, warmMs: 20 },

@@ -1,10 +1,10 @@
 /** Tests the pure parts of `npm run bench`: arguments, statistics and table. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { median, SampleStore } from '../../tools/bench/book.ts';
-import { type Choice, parseBenchArgs, usage } from '../../tools/bench/commandLine.ts';
-import { Histogram } from '../../tools/bench/histogram.ts';
-import { figureWords, tableOf } from '../../tools/bench/table.ts';
+import { median, SampleStore } from '../../tools/bench/engine/book.ts';
+import { type Choice, parseBenchArgs, usage } from '../../tools/bench/engine/commandLine.ts';
+import { Histogram } from '../../tools/bench/engine/histogram.ts';
+import { figureWords, tableOf } from '../../tools/bench/engine/table.ts';
 import { result, row } from './aResult.ts';
 
 const choice: Choice = {

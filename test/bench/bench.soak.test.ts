@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { BenchResult } from '../../tools/bench/result.ts';
+import type { BenchResult } from '../../tools/bench/engine/result.ts';
 import { until } from '../support/realCluster.ts';
 
 const Bench = suite('npm run bench');

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { pictureOf, scaleOf } from '../../tools/bench/picture.ts';
+import { pictureOf, scaleOf } from '../../tools/bench/engine/picture.ts';
 import { chartFile, chartOf } from '../../tools/bench/publish/chart.ts';
 import { entrantsOf, publishedRows } from '../../tools/bench/publish/rows.ts';
 import { type Saved, savedFile } from '../../tools/bench/publish/saved.ts';

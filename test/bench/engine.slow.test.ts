@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Engine } from '../../tools/bench/engine.ts';
-import { ours } from '../../tools/bench/ours.ts';
+import { Engine } from '../../tools/bench/engine/engine.ts';
+import { bytesIn, cpuMs, cpuMsIn, peakResidentMiB, residentMiB } from '../../tools/bench/engine/usage.ts';
+import { ours } from '../../tools/bench/systems/ours.ts';
 import {
   type Client,
   type ClientCallbacks,
@@ -14,9 +15,8 @@ import {
   numbersIn,
   textOf,
   type WritePath,
-} from '../../tools/bench/systems.ts';
-import { bytesIn, cpuMs, cpuMsIn, peakResidentMiB, residentMiB } from '../../tools/bench/usage.ts';
-import { httpSpeaker, socketSpeaker, textFrame } from '../../tools/bench/wires.ts';
+} from '../../tools/bench/systems/systems.ts';
+import { httpSpeaker, socketSpeaker, textFrame } from '../../tools/bench/systems/wires.ts';
 import { untilTrue } from '../support/waiting.ts';
 
 const Wires = suite('bench: wires');

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { usedPercentOf } from '../../tools/bench/groups/rateLimit.ts';
+import { usedPercentOf } from '../../tools/bench/scenarios/shop/rateLimit.ts';
 
 const RateLimit = suite('bench: the use of a rate limit');
 const rate = { max: 2, perMs: 100 };

@@ -3,9 +3,9 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import * as assert from 'uvu/assert';
 import type { ClusterNode } from '../../actors/status.ts';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
+import { freePort } from '../../tools/harness/ports.ts';
 import { anHttpWorld, httpSuite, inWorld } from '../support/httpWorld.ts';
 import { redirecting, withServer } from '../support/loopbackServer.ts';
-import { freePort } from '../support/ports.ts';
 import { behindProxy, type Intercept } from './proxy.ts';
 import { type Ran, run } from './running.ts';
 

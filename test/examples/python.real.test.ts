@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { everyChild } from '../../tools/harness/realNode.ts';
 import { behindProxy } from '../command/proxy.ts';
 import { type Json, QueueCalls } from '../http/queues/queueCalls.ts';
 import { withServer } from '../support/loopbackServer.ts';
 import { needs } from '../support/needs.ts';
 import { bearer } from '../support/nodeCalls.ts';
 import { longTimeouts, type RealCluster, until, withRunningCluster } from '../support/realCluster.ts';
-import { everyChild } from '../support/realNode.ts';
 
 const root = new URL('../../../', import.meta.url);
 const token = 'the-token-of-the-python-programs';

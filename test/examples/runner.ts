@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import { isFree } from '../../command/localCluster/ports.ts';
+import { freePort, holdPort } from '../../tools/harness/ports.ts';
 import { run, type ScriptProcess } from '../support/clusterScript.ts';
-import { freePort, holdPort } from '../support/ports.ts';
 
 export const runner = fileURLToPath(new URL('../../scripts/example/main.js', import.meta.url));
 

@@ -5,8 +5,8 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import type { Log } from '../../client/node.ts';
+import { everyChild } from '../../tools/harness/realNode.ts';
 import { all } from '../client/outcomes.ts';
-import { everyChild } from '../support/realNode.ts';
 import { untilTrue } from '../support/waiting.ts';
 
 /** The state of each job, by its value, which is also its id unless it has a unique key. The run of a schedule, with the value `scheduled`, is waiting too. */

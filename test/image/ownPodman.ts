@@ -13,8 +13,8 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { whyNamespaceFails } from '../../tools/torture/root/room.ts';
 import { lacking } from '../support/needs.ts';
+import { whyNamespaceFails } from '../torture/root/room.ts';
 
 export interface Ended {
   readonly code: number;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
-import { freePort } from '../support/ports.ts';
+import { freePort } from '../../tools/harness/ports.ts';
 
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
 /** Restores a user's defaults. npm passes this project's .npmrc settings to everything it runs, including this test. */

@@ -15,8 +15,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { freePort } from '../../tools/harness/ports.ts';
 import { captureOutput, type ScriptProcess } from '../support/clusterScript.ts';
-import { freePort } from '../support/ports.ts';
 import { isSoak } from '../support/seeds.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
-import { residentMiB } from '../../tools/bench/usage.ts';
+import { residentMiB } from '../../tools/bench/engine/usage.ts';
 import { urlsOf } from '../support/operator.ts';
 import { printNote, productionDefaults, withRunningCluster } from '../support/realCluster.ts';
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { floorFormat } from '../../protocol/formats/logFormats.ts';
+import { lastRelease, refusedRelease } from '../../tools/harness/releases.ts';
 import { hearsAll, problemsAt, succeeds } from '../support/operator.ts';
 import {
   longTimeouts,
@@ -12,7 +13,6 @@ import {
   untilTrue,
   withRunningCluster,
 } from '../support/realCluster.ts';
-import { lastRelease, refusedRelease } from '../support/releases.ts';
 import { postJson } from '../support/shopLoad.ts';
 import { agreedFormat, becomesReady, localValuesOf } from '../support/upgrade.ts';
 import { ok, valuesOf } from '../support/wholeReads.ts';

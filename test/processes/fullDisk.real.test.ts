@@ -1,12 +1,12 @@
 /** A full disk on the leader, and on all nodes. test/operations/outages.test.ts covers a follower. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { reasonAgainstDisks, withDisks } from '../../tools/torture/root/disks.ts';
 import { filled, largeBytes, saysFull } from '../support/fullDisk.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
 import { printNote, until, untilTrue } from '../support/realCluster.ts';
 import { heavy } from '../support/seeds.ts';
+import { reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 
 const Disk = suite('a full disk');
 const Full = allowed(reasonAgainstDisks()) ? Disk : Disk.skip;

@@ -1,9 +1,9 @@
 /** A cluster of the last release that has many streams is upgraded while a shop works on it. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { lastRelease } from '../../tools/harness/releases.ts';
 import { succeeds } from '../support/operator.ts';
 import { type RealNode, withCluster } from '../support/realCluster.ts';
-import { lastRelease } from '../support/releases.ts';
 import { createGroup, type Envelope, postJson, startShop } from '../support/shopLoad.ts';
 import { ok } from '../support/wholeReads.ts';
 

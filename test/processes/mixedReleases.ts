@@ -1,8 +1,8 @@
 /** The last release and this one share a cluster, in every role, while clients write and read at every node. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { lastRelease } from '../../tools/harness/releases.ts';
 import { withCluster } from '../support/realCluster.ts';
-import { lastRelease } from '../support/releases.ts';
 import { allIsWell, showsAll, startClients } from '../support/upgrade.ts';
 
 /** Which nodes run the old release. Node 3 leads. */

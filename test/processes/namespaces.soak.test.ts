@@ -1,18 +1,14 @@
 /** The kernel drops packets. No connection is closed or reset, so nodes and TCP have to detect the loss themselves. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { rootFaults } from '../../tools/torture/root/faults.ts';
-import {
-  reasonAgainstNamespaces,
-  reasonAgainstNarrowLinks,
-  withNamespaces,
-} from '../../tools/torture/root/namespaces.ts';
-import { packetFaults } from '../../tools/torture/root/packetFaults.ts';
-import { torture } from '../../tools/torture/run.ts';
 import { isDone } from '../history/checkers.ts';
 import { type Load, startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
 import { pause, printNote, type RealCluster, until, untilTrue } from '../support/realCluster.ts';
+import { rootFaults } from '../torture/root/faults.ts';
+import { reasonAgainstNamespaces, reasonAgainstNarrowLinks, withNamespaces } from '../torture/root/namespaces.ts';
+import { packetFaults } from '../torture/root/packetFaults.ts';
+import { torture } from '../torture/run.ts';
 
 const Network = suite('packets');
 const Packets = allowed(reasonAgainstNamespaces()) ? Network : Network.skip;

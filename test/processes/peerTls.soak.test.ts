@@ -1,9 +1,9 @@
 /** A cluster on the last release moves to required TLS and then rotates its secret, while clients write and read at every node. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { lastRelease } from '../../tools/harness/releases.ts';
 import { encrypted, oldSecret, roll, steps } from '../support/changeover.ts';
 import { withCluster } from '../support/realCluster.ts';
-import { lastRelease } from '../support/releases.ts';
 import { allIsWell, startClients } from '../support/upgrade.ts';
 
 const Changeover = suite('a changeover');

@@ -3,21 +3,21 @@ import { closeSync, existsSync, openSync, readFileSync, writeFileSync, writeSync
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Disks, reasonAgainstDisks, withDisks } from '../../tools/torture/root/disks.ts';
-import { reasonAgainstTracing, slowLateSyncs } from '../../tools/torture/root/tracing.ts';
 import { isDone } from '../history/checkers.ts';
 import type { Append } from '../history/history.ts';
 import { type Load, startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
 import { pause, printNote, type RealCluster } from '../support/realCluster.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
+import { type Disks, reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
+import { reasonAgainstTracing, slowLateSyncs } from '../torture/root/tracing.ts';
 
 const Power = suite('a power cut');
 const Cut = allowed(reasonAgainstDisks()) ? Power : Power.skip;
 const Torn = allowed(reasonAgainstTracing()) ? Cut : Power.skip;
 
 const random = new SeededRandom('power');
-const lateSyncs = new URL('../../tools/torture/root/lateSyncs.js', import.meta.url).href;
+const lateSyncs = new URL('../torture/root/lateSyncs.js', import.meta.url).href;
 
 const loadOf = (cluster: RealCluster, name: string, bytes = 0): Load =>
   startLoad({

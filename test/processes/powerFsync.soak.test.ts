@@ -1,11 +1,11 @@
 /** fsync fails or is slow on running nodes. A tracer injects the faults into the system calls (R-D2, R23). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { failSyncs, reasonAgainstTracing, slowSyncs } from '../../tools/torture/root/tracing.ts';
 import { isDone } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
 import { pause, printNote, until, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { failSyncs, reasonAgainstTracing, slowSyncs } from '../torture/root/tracing.ts';
 
 const Sync = suite('fsync');
 const Traced = allowed(reasonAgainstTracing()) ? Sync : Sync.skip;

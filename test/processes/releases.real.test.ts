@@ -3,9 +3,9 @@ import { readdirSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
+import { lastRelease } from '../../tools/harness/releases.ts';
 import { isSummary } from '../support/crashDisk.ts';
 import { type RealNode, untilTrue, withCluster } from '../support/realCluster.ts';
-import { lastRelease } from '../support/releases.ts';
 
 const Releases = suite('the last release');
 

@@ -1,10 +1,10 @@
-/** Each fault of a sick node (see tools/torture/sick/), in a new cluster of real processes that runs jobs and workflows. */
+/** Each fault of a sick node (see test/torture/sick/), in a new cluster of real processes that runs jobs and workflows. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { reported } from '../../tools/torture/report.ts';
-import { sickFaults } from '../../tools/torture/sick/faults.ts';
-import type { SickFigures } from '../../tools/torture/sick/figures.ts';
-import { lastRelease } from '../support/releases.ts';
+import { lastRelease } from '../../tools/harness/releases.ts';
+import { reported } from '../torture/report.ts';
+import { sickFaults } from '../torture/sick/faults.ts';
+import type { SickFigures } from '../torture/sick/figures.ts';
 
 const Sick = suite('a sick node');
 

@@ -1,10 +1,10 @@
-/** A short torture run with a fixed seed (see tools/torture/). The soak has the long ones. */
+/** A short torture run with a fixed seed (see test/torture/). The soak has the long ones. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ordinaryFaults } from '../../tools/torture/faults.ts';
-import { reported } from '../../tools/torture/report.ts';
-import { sickFaults } from '../../tools/torture/sick/faults.ts';
 import { isSoak } from '../support/seeds.ts';
+import { ordinaryFaults } from '../torture/faults.ts';
+import { reported } from '../torture/report.ts';
+import { sickFaults } from '../torture/sick/faults.ts';
 
 const Torture = suite('torture');
 const episodes = isSoak ? 5 : 2;

@@ -1,13 +1,13 @@
 /**
- * Torture runs (see tools/torture/): each unprivileged fault once, the faults that need root if the machine permits them, and a
+ * Torture runs (see test/torture/): each unprivileged fault once, the faults that need root if the machine permits them, and a
  * five-node cluster without an archive. The last two check that a run detects what it should.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Fault } from '../../tools/torture/fault.ts';
-import { faultsWithCables, ordinaryFaults } from '../../tools/torture/faults.ts';
-import { reported } from '../../tools/torture/report.ts';
-import { torture } from '../../tools/torture/run.ts';
+import type { Fault } from '../torture/fault.ts';
+import { faultsWithCables, ordinaryFaults } from '../torture/faults.ts';
+import { reported } from '../torture/report.ts';
+import { torture } from '../torture/run.ts';
 
 const Torture = suite('torture');
 

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
-import { type Disks, reasonAgainstDisks, withDisks } from '../../tools/torture/root/disks.ts';
 import { runProcess } from '../command/running.ts';
 import { allowed } from '../support/needs.ts';
 import { urlsOf } from '../support/operator.ts';
@@ -20,6 +19,7 @@ import { SeededRandom } from '../support/seededRandom.ts';
 import { Application, checkKept, garbageKinds, keptKinds, type Receipts } from '../support/space/application.ts';
 import { setLimit } from '../support/space/operator.ts';
 import { terminalAt } from '../support/space/realTerminal.ts';
+import { type Disks, reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 
 const Turnover = suite('an application on small disks');
 const OnDisks = allowed(reasonAgainstDisks()) ? Turnover : Turnover.skip;

@@ -8,6 +8,7 @@ import * as assert from 'uvu/assert';
 import type { Log } from '../../client/node.ts';
 import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { accessFileIn } from '../../server/embedded/access.ts';
+import { lastRelease, libraryOf, refusedRelease, unpackEmbedded } from '../../tools/harness/releases.ts';
 import { all, failureOf } from '../client/outcomes.ts';
 import {
   finishesJobs,
@@ -18,7 +19,6 @@ import {
   todaysPackage,
 } from '../formats/embeddedJobs.ts';
 import { embeddedSuite } from '../server/embedded/world.ts';
-import { lastRelease, libraryOf, refusedRelease, unpackEmbedded } from '../support/releases.ts';
 import { folderMib, leaveGarbage, shrinks } from '../support/upgradeGarbage.ts';
 import { finishPausedQueue, leavePausedQueue } from '../support/upgradePausedQueue.ts';
 import { untilTrue } from '../support/waiting.ts';

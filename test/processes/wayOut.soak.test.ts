@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../client/node.ts';
-import { reasonAgainstDisks, withDisks } from '../../tools/torture/root/disks.ts';
+import { lastRelease, refusedRelease } from '../../tools/harness/releases.ts';
 import { largeBytes, saysFull } from '../support/fullDisk.ts';
 import { allowed } from '../support/needs.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
@@ -13,11 +13,11 @@ import {
   untilTrue,
   withRunningCluster,
 } from '../support/realCluster.ts';
-import { lastRelease, refusedRelease } from '../support/releases.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { Application, checkKept, garbageKinds, keptKinds } from '../support/space/application.ts';
 import { followHints, type Terminal } from '../support/space/operator.ts';
 import { terminalAt } from '../support/space/realTerminal.ts';
+import { reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 
 const WayOut = suite('the way out of a full disk');
 const OnDisks = allowed(reasonAgainstDisks()) ? WayOut : WayOut.skip;

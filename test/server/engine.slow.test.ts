@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import { flagsFor } from '../../server/node/engine.ts';
+import { freePort } from '../../tools/harness/ports.ts';
 import { importsOf, sourcesIn } from '../imports/scanner.ts';
-import { freePort } from '../support/ports.ts';
 import { worldSuite } from '../support/worldSuite.ts';
 
 const Engine = worldSuite((test: (folder: string) => Promise<void>) => () => {

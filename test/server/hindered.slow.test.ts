@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { reasonAgainstTracing } from '../../tools/torture/root/tracing.ts';
 import { allowed, needs } from '../support/needs.ts';
 import { untilTrue } from '../support/waiting.ts';
+import { reasonAgainstTracing } from '../torture/root/tracing.ts';
 
 const Logger = suite('the logger');
 const Traced = allowed(reasonAgainstTracing()) ? Logger : Logger.skip;

@@ -12,7 +12,7 @@ import { realClock } from '../../server/node/realPorts.ts';
 import { startNode } from '../../server/node/startNode.ts';
 import { untilWritable } from '../../server/writable.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
-import { freePort } from '../support/ports.ts';
+import { freePort } from '../../tools/harness/ports.ts';
 import { isSoak } from '../support/seeds.ts';
 import { worldSuite } from '../support/worldSuite.ts';
 

@@ -13,9 +13,9 @@ import { noFailpoints, realRandom } from '../../server/node/realPorts.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemOf, spaceOf } from '../../storage/fileSystem.ts';
-import { reasonAgainstTracing } from '../../tools/torture/root/tracing.ts';
 import { until } from '../support/httpWorld.ts';
 import { allowed } from '../support/needs.ts';
+import { reasonAgainstTracing } from '../torture/root/tracing.ts';
 import { ask } from './asking.ts';
 
 const Real = suite('log in a real folder');

@@ -8,8 +8,8 @@ import * as assert from 'uvu/assert';
 import { lockByFile } from '../../storage/lock/folderLock.ts';
 import { FolderLocked } from '../../storage/lock/lock.ts';
 import { lockBySocket } from '../../storage/lock/socketLock.ts';
-import { reasonAgainstTracing } from '../../tools/torture/root/tracing.ts';
 import { allowed } from '../support/needs.ts';
+import { reasonAgainstTracing } from '../torture/root/tracing.ts';
 
 const moduleOf = (name: string): string => new URL(`../../storage/lock/${name}.js`, import.meta.url).href;
 const lockModule = moduleOf('folderLock');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Subprocess } from '../../command/localCluster/nodeProcess.ts';
 import { pollUntil } from '../../command/localCluster/waiting.ts';
-import { holdPort } from './ports.ts';
+import { holdPort } from '../../tools/harness/ports.ts';
 
 export const clusterScript = fileURLToPath(new URL('../../command/localCluster/main.js', import.meta.url));
 

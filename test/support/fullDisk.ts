@@ -1,7 +1,7 @@
 /** Helpers for tests in which a real node's disk fills up. */
 
-import type { Disks } from '../../tools/torture/root/disks.ts';
 import type { Append } from '../history/history.ts';
+import type { Disks } from '../torture/root/disks.ts';
 import { startLoad } from './loadClient.ts';
 import type { RealCluster } from './realCluster.ts';
 

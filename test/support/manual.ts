@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import type { TestCluster } from '../../testing/cluster.ts';
-import { freePort } from './ports.ts';
+import { freePort } from '../../tools/harness/ports.ts';
 
 const root = new URL('../../../', import.meta.url);
 const run = promisify(execFile);

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
+import { freePort } from '../../tools/harness/ports.ts';
 import { aCertificate } from './certificate.ts';
 import { call } from './httpCall.ts';
-import { freePort } from './ports.ts';
 import { until } from './waiting.ts';
 
 export interface Nginx {

@@ -1,8 +1,8 @@
 /** An operator at a real cluster, who reads what `status` and `/health` say and runs the commands that they print. */
 import * as assert from 'uvu/assert';
 import type { HealthProblem } from '../../diagnosis/cluster/healthProblem.ts';
+import type { RealNode } from '../../tools/harness/realNode.ts';
 import { type Ran, run } from '../command/running.ts';
-import type { RealNode } from './realNode.ts';
 import { until, untilTrue } from './waiting.ts';
 
 export const urlsOf = (nodes: readonly RealNode[]): string[] => nodes.map(({ port }) => `http://127.0.0.1:${port}`);

@@ -2,7 +2,7 @@
 import { execFile, type PromiseWithChild } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { everyChild } from './realNode.ts';
+import { everyChild } from '../../tools/harness/realNode.ts';
 
 export type PythonProgram = PromiseWithChild<{ stdout: string; stderr: string }>;
 

@@ -11,18 +11,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { addressesOf } from '../../command/localCluster/plan.ts';
 import { Cable, type LinkFault } from '../../scripts/wan/cable.ts';
+import { freePort } from '../../tools/harness/ports.ts';
+import { everyFolder, type NodeEnd, RealNode } from '../../tools/harness/realNode.ts';
 import { judge } from '../history/checkers.ts';
 import type { Event } from '../history/history.ts';
 import { messagesIn } from '../history/messages.ts';
 import { abandonLoads, type Target } from './loadClient.ts';
-import { freePort } from './ports.ts';
-import { everyFolder, type NodeEnd, RealNode } from './realNode.ts';
 import { until, untilTrue } from './waiting.ts';
 
+export { freePort } from '../../tools/harness/ports.ts';
+export { type LogLine, type NodeEnd, NodeProcess, RealNode } from '../../tools/harness/realNode.ts';
 /** Re-exports the helpers that most cluster tests need. */
 export { call, type HttpAnswer, type HttpCall } from './httpCall.ts';
-export { freePort } from './ports.ts';
-export { type LogLine, type NodeEnd, NodeProcess, RealNode } from './realNode.ts';
 export { pause, until, untilTrue } from './waiting.ts';
 
 export interface ClusterOptions {

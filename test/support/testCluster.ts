@@ -1,6 +1,6 @@
 /** Starts clusters in this process (testing/cluster.ts), on ports that no other test takes while a node is down. */
 import { TestCluster, type TestClusterOptions } from '../../testing/cluster.ts';
-import { freePort } from './ports.ts';
+import { freePort } from '../../tools/harness/ports.ts';
 
 /** For a test that writes 1 MiB or more at once. The others get small segments, which take less time to allocate and copy. */
 export const largeWrites: TestClusterOptions = { node: { segmentBytes: 16 * 1024 * 1024 } };

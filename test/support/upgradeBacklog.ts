@@ -4,9 +4,9 @@
  */
 import * as assert from 'uvu/assert';
 import { type Consumer, connect, type JobOptions, type Log, type Queue, type RunningJob } from '../../client/node.ts';
+import type { libraryOf } from '../../tools/harness/releases.ts';
 import { all } from '../client/outcomes.ts';
 import { aGate } from '../client/workers/workers.ts';
-import type { libraryOf } from './releases.ts';
 import { finishPausedQueue, leavePausedQueue } from './upgradePausedQueue.ts';
 import { untilTrue } from './waiting.ts';
 

@@ -1,6 +1,9 @@
 /** Each torture check (T1, T4 to T9) flags a history that violates it, and accepts one that does not. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { append, done, notDone } from '../history/example.ts';
+import type { Append, FaultWindow } from '../history/history.ts';
+import { now } from '../support/loadClient.ts';
 import {
   graceMs,
   judgeAnswers,
@@ -12,11 +15,8 @@ import {
   judgeStreamUse,
   lateMsMax,
   silentMsMax,
-} from '../../tools/torture/accounts.ts';
-import { Recorder, streamCallKinds } from '../../tools/torture/recorder.ts';
-import { append, done, notDone } from '../history/example.ts';
-import type { Append, FaultWindow } from '../history/history.ts';
-import { now } from '../support/loadClient.ts';
+} from './accounts.ts';
+import { Recorder, streamCallKinds } from './recorder.ts';
 
 const Accounts = suite('the final checks of a torture run');
 

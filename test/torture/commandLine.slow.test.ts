@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { allFaults } from '../../tools/torture/faults.ts';
+import { allFaults } from './faults.ts';
 
-const script = fileURLToPath(new URL('../../tools/torture/torture.js', import.meta.url));
+const script = fileURLToPath(new URL('./torture.js', import.meta.url));
 const command = (...args: readonly string[]) =>
   spawnSync(process.execPath, [script, ...args], { encoding: 'utf8', timeout: 100_000 });
 

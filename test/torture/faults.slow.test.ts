@@ -1,7 +1,7 @@
 /** A torture run must report every fault that it leaves out. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { allFaults, faultsWithCables, faultsWithPackets, leftOut, ordinaryFaults } from '../../tools/torture/faults.ts';
+import { allFaults, faultsWithCables, faultsWithPackets, leftOut, ordinaryFaults } from './faults.ts';
 
 const LeftOut = suite('faults that a torture run leaves out');
 

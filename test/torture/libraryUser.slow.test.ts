@@ -12,12 +12,12 @@ import type {
   StreamOptions,
   Tally,
 } from '../../client/types.ts';
-import { judgePromises } from '../../tools/torture/accounts.ts';
-import { LibraryUser } from '../../tools/torture/libraryUser.ts';
-import { Recorder } from '../../tools/torture/recorder.ts';
 import { judge } from '../history/checkers.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { pause } from '../support/waiting.ts';
+import { judgePromises } from './accounts.ts';
+import { LibraryUser } from './libraryUser.ts';
+import { Recorder } from './recorder.ts';
 
 type Lie =
   | 'loses'

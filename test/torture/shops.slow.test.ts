@@ -1,9 +1,9 @@
 /** The checks and figures of a torture run with a sick node, on histories that are made up. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { judgeShops, judgeStored } from '../../tools/torture/shops/checks.ts';
-import type { Order, ShopHistory, WorkRun } from '../../tools/torture/shops/records.ts';
-import { sickFiguresOf } from '../../tools/torture/sick/figures.ts';
+import { judgeShops, judgeStored } from './shops/checks.ts';
+import type { Order, ShopHistory, WorkRun } from './shops/records.ts';
+import { sickFiguresOf } from './sick/figures.ts';
 
 const shop = 'shop1';
 const anOrder = (id: string, more: Partial<Order>): Order => ({

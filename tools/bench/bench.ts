@@ -9,19 +9,19 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { optionsOrExit } from '../../command/shared/arguments.ts';
-import { SampleStore } from './book.ts';
-import { type BenchOptions, type Choice, parseBenchArgs, usage } from './commandLine.ts';
-import { compare } from './comparison/compare.ts';
-import { machineOf } from './machine.ts';
-import { pictureOf } from './picture.ts';
+import { SampleStore } from './engine/book.ts';
+import { type BenchOptions, type Choice, parseBenchArgs, usage } from './engine/commandLine.ts';
+import { compare } from './engine/compare.ts';
+import { machineOf } from './engine/machine.ts';
+import { pictureOf } from './engine/picture.ts';
+import type { BenchResult } from './engine/result.ts';
+import { type Bench, type Run, settleDisk } from './engine/stage.ts';
+import { tableOf } from './engine/table.ts';
 import { allSteps } from './publish/plan.ts';
 import { publish, writePages } from './publish/publish.ts';
-import { comparedSystems, isLog, systemOf } from './registry.ts';
-import type { BenchResult } from './result.ts';
-import { scenarios } from './scenarios.ts';
-import { type Bench, type Run, settleDisk } from './stage.ts';
-import type { System } from './systems.ts';
-import { tableOf } from './table.ts';
+import { scenarios } from './scenarios/index.ts';
+import { comparedSystems, isLog, systemOf } from './systems/registry.ts';
+import type { System } from './systems/systems.ts';
 
 const say = (line: string): void => {
   process.stdout.write(`${line}\n`);

@@ -4,15 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { rowIdOf } from '../../../tools/bench/badDays/badDay.ts';
-import { badDays } from '../../../tools/bench/badDays/index.ts';
-import { comparedRelease } from '../../../tools/bench/badDays/libraries.ts';
-import { triesCompared } from '../../../tools/bench/badDays/sizes.ts';
-import { SampleStore } from '../../../tools/bench/book.ts';
-import type { BenchOptions } from '../../../tools/bench/commandLine.ts';
-import { compare } from '../../../tools/bench/comparison/compare.ts';
-import { presets } from '../../../tools/bench/comparison/presets.ts';
-import { redis } from '../../../tools/bench/peers/redis.ts';
+import { SampleStore } from '../../../tools/bench/engine/book.ts';
+import type { BenchOptions } from '../../../tools/bench/engine/commandLine.ts';
+import { compare } from '../../../tools/bench/engine/compare.ts';
+import { rowIdOf } from '../../../tools/bench/scenarios/badDays/badDay.ts';
+import { badDays } from '../../../tools/bench/scenarios/badDays/index.ts';
+import { comparedRelease } from '../../../tools/bench/scenarios/badDays/libraries.ts';
+import { triesCompared } from '../../../tools/bench/scenarios/badDays/sizes.ts';
+import { presets } from '../../../tools/bench/scenarios/presets.ts';
+import { redis } from '../../../tools/bench/systems/peers/redis.ts';
 import { allowed } from '../../support/needs.ts';
 
 const wanted: BenchOptions = {

@@ -7,7 +7,7 @@ import {
   rateIn,
   triesLost,
   unfinished,
-} from '../../../tools/bench/badDays/runs.ts';
+} from '../../../tools/bench/scenarios/badDays/runs.ts';
 
 function done(job: number, startedAt: number, endedAt: number, failures = 0): JobRun {
   return { job, startedAt, endedAt, failures, isDone: true };

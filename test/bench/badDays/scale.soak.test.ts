@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { comparedRelease } from '../../../tools/bench/badDays/libraries.ts';
-import { scaledRowIdOf, sizesOf } from '../../../tools/bench/badDays/scale/day.ts';
-import { scaledComparisons, scaledDays } from '../../../tools/bench/badDays/scale/index.ts';
-import { SampleStore } from '../../../tools/bench/book.ts';
-import type { BenchOptions } from '../../../tools/bench/commandLine.ts';
-import { compare } from '../../../tools/bench/comparison/compare.ts';
+import { SampleStore } from '../../../tools/bench/engine/book.ts';
+import type { BenchOptions } from '../../../tools/bench/engine/commandLine.ts';
+import { compare } from '../../../tools/bench/engine/compare.ts';
+import { comparedRelease } from '../../../tools/bench/scenarios/badDays/libraries.ts';
+import { scaledRowIdOf, sizesOf } from '../../../tools/bench/scenarios/badDays/scale/day.ts';
+import { scaledComparisons, scaledDays } from '../../../tools/bench/scenarios/badDays/scale/index.ts';
 
 const jobs = 100;
 /** BullMQ is left out if Redis is not installed. */

@@ -4,11 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { fields, pageOf, putRequest, putsRequest, rangeRequest, varint } from '../../../tools/bench/peers/etcd.ts';
-import { callHeaders, frame, GrpcWire, grpcMessage } from '../../../tools/bench/peers/grpc.ts';
-import { natsReader, publish, refusalOf, replyOf } from '../../../tools/bench/peers/nats.ts';
-import { command, type Reply, respReader } from '../../../tools/bench/peers/redis.ts';
-import { commandPath, missing } from '../../../tools/bench/peers/servers.ts';
+import {
+  fields,
+  pageOf,
+  putRequest,
+  putsRequest,
+  rangeRequest,
+  varint,
+} from '../../../tools/bench/systems/peers/etcd.ts';
+import { callHeaders, frame, GrpcWire, grpcMessage } from '../../../tools/bench/systems/peers/grpc.ts';
+import { natsReader, publish, refusalOf, replyOf } from '../../../tools/bench/systems/peers/nats.ts';
+import { command, type Reply, respReader } from '../../../tools/bench/systems/peers/redis.ts';
+import { commandPath, missing } from '../../../tools/bench/systems/peers/servers.ts';
 
 const hex = (bytes: Buffer | undefined): string => bytes?.toString('hex') ?? '';
 const bytesOf = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Engine, type EngineJob } from '../../../tools/bench/engine.ts';
-import { peers } from '../../../tools/bench/peers/index.ts';
-import type { Running, System } from '../../../tools/bench/systems.ts';
+import { Engine, type EngineJob } from '../../../tools/bench/engine/engine.ts';
+import { peers } from '../../../tools/bench/systems/peers/index.ts';
+import type { Running, System } from '../../../tools/bench/systems/systems.ts';
 import { allowed } from '../../support/needs.ts';
 import { untilTrue } from '../../support/realCluster.ts';
 

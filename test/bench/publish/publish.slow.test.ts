@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { VerdictBuilder } from '../../../tools/bench/own.ts';
+import { VerdictBuilder } from '../../../tools/bench/engine/own.ts';
+import type { BenchResult } from '../../../tools/bench/engine/result.ts';
 import { faultsIn, pagesOf } from '../../../tools/bench/publish/pages.ts';
 import { limitSeconds, optionsOf, runSteps, type Step, steps } from '../../../tools/bench/publish/plan.ts';
 import { outcomeOf, publishedRows } from '../../../tools/bench/publish/rows.ts';
@@ -14,7 +15,6 @@ import {
   type SavedScenario,
   savedFile,
 } from '../../../tools/bench/publish/saved.ts';
-import type { BenchResult } from '../../../tools/bench/result.ts';
 
 const read = (file: string): string => readFileSync(new URL(`../../../../${file}`, import.meta.url), 'utf8');
 const details = 'tools/bench/README.md';

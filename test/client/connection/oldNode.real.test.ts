@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../../client/node.ts';
+import { refusedRelease } from '../../../tools/harness/releases.ts';
 import { withRunningCluster } from '../../support/realCluster.ts';
-import { refusedRelease } from '../../support/releases.ts';
 import { failureOf } from '../outcomes.ts';
 
 const Old = suite('the library at a node that is too old');

@@ -6,8 +6,8 @@ import { connect, deleteQueue, type Log, PermanentFailure } from '../../../clien
 import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
 import { connectIn } from '../../../client/session/full.ts';
 import type { TestLog } from '../../../testing/index.ts';
+import { libraryOf } from '../../../tools/harness/releases.ts';
 import { run } from '../../command/running.ts';
-import { libraryOf } from '../../support/releases.ts';
 import { all, failureOf } from '../outcomes.ts';
 import { aGate, numbers } from '../workers/workers.ts';
 import { countsOf, namesIn, queueTests, refusal, withRequests } from './queues.ts';

@@ -9,8 +9,8 @@ import * as assert from 'uvu/assert';
 import { connect } from '../../../client/node.ts';
 import { Cable } from '../../../scripts/wan/cable.ts';
 import type { TestCluster } from '../../../testing/cluster.ts';
+import { freePort } from '../../../tools/harness/ports.ts';
 import { hasBrowser, inBrowser } from '../../support/browser.ts';
-import { freePort } from '../../support/ports.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 import { until, untilTrue } from '../../support/waiting.ts';
 

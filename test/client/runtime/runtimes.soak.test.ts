@@ -9,7 +9,7 @@ import { buildSync } from 'esbuild';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../../client/node.ts';
-import { freePort } from '../../support/ports.ts';
+import { freePort } from '../../../tools/harness/ports.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 import { until } from '../../support/waiting.ts';
 import { all } from '../outcomes.ts';

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { createMachine, fromPromise } from 'xstate';
 import { RetryLater } from '../../../client/node.ts';
 import { workflows } from '../../../client/xstate.ts';
-import { freePort } from '../../support/ports.ts';
+import { freePort } from '../../../tools/harness/ports.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { printingTests } from './printing.ts';

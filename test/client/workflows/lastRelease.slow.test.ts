@@ -3,8 +3,8 @@ import * as assert from 'uvu/assert';
 import { type AnyStateMachine, assign, createMachine, fromPromise } from 'xstate';
 import { connect } from '../../../client/node.ts';
 import { type Workflows, workflows } from '../../../client/xstate.ts';
+import { lastRelease, libraryOf } from '../../../tools/harness/releases.ts';
 import { userSuite } from '../../command/user.ts';
-import { lastRelease, libraryOf } from '../../support/releases.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { manyInvocations } from './manyInvocations.ts';
 

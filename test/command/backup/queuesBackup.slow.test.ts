@@ -2,9 +2,9 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { lastRelease, libraryOf } from '../../../tools/harness/releases.ts';
 import { QueueCalls } from '../../http/queues/queueCalls.ts';
 import { addWaitingJobs, readyOrder, runAll } from '../../http/queues/waitingJobs.ts';
-import { lastRelease, libraryOf } from '../../support/releases.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';

@@ -2,10 +2,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as today from '../../../client/node.ts';
+import { lastRelease, libraryOf } from '../../../tools/harness/releases.ts';
 import type { HttpAnswer } from '../../support/httpCall.ts';
 import { type HttpWorld, inWorld, metricsAt } from '../../support/httpWorld.ts';
 import { callAt, errorOf } from '../../support/nodeCalls.ts';
-import { lastRelease, libraryOf } from '../../support/releases.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { QueueCalls } from '../queues/queueCalls.ts';
 

@@ -6,8 +6,8 @@ import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import * as assert from 'uvu/assert';
+import { freePort } from '../../../tools/harness/ports.ts';
 import { captureOutput, type ScriptProcess } from '../../support/clusterScript.ts';
-import { freePort } from '../../support/ports.ts';
 import { untilTrue } from '../../support/waiting.ts';
 
 const env = {

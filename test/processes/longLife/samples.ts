@@ -1,8 +1,8 @@
 /** Measures what the processes of the long life use, and compares the last third of a run with the middle one. */
 import { readdirSync, statfsSync } from 'node:fs';
 import type { HealthProblem } from '../../../diagnosis/cluster/healthProblem.ts';
-import { familyCpuMs, residentMiB } from '../../../tools/bench/usage.ts';
-import type { Disks } from '../../../tools/torture/root/disks.ts';
+import { familyCpuMs, residentMiB } from '../../../tools/bench/engine/usage.ts';
+import type { Disks } from '../../torture/root/disks.ts';
 import type { Customers } from './customers.ts';
 import { type Fleet, type Member, nodes, workers } from './fleet.ts';
 

@@ -1,6 +1,6 @@
 /** A worker process of the long life. It runs this VERSION of the application against these URLS, until it gets SIGTERM. */
 import * as currentLibrary from '../../../client/node.ts';
-import { lastRelease, libraryOf } from '../../support/releases.ts';
+import { lastRelease, libraryOf } from '../../../tools/harness/releases.ts';
 import { startWorkers, type Version } from './application.ts';
 
 const version = Number(process.env.VERSION) as Version;

@@ -4,7 +4,7 @@
  * Invariant: both nodes are in the same state when a case begins. Their listings are compared after each write that succeeds, unless
  * its case shares the scene, and before a scene is left. After a difference the scene is built again, so that it causes no others.
  */
-import { lastRelease } from '../../support/releases.ts';
+import { lastRelease } from '../../../tools/harness/releases.ts';
 import { pause, until } from '../../support/waiting.ts';
 import { detailsIn, type Numbering, textOf } from './answers.ts';
 import { type Answer, ComparedNode, type TokenFor } from './node.ts';

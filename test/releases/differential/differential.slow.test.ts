@@ -11,7 +11,7 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { lastRelease } from '../../support/releases.ts';
+import { lastRelease } from '../../../tools/harness/releases.ts';
 import { isSoak } from '../../support/seeds.ts';
 import { casesWithoutTokens, casesWithTokens } from './cases.ts';
 import { Comparison, type Difference } from './comparison.ts';

@@ -11,8 +11,8 @@ import type { Message } from '../../../command/localCluster/nodeClient.ts';
 import { clusterAt, environmentOf, Unusable } from '../../../scripts/experiment/cluster.ts';
 import { Load } from '../../../scripts/experiment/load.ts';
 import type { PairSample, Summary } from '../../../scripts/experiment/results.ts';
+import { freePort } from '../../../tools/harness/ports.ts';
 import { run } from '../../support/clusterScript.ts';
-import { freePort } from '../../support/ports.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 
 const Clusters = suite('experiment clusters');

@@ -21,8 +21,8 @@ import * as assert from 'uvu/assert';
 import { connect, json } from '../../../client/node.ts';
 import { type Access, accessFileIn } from '../../../server/embedded/access.ts';
 import { openLog } from '../../../server/index.ts';
+import { freePort } from '../../../tools/harness/ports.ts';
 import { all, failureOf } from '../../client/outcomes.ts';
-import { freePort } from '../../support/ports.ts';
 import { heavy } from '../../support/seeds.ts';
 import { embeddedSuite, hostScript } from './world.ts';
 

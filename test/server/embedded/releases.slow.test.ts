@@ -8,11 +8,11 @@ import * as assert from 'uvu/assert';
 import { floorFormat } from '../../../protocol/formats/logFormats.ts';
 import { accessFileIn } from '../../../server/embedded/access.ts';
 import { openLog } from '../../../server/index.ts';
+import { freePort } from '../../../tools/harness/ports.ts';
+import { lastRelease } from '../../../tools/harness/releases.ts';
 import { failureOf } from '../../client/outcomes.ts';
 import { type Ran, run } from '../../command/running.ts';
 import { filesIn, unpackFolder } from '../../formats/folders.ts';
-import { freePort } from '../../support/ports.ts';
-import { lastRelease } from '../../support/releases.ts';
 
 import { heavy } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';

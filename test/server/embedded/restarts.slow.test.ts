@@ -3,7 +3,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../../client/node.ts';
-import { freePort } from '../../support/ports.ts';
+import { freePort } from '../../../tools/harness/ports.ts';
 import { heavy } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { embeddedSuite } from './world.ts';

@@ -4,8 +4,8 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { lastRelease } from '../../../tools/harness/releases.ts';
 import { allowed, lacking } from '../../support/needs.ts';
-import { lastRelease } from '../../support/releases.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { byDepth, isSoak } from '../../support/seeds.ts';
 import { pause, untilTrue } from '../../support/waiting.ts';

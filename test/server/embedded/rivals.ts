@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import { openLog } from '../../../server/index.ts';
+import { unpackEmbedded } from '../../../tools/harness/releases.ts';
 import { captureOutput, type ScriptProcess } from '../../support/clusterScript.ts';
-import { unpackEmbedded } from '../../support/releases.ts';
 import { untilTrue } from '../../support/waiting.ts';
 
 export interface Kind {

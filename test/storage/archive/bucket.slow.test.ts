@@ -6,9 +6,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { piecesOf } from '../../../storage/archive/http.ts';
 import { s3BucketUrl } from '../../../storage/archive/s3.ts';
+import { freePort } from '../../../tools/harness/ports.ts';
 import { aCertificate } from '../../support/certificate.ts';
 import { fakeCloudStorage } from '../../support/fakeCloudStorage.ts';
-import { freePort } from '../../support/ports.ts';
 import { slow } from '../../support/seeds.ts';
 import {
   type Calls,

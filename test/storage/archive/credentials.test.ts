@@ -8,8 +8,8 @@ import * as assert from 'uvu/assert';
 import { containerAgentOf } from '../../../storage/archive/awsCredentials.ts';
 import type { Environment } from '../../../storage/archive/backend.ts';
 import { type Lease, renewed } from '../../../storage/archive/credentials.ts';
+import { freePort } from '../../../tools/harness/ports.ts';
 import { fakeCloudStorage } from '../../support/fakeCloudStorage.ts';
-import { freePort } from '../../support/ports.ts';
 import {
   closeAll,
   failureOf,

@@ -2,8 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Envelope } from '../../../client/types.ts';
-import { judgeBank, judgeJobs, waitMsMax } from '../../../tools/torture/applications/checks.ts';
-import { judgeChurn } from '../../../tools/torture/applications/churn.ts';
+import type { Violation } from '../../history/history.ts';
+import { judgeBank, judgeJobs, waitMsMax } from './checks.ts';
+import { judgeChurn } from './churn.ts';
 import {
   accounts,
   type BankHistory,
@@ -14,8 +15,7 @@ import {
   opening,
   type Posting,
   type Sent,
-} from '../../../tools/torture/applications/records.ts';
-import type { Violation } from '../../history/history.ts';
+} from './records.ts';
 
 const at = <V>(time: number, stream: string, value: V): Envelope<V> => ({
   stream,

@@ -1,9 +1,9 @@
 /** The tables for bad days and for many jobs, whose rows their scenarios define. */
-import { lowerBoundNote, rowIdOf } from '../badDays/badDay.ts';
-import { badDays } from '../badDays/index.ts';
-import { type ScaledDay, scaledRowIdOf } from '../badDays/scale/day.ts';
-import { scaledDays } from '../badDays/scale/index.ts';
-import { triesCompared } from '../badDays/sizes.ts';
+import { lowerBoundNote, rowIdOf } from '../scenarios/badDays/badDay.ts';
+import { badDays } from '../scenarios/badDays/index.ts';
+import { type ScaledDay, scaledRowIdOf } from '../scenarios/badDays/scale/day.ts';
+import { scaledDays } from '../scenarios/badDays/scale/index.ts';
+import { triesCompared } from '../scenarios/badDays/sizes.ts';
 import { captioned } from './caption.ts';
 import { systemNames } from './rows.ts';
 import { figureIn } from './saved.ts';

@@ -1,5 +1,5 @@
 /** Draws the published comparisons as bars. */
-import { drawn } from '../picture.ts';
+import { drawn } from '../engine/picture.ts';
 import { figureOf, publishedRows, systemNames } from './rows.ts';
 import { isTrial, type Saved } from './saved.ts';
 import { machineSentence, otherMachinesOf } from './tables.ts';

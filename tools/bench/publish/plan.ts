@@ -1,6 +1,7 @@
 /** The scenarios of `npm run bench -- --publish`, and the loop that runs them within a time limit. */
-import { comparedRelease } from '../badDays/libraries.ts';
-import type { PublishOptions } from '../commandLine.ts';
+
+import type { PublishOptions } from '../engine/commandLine.ts';
+import { comparedRelease } from '../scenarios/badDays/libraries.ts';
 import type { Findings, Saved } from './saved.ts';
 
 export const limitSeconds = 110 * 60;

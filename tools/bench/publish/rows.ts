@@ -1,5 +1,5 @@
 /** The rows in which this log stands beside other systems, and who wins each. */
-import type { Row } from '../book.ts';
+import type { Row } from '../engine/book.ts';
 import { type Figure, figureIn, type Saved } from './saved.ts';
 
 export const systemNames = {

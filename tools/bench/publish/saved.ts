@@ -1,6 +1,6 @@
 /** The saved result of `npm run bench -- --publish`, from which all published tables are written. */
-import type { Machine } from '../machine.ts';
-import type { BenchResult } from '../result.ts';
+import type { Machine } from '../engine/machine.ts';
+import type { BenchResult } from '../engine/result.ts';
 
 export const savedFile = 'docs/speed.json';
 

@@ -5,8 +5,8 @@
  * has a column for an earlier release. Those figures are for whoever changes the code, and stay in docs/speed.json.
  */
 import { regions } from '../../../scripts/wan/regions.ts';
-import type { Machine } from '../machine.ts';
-import { sideNames } from '../ordinary/embedded.ts';
+import type { Machine } from '../engine/machine.ts';
+import { sideNames } from '../scenarios/ordinary/embedded.ts';
 import { briefScenarios, manyJobsInBrief, onBadDays, withManyJobs } from './badDayTables.ts';
 import { captioned } from './caption.ts';
 import {

@@ -1,0 +1,118 @@
+/** The benchmark results: the rows, and the samples for each row and system. They are written to the JSON file as they are. */
+import type { Running, System } from '../systems/systems.ts';
+
+export interface Row {
+  readonly id: string;
+  /** The name of the scenario that it belongs to, which is also its panel in the chart. */
+  readonly scenario: string;
+  readonly words: string;
+  readonly unit: string;
+  readonly best: 'high' | 'low';
+}
+/** Returns a function that makes the rows of one scenario. Their ids and texts start with the given prefixes. */
+export const rowMaker =
+  (scenario: string, idPrefix = '', textPrefix = '') =>
+  (id: string, text: string, unit: string, best: Row['best'] = 'low'): Row => ({
+    id: idPrefix + id,
+    scenario,
+    words: textPrefix + text,
+    unit,
+    best,
+  });
+
+export interface Measurement {
+  readonly row: string;
+  readonly system: string;
+  readonly median: number;
+  readonly min: number;
+  readonly max: number;
+  readonly samples: readonly number[];
+  /** The load that produced this result, if several were tried. */
+  readonly note?: string;
+}
+/** A check that compares one value with a limit. The published tables show only the value. */
+export interface Aim {
+  readonly id: string;
+  readonly value: number;
+  readonly least?: number;
+  readonly most?: number;
+  readonly held: boolean;
+  readonly line: string;
+}
+/** The result of a scenario that either passes or fails. */
+export interface Verdict {
+  readonly scenario: string;
+  readonly system: string;
+  readonly held: boolean;
+  /** One line for each check, with the measured value. */
+  readonly lines: readonly string[];
+  readonly aims?: readonly Aim[];
+  readonly series?: Readonly<Record<string, readonly number[]>>;
+}
+export interface SystemRecord {
+  readonly name: string;
+  readonly version: string;
+  readonly settings: Readonly<Record<string, string>>;
+  readonly ackMeans: string;
+  readonly ways: readonly { readonly name: string; readonly words: string }[];
+}
+export interface Measured {
+  readonly rows: readonly Row[];
+  readonly figures: readonly Measurement[];
+  readonly verdicts: readonly Verdict[];
+  readonly failures: readonly { readonly scenario: string; readonly system: string; readonly words: string }[];
+}
+
+/** For an even number of samples, returns the mean of the middle two. */
+export function median(samples: readonly number[]): number {
+  if (samples.length === 0) throw new Error('cannot take the median of no samples');
+  const sorted = [...samples].sort((a, b) => a - b);
+  const middle = sorted.length >> 1;
+  return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;
+}
+
+export class SampleStore {
+  readonly #rows = new Map<string, Row>();
+  readonly #samples = new Map<string, { row: Row; system: string; samples: number[]; note?: string }>();
+  readonly verdicts: Verdict[] = [];
+  readonly failures: { scenario: string; system: string; words: string }[] = [];
+  readonly systems = new Map<string, SystemRecord>();
+
+  /** Notes the version and the settings behind a column. */
+  describe(name: string, { ackMeans, ways }: System, { version, settings }: Running): void {
+    this.systems.set(name, {
+      name,
+      version,
+      settings,
+      ackMeans,
+      ways: ways.map(({ name, words }) => ({ name, words })),
+    });
+  }
+
+  add(row: Row, system: string, sample: number, note?: string): void {
+    if (!Number.isFinite(sample))
+      throw new Error(`the sample for ${row.id} (${system}) is ${sample}, not a finite number`);
+    this.#rows.set(row.id, row);
+    const key = `${row.id} ${system}`;
+    const entry = this.#samples.get(key) ?? { row, system, samples: [], ...(note !== undefined && { note }) };
+    entry.samples.push(sample);
+    this.#samples.set(key, entry);
+  }
+
+  measured(): Measured {
+    return {
+      rows: [...this.#rows.values()],
+      figures: [...this.#samples.values()].map(({ row, system, samples, note }) => ({
+        row: row.id,
+        system,
+        median: median(samples),
+        min: Math.min(...samples),
+        max: Math.max(...samples),
+        samples,
+        ...(note !== undefined && { note }),
+      })),
+      verdicts: this.verdicts,
+      failures: this.failures,
+    };
+  }
+}
