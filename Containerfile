@@ -15,16 +15,7 @@ COPY package.json package-lock.json .npmrc ./
 FROM packages AS build
 RUN --mount=type=secret,id=npmrc,target=/root/.npmrc npm ci
 COPY . .
-# The touch marks the packages as up to date, because the lock file may be newer than a cached layer.
-# The image keeps only the scripts that the package has, and only the bundled form of the dashboard.
-# It has all the modules that the thread of `--dir` needs, so that thread does without the library's bundle.
-RUN touch node_modules/.package-lock.json \
-  && node scripts/bootstrap.mjs build \
-  && find dist -type f \( -name '*.d.ts' -o -name '*.map' -o -name '.*' \) -delete \
-  && rm -r dist/library dist/testing \
-  && echo "import { runEmbeddedThread } from './threadMain.js'; runEmbeddedThread();" > dist/server/embedded/threadEntry.js \
-  && find dist/scripts -mindepth 1 -maxdepth 1 -type d -exec rm -r {} + \
-  && find dist/ui -mindepth 1 -maxdepth 1 ! -name assets ! -name icon.svg ! -name index.html -exec rm -r {} + \
+RUN node scripts/build/main.ts dashboard programs \
   && mkdir bin && cp scripts/command.mjs bin/distributed-log && cp scripts/nodeVersion.mjs bin/
 
 # The optional packages are a C++ tracer and the dependencies of the logger's command-line tool.

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * The entry point of the `distributed-log` command. It checks the prerequisites, then runs command/main.ts. A checkout is
- * built first, as with `npm start`. An installed package has neither sources nor bootstrap.mjs.
+ * The entry point of the `distributed-log` command. It checks the prerequisites, then runs command/main.ts: in a checkout from its
+ * source, and in an installed package from its bundle.
  */
 import { existsSync } from 'node:fs';
 import { checkNode } from './nodeVersion.mjs';
@@ -9,20 +9,18 @@ import { checkNode } from './nodeVersion.mjs';
 async function run() {
   checkNode();
   const args = process.argv.slice(2);
-  const bootstrap = new URL('./bootstrap.mjs', import.meta.url);
-  if (existsSync(bootstrap)) {
-    process.argv.splice(2, args.length, 'build');
-    await import(bootstrap.href);
-  }
-  const built = new URL('../dist/command/main.js', import.meta.url);
-  if (!existsSync(built)) {
+  const preparation = new URL('./prepare.mjs', import.meta.url);
+  const isCheckout = existsSync(preparation);
+  if (isCheckout) await (await import(preparation.href)).prepareCommand();
+  const program = new URL(isCheckout ? '../command/main.ts' : '../dist/command/main.js', import.meta.url);
+  if (!existsSync(program)) {
     process.stderr.write(
       'distributed-log was installed without its build, as npm does from git with --ignore-scripts.\n' +
         'Install the tarball that `npm run package` makes in a checkout, or install again with scripts allowed.\n',
     );
     process.exit(1);
   }
-  const { main } = await import(built.href);
+  const { main } = await import(program.href);
   process.exitCode = await main(args);
 }
 

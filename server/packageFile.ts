@@ -24,7 +24,7 @@ function installedAt(importer: string): { readonly folder: string; readonly vers
  *
  * A bundler may remove or replace this module's URL, so we also look from the program's main file and from the working directory.
  */
-export function packageFile(relativePath: string): string {
+function packageFile(relativePath: string): string {
   let problem = 'the package is not in a node_modules folder that this program can reach';
   for (const importer of [import.meta.url, resolve(process.argv[1] ?? 'index.js'), resolve('index.js')]) {
     const installed = installedAt(importer);
@@ -69,8 +69,15 @@ function filesForTracers(): unknown[] {
 // Without a reference to the function, a bundler would remove it before the tracer runs.
 Object.assign(packageFile, { filesForTracers });
 
-/** Loads a CommonJS file of the installed package. No bundler follows this call. */
-export function requirePackageFile(relativePath: string): unknown {
-  const path = packageFile(relativePath);
+/** In a checkout, tests and scripts run this very file. In the package, it is part of a bundle. */
+const runsFromSources = `${import.meta.url}`.endsWith('/server/packageFile.ts');
+
+/** Returns the path from which to start the program with this source, such as `scripts/serve.ts`. */
+export const programFile = (source: string): string =>
+  packageFile(runsFromSources ? source : `dist/${source.replace(/\.ts$/, '.js')}`);
+
+/** Loads the module that has `serveNode`. No bundler follows this call. */
+export function requireNode(): unknown {
+  const path = packageFile(runsFromSources ? 'server/serveNode.ts' : 'dist/library/serveNode.cjs');
   return requireFrom(path)(path);
 }

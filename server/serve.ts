@@ -8,7 +8,7 @@ import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
 import type { Logger } from './logging/logger.ts';
 import type { NodeListeners, Serving } from './node/startNode.ts';
-import { requirePackageFile } from './packageFile.ts';
+import { requireNode } from './packageFile.ts';
 import type { serveNode } from './serveNode.ts';
 
 /**
@@ -22,6 +22,6 @@ import type { serveNode } from './serveNode.ts';
  */
 export async function serve(config: Config, logger?: Logger, on: NodeListeners = {}, clock?: Clock): Promise<Serving> {
   // Loading the node only now keeps it, and its dependencies, out of the import and out of the application's bundle.
-  const node = requirePackageFile('dist/library/serveNode.cjs') as { readonly serveNode: typeof serveNode };
+  const node = requireNode() as { readonly serveNode: typeof serveNode };
   return node.serveNode(config, logger, on, clock);
 }

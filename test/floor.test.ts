@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import * as formats from '../protocol/formats/logFormats.ts';
 
 const { floorFormat, floorRelease, newestFormat } = formats;
-const root = join(import.meta.dirname, '../..');
+const root = join(import.meta.dirname, '..');
 const product =
   '{actors,api,client,command,database,diagnosis,examples,http,protocol,server,storage,testing,transport,ui}/**/*.{ts,tsx,py}';
 

@@ -4,14 +4,13 @@
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { seededBugs } from './simulation/bugs/table.ts';
 import { libraryBugs } from './simulation/library/bugs/table.ts';
 
 /** The compiled test is one folder deeper than its source. */
-const root = fileURLToPath(new URL('../../', import.meta.url));
+const root = join(import.meta.dirname, '../');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const exists = (path: string): boolean => existsSync(join(root, path));
 
@@ -67,9 +66,9 @@ Paths('name a module and its replacement for every seeded bug in the tables', ()
 });
 
 Paths('name a module for every seeded bug that a test lists itself', () => {
-  const target = new RegExp(`'((?:${product.join('|')})/[\\w/]+?)(?:\\.js)?'`, 'g');
+  const target = new RegExp(`'((?:${product.join('|')})/[\\w/]+?)(?:\\.ts)?'`, 'g');
   const named = sources
-    .filter((file) => /\bcopyWith\(|\breplaces:/.test(read(file)))
+    .filter((file) => /\bwithReplaced\(|\breplaces:/.test(read(file)))
     .flatMap((file) => [...read(file).matchAll(target)].map(([, module]) => module));
   assert.ok(named.includes('client/connection/sickNodes'));
   assert.equal(

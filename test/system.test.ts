@@ -1,7 +1,6 @@
 /** A node's single event queue (system.ts). It relies on a private XState method, so these tests pin its guarantees. */
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyActorRef, createActor, createMachine, type EventObject, setup } from 'xstate-pinned';
@@ -242,8 +241,7 @@ Queue('reports every delivery to an observer', () => {
 });
 
 Queue('runs on exactly the pinned versions of XState and ws, whose private fields we use', () => {
-  let root = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(root, 'package.json'))) root = dirname(root);
+  const root = join(import.meta.dirname, '..');
   const read = (path: string): { version?: string; dependencies?: Record<string, string> } =>
     JSON.parse(readFileSync(join(root, path), 'utf8'));
   const { version } = read('node_modules/xstate-pinned/package.json');

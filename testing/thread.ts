@@ -8,7 +8,7 @@
  * program alive only while a call or a foreground timer is pending.
  */
 import { nodeRuntime } from '../client/host.ts';
-import { packageFile } from '../server/packageFile.ts';
+import { programFile } from '../server/packageFile.ts';
 import { Thread } from '../server/thread/thread.ts';
 import type { KitCalls } from './threadMain.ts';
 
@@ -25,7 +25,7 @@ class KitThread {
   #cancelIdleTimer: () => void;
 
   constructor() {
-    this.thread = new Thread(packageFile('dist/testing/threadEntry.js'), {
+    this.thread = new Thread(programFile('testing/threadEntry.ts'), {
       workerData: this.#loaded,
       onNotice: (uncaught) => {
         throw uncaught;

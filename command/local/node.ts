@@ -1,5 +1,7 @@
 /** `distributed-log node`: runs one node, configured by environment variables, like `npm run node`. */
+import { pathToFileURL } from 'node:url';
 import { variables } from '../../server/config/variables.ts';
+import { programFile } from '../../server/packageFile.ts';
 import { called } from '../shared/called.ts';
 import type { Command } from '../shared/command.ts';
 
@@ -19,7 +21,7 @@ Each node of a cluster normally runs on its own machine. To try a whole cluster 
       );
       return 2;
     }
-    await import('../../scripts/serve.ts');
+    await import(pathToFileURL(programFile('scripts/serve.ts')).href);
     return 0; // The node exits the process itself.
   },
 };

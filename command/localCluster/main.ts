@@ -8,7 +8,6 @@
 
 import { neverWaitFor } from '../../server/logging/standardOutput.ts';
 import { optionsOrExit } from '../shared/arguments.ts';
-import { isMain } from '../shared/isMain.ts';
 import { Cluster } from './cluster.ts';
 import { prepareFolder, warningsOf } from './folder.ts';
 import { argumentsOf, type ClusterOptions, help, type Plan, planOf } from './plan.ts';
@@ -42,7 +41,7 @@ export async function runCluster(plan: Plan, options: ClusterOptions, around?: S
   cluster.start();
 }
 
-if (isMain(import.meta.url)) {
+if (import.meta.main) {
   const options = optionsOrExit('npm start', argumentsOf(process.argv.slice(2)), help);
   await runCluster(planOf(options, process.env.LOG_DIR || 'logs'), options);
 }

@@ -5,9 +5,9 @@
  * whether its parent stops the node or is killed itself, and also on Windows, where a process cannot catch a termination signal.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import type { ToNode } from '../../server/chaos/messages.ts';
 import type { Environment } from '../../server/config.ts';
+import { programFile } from '../../server/packageFile.ts';
 
 /** Both fields are null if the process could not be started. */
 export interface ProcessEnd {
@@ -58,11 +58,12 @@ export interface NodeStart {
   readonly detached?: boolean;
 }
 
-const serveScript = fileURLToPath(new URL('../../scripts/serve.js', import.meta.url));
-
 /** A node's `output` is only its stderr. Its JSON lines go to its log file. */
 export class NodeProcess extends Subprocess {
-  constructor(env: Environment, { command = [process.execPath, serveScript], detached = false }: NodeStart = {}) {
+  constructor(
+    env: Environment,
+    { command = [process.execPath, programFile('scripts/serve.ts')], detached = false }: NodeStart = {},
+  ) {
     const [program = '', ...args] = command;
     super(spawn(program, args, { env: { ...env }, detached, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] }));
   }

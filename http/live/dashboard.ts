@@ -5,7 +5,6 @@
  * - Files with a digest in their name are cached forever. All others are revalidated on each use.
  * - All links and redirects are relative, so that a proxy can serve the node under a path prefix. A browser that asks for `/` is
  *   redirected to the page.
- * - Only the bundled files are served, not the compiler output that shares their directory.
  */
 import { ReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -19,8 +18,8 @@ import { html } from '../answer/markup.ts';
 import { negotiate } from '../request/accept.ts';
 import { FileCache } from './fileShelf.ts';
 
-/** dist/ui, next to the compiled sources. */
-const builtFolder = fileURLToPath(new URL('../../ui/', import.meta.url));
+/** Like this file, each bundle that contains it lies two folders below the package. */
+const builtFolder = fileURLToPath(new URL('../../dist/ui/', import.meta.url));
 
 const pagePath = '/dashboard';
 const filesPath = '/dashboard/';

@@ -1,16 +1,12 @@
 /** Process metrics: memory, CPU, event loop and build information. */
-import { readFileSync } from 'node:fs';
+import manifest from '../../package.json' with { type: 'json' };
 import type { EventLoop } from './eventLoop.ts';
 import { counter, type Family, gauge } from './prometheus.ts';
-
-/** The compiled file is one directory deeper than its source. */
-const packageFile = new URL('../../../package.json', import.meta.url);
-const { version } = JSON.parse(readFileSync(packageFile, 'utf8')) as { readonly version: string };
 
 export function processFamilies(nodeId: number, eventLoop: EventLoop): Family[] {
   const { rss, heapUsed, external } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
-  const labels = { version, node_version: process.versions.node, node: nodeId };
+  const labels = { version: manifest.version, node_version: process.versions.node, node: nodeId };
   return [
     {
       type: 'gauge',

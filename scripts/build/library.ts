@@ -1,23 +1,21 @@
 /**
  * Builds the package's exports for Node into `dist/library/`, as ES modules (`.mjs`) and as CommonJS (`.cjs`). The entry points of
- * each kind share their code in chunks, so a program has one copy of each class. Browsers get the compiler's output instead.
+ * each kind share their code in chunks, so a program has one copy of each class. Browsers and other runtimes get `dist/client/`.
  *
  * Two dependencies are part of the bundles:
  * - `devalue` is only an ES module, which Jest cannot require.
  * - `ws` is CommonJS with optional addons, and applications' bundlers break both: esbuild cannot turn its `require` calls into
  *   imports, and webpack replaces a missing addon with an empty module.
  */
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { isBuiltin } from 'node:module';
-import { basename, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { basename, join } from 'node:path';
 import { build, type Plugin, transform } from 'esbuild';
+import { dist, root, writeOutput } from './folders.ts';
 
-const dist = fileURLToPath(new URL('../../', import.meta.url));
 const library = join(dist, 'library');
 
-/** The compiled module behind each entry point. `portable` is for those who require the client outside Node, as Jest does with jsdom. */
-const entries = {
+/** The module behind each entry point. `portable` is for those who require the client outside Node, as Jest does with jsdom. */
+export const libraryEntries = {
   index: 'server/index',
   client: 'client/node',
   portable: 'client/index',
@@ -25,6 +23,7 @@ const entries = {
   steps: 'client/steps/index',
   testing: 'testing/index',
 };
+const portableEntries = ['index', 'browser', 'xstate', 'steps/index'];
 const bundledPackages = ['devalue', 'ws'];
 
 /** Removes the optional addons of `ws` from a bundle. */
@@ -66,12 +65,12 @@ async function commonJsOf(code: string): Promise<string> {
   return converted.code;
 }
 
-async function writeCode(): Promise<string[]> {
+async function buildForNode(): Promise<string[]> {
   const { outputFiles, metafile } = await build({
-    entryPoints: Object.entries(entries).map(([out, module]) => ({ in: join(dist, `${module}.js`), out })),
+    entryPoints: Object.entries(libraryEntries).map(([out, module]) => ({ in: join(root, `${module}.ts`), out })),
     outdir: library,
     outExtension: { '.js': '.mjs' },
-    absWorkingDir: join(dist, '..'),
+    absWorkingDir: root,
     bundle: true,
     splitting: true,
     platform: 'node',
@@ -83,29 +82,29 @@ async function writeCode(): Promise<string[]> {
     logLevel: 'warning',
   });
   for (const { path, text } of outputFiles) {
-    await writeFile(path, text);
-    await writeFile(join(library, `${basename(path, '.mjs')}.cjs`), await commonJsOf(text));
+    await writeOutput(path, text);
+    await writeOutput(join(library, `${basename(path, '.mjs')}.cjs`), await commonJsOf(text));
   }
   return Object.keys(metafile.inputs);
 }
 
-/** TypeScript takes a declaration's module system from its extension, so CommonJS needs a copy of all that the entry points reach. */
-async function writeTypes(): Promise<void> {
-  const relativeImport = /((?:\bfrom |\bimport\(?\s*)['"])(\.[^'"]+)\.ts(?=['"])/g;
-  const modules = new Set(Object.values(entries).map((module) => join(module)));
-  for (const module of modules) {
-    const text = await readFile(join(dist, `${module}.d.ts`), 'utf8');
-    for (const [, , name = ''] of text.matchAll(relativeImport)) modules.add(join(dirname(module), name));
-    const copy = join(library, 'types', `${module}.d.cts`);
-    await mkdir(dirname(copy), { recursive: true });
-    await writeFile(copy, text.replaceAll(relativeImport, '$1$2.cjs'));
-  }
+async function buildPortable(): Promise<void> {
+  await build({
+    entryPoints: portableEntries.map((name) => join(root, 'client', `${name}.ts`)),
+    outdir: join(dist, 'client'),
+    absWorkingDir: root,
+    bundle: true,
+    splitting: true,
+    packages: 'external',
+    platform: 'neutral',
+    format: 'esm',
+    target: 'es2023',
+    logLevel: 'warning',
+  });
 }
 
 /** Resolves with the files that the exports contain. */
 export async function buildLibrary(): Promise<string[]> {
-  await rm(library, { recursive: true, force: true }); // The names of chunks change with their contents.
-  await mkdir(library);
-  const [contained] = await Promise.all([writeCode(), writeTypes()]);
+  const [contained] = await Promise.all([buildForNode(), buildPortable()]);
   return contained;
 }

@@ -1,7 +1,7 @@
 /** Writes the notices that the licences of bundled packages ask for. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { dist, root, writeOutput } from './folders.ts';
 
 const packageFolder = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/;
 
@@ -12,9 +12,9 @@ function noticeOf(folder: string): string {
   return `The bundles of distributed-log contain the package ${name} ${version}, under this licence:\n\n${text}`;
 }
 
-/** `bundled` has the paths of all bundled files, relative to `root`. */
-export function writeLicences(root: string, bundled: readonly string[]): Promise<void> {
+/** `bundled` has the paths of all bundled files, relative to the repository. */
+export function writeLicences(bundled: readonly string[]): Promise<void> {
   const folders = new Set(bundled.flatMap((path) => packageFolder.exec(path)?.[0] ?? []));
   const notices = [...folders].sort().map((folder) => noticeOf(join(root, folder)));
-  return writeFile(join(root, 'dist/library/LICENSES.txt'), notices.join('\n\n'));
+  return writeOutput(join(dist, 'library/LICENSES.txt'), notices.join('\n\n'));
 }

@@ -5,13 +5,13 @@
  * - It contains no secrets, because anyone who can view the VM can read it. It only names them, and the VM fetches them itself.
  * - It does not name the image. That is a separate metadata key, so changing the image changes a single value.
  */
+
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { YAML } from 'zx';
 import { archiveUrlOf, folders, memoryOf, names, type Place, ports, range } from './layout.ts';
 
-/** Relative to the compiled file in dist/scripts/cloud. */
-const sourceFolder = fileURLToPath(new URL('../../../gcp/', import.meta.url));
+const sourceFolder = join(import.meta.dirname, '../../gcp/');
 
 const collectorImage =
   'us-docker.pkg.dev/cloud-ops-agents-artifacts/google-cloud-opentelemetry-collector/otelcol-google:0.143.0';

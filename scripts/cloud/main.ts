@@ -5,7 +5,6 @@
  */
 
 import { reportFaults } from '../../command/shared/arguments.ts';
-import { isMain } from '../../command/shared/isMain.ts';
 import { deploy } from './deploy.ts';
 import { destroy } from './destroy.ts';
 import { publicAddress, someMachines } from './discover.ts';
@@ -60,4 +59,4 @@ export async function cloud(world: World, given: readonly string[], env: NodeJS.
   }
 }
 
-if (isMain(import.meta.url)) process.exit(await cloud(realWorld, process.argv.slice(2), process.env));
+if (import.meta.main) process.exit(await cloud(realWorld, process.argv.slice(2), process.env));

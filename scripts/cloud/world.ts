@@ -4,13 +4,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
 import { $ } from 'zx';
 import { textIn } from '../../server/textFile.ts';
 import type { Command } from './step.ts';
 
-/** Relative to the compiled file in dist/scripts/cloud. */
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../');
 
 export interface Outcome {
   readonly code: number;

@@ -10,7 +10,6 @@ import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { optionsOrExit } from '../../command/shared/arguments.ts';
-import { isMain } from '../../command/shared/isMain.ts';
 import { type AtEnd, withCleanup } from '../experiment/cleanup.ts';
 import { startCluster, Unusable } from '../experiment/cluster.ts';
 import { type Say, sayOn } from '../experiment/say.ts';
@@ -122,7 +121,7 @@ async function main(say: Say): Promise<number> {
   return 2;
 }
 
-if (isMain(import.meta.url)) {
+if (import.meta.main) {
   process.stdout.on('error', () => {}); // Keep running if the reader of our output has gone.
   try {
     process.exitCode = await main(sayOn(process.stdout));

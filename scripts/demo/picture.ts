@@ -1,5 +1,5 @@
 /**
- * `node dist/scripts/demo/picture.js [folder]`: retakes the dashboard's screenshots in docs/pictures. It starts three nodes, runs
+ * `node scripts/demo/picture.ts [folder]`: retakes the dashboard's screenshots in docs/pictures. It starts three nodes, runs
  * a small shop on them, and kills the leader. It captures the space-time diagram from the last message before the
  * failover to the first one after it and, once the leader is back, the incidents page and the election's statechart.
  */
@@ -9,7 +9,6 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { connect, PermanentFailure, RetryLater } from '../../client/node.ts';
 import { pause, pollUntil } from '../../command/localCluster/waiting.ts';
-import { isMain } from '../../command/shared/isMain.ts';
 import { type Cluster, leaderOf, nodeOf, settled, startCluster, Unusable } from '../experiment/cluster.ts';
 import { openBrowser } from './stage.ts';
 import { toolsFor } from './tools.ts';
@@ -218,6 +217,6 @@ async function take(folder: string, say: (line: string) => void): Promise<void> 
   }
 }
 
-if (isMain(import.meta.url)) {
+if (import.meta.main) {
   await take(process.argv[2] ?? join('docs', 'pictures'), (line) => process.stdout.write(`${line}\n`));
 }

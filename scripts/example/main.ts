@@ -6,11 +6,12 @@
  * - A service is a server and such a worker. Both run until Ctrl-C, and the user calls the server with curl.
  * - However the example ends, the nodes are stopped and their folder is removed.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { connect } from '../../client/node.ts';
 import { pollUntil } from '../../command/localCluster/waiting.ts';
 import { optionsOrExit, parse } from '../../command/shared/arguments.ts';
@@ -62,14 +63,14 @@ async function killLeaderMidway(cluster: Cluster, signal: AbortSignal): Promise<
 }
 
 function launch(file: string, cluster: Cluster): ChildProcess {
-  const path = fileURLToPath(new URL(`../../examples/${file}`, import.meta.url));
+  const path = join(import.meta.dirname, `../../examples/${file}`);
   const env = { ...process.env, DISTRIBUTED_LOG_URLS: urlsOf(cluster).join(',') };
-  return spawn(process.execPath, ['--enable-source-maps', path], { env, stdio: 'inherit' });
+  return spawn(process.execPath, [path], { env, stdio: 'inherit' });
 }
 
 async function keepWorker({ name }: Example, cluster: Cluster, interrupted: AbortSignal): Promise<void> {
   while (!interrupted.aborted) {
-    const worker = launch(`${name}/worker.js`, cluster);
+    const worker = launch(`${name}/worker.ts`, cluster);
     say(`>> Started a worker. Try: kill -9 ${worker.pid}`);
     await once(worker, 'exit', { signal: interrupted }).catch(() => worker.kill());
     await setTimeout(workerDownMs, undefined, { signal: interrupted }).catch(() => {});
@@ -78,7 +79,7 @@ async function keepWorker({ name }: Example, cluster: Cluster, interrupted: Abor
 
 /** Resolves with the program's exit code. */
 async function runProgram({ name }: Example, cluster: Cluster, interrupted: AbortSignal): Promise<number> {
-  const program = launch(`${name}/main.js`, cluster);
+  const program = launch(`${name}/main.ts`, cluster);
   interrupted.addEventListener('abort', () => program.kill());
   const ended = new AbortController();
   killLeaderMidway(cluster, ended.signal).catch((error: Error) => {
@@ -92,7 +93,7 @@ async function runProgram({ name }: Example, cluster: Cluster, interrupted: Abor
 /** Resolves with the server's exit code. */
 async function runService(example: Example, cluster: Cluster, interrupted: AbortSignal): Promise<number> {
   say(`>> Kill a node at ${urlsOf(cluster)[0]}/dashboard#network. Ctrl-C stops the nodes and deletes their data.`);
-  const server = launch(`${example.name}/server.js`, cluster);
+  const server = launch(`${example.name}/server.ts`, cluster);
   interrupted.addEventListener('abort', () => server.kill());
   const ended = new AbortController();
   const working = keepWorker(example, cluster, AbortSignal.any([interrupted, ended.signal]));

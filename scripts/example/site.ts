@@ -1,9 +1,10 @@
 /** Serves an example that is a web page: its index.html, its bundled page.ts, and the addresses of the nodes. */
+
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { build } from 'esbuild';
 
 export interface Site {
@@ -14,8 +15,7 @@ export interface Site {
 
 /** Listens on a free port until the process exits. */
 export async function serveSite(name: string): Promise<Site> {
-  const sourceOf = (file: string): string =>
-    fileURLToPath(new URL(`../../../examples/${name}/${file}`, import.meta.url));
+  const sourceOf = (file: string): string => join(import.meta.dirname, `../../examples/${name}/${file}`);
   const html = readFileSync(sourceOf('index.html'), 'utf8');
   const { outputFiles } = await build({
     entryPoints: [sourceOf('page.ts')],

@@ -163,7 +163,7 @@ export interface Start {
 export async function startCluster({ nodes: count, port, wan, env }: Start): Promise<Cluster> {
   const first = await firstPort(count, port);
   const folder = mkdtempSync(join(tmpdir(), 'dlog-experiment-'));
-  const script = fileURLToPath(new URL(wan ? '../wan/main.js' : '../../command/localCluster/main.js', import.meta.url));
+  const script = fileURLToPath(new URL(wan ? '../wan/main.ts' : '../../command/localCluster/main.ts', import.meta.url));
   const args = ['--chaos', '--nodes', `${count}`, '--port', `${first}`, '--data', join(folder, 'data')];
   const child = spawn(process.execPath, [script, ...args], {
     env: { ...environmentOf(process.env), ...env, LOG_DIR: join(folder, 'logs'), LOG_LEVEL: 'info' },

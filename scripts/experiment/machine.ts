@@ -2,13 +2,12 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem, type } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { jsonIn } from '../../command/localCluster/nodeClient.ts';
 import type { Machine } from './results.ts';
 
 /** The directory of package.json. This file is compiled into <outDir>/scripts/experiment/. */
-const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
+const root = join(import.meta.dirname, '../..');
 
 export function machine(): Machine {
   const processors = cpus();

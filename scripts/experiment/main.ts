@@ -7,7 +7,6 @@
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { optionsOrExit } from '../../command/shared/arguments.ts';
-import { isMain } from '../../command/shared/isMain.ts';
 import { causality } from './causality.ts';
 import { withCleanup } from './cleanup.ts';
 import { type Cluster, checkChaos, clusterAt, leaderOf, settled, startCluster, Unusable } from './cluster.ts';
@@ -116,7 +115,7 @@ async function main(): Promise<number> {
   return 0;
 }
 
-if (isMain(import.meta.url)) {
+if (import.meta.main) {
   process.stdout.on('error', () => {}); // Keep running if the reader of our output has gone.
   try {
     process.exitCode = await main();

@@ -6,7 +6,6 @@ import { spawnSync } from 'node:child_process';
 import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { optionsOrExit } from '../../command/shared/arguments.ts';
-import { isMain } from '../../command/shared/isMain.ts';
 import { Stop } from '../cloud/world.ts';
 import { type Engine, engines, help, type ImageOptions, optionsOf } from './options.ts';
 import { buildSteps, type Facts, localName, pushedName, pushSteps, toolsOf } from './plan.ts';
@@ -89,4 +88,4 @@ async function main(): Promise<number> {
   }
 }
 
-if (isMain(import.meta.url)) process.exitCode = await main();
+if (import.meta.main) process.exitCode = await main();

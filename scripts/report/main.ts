@@ -9,10 +9,8 @@
  * - The build is reproducible. The PDF's date is that of the newest result.
  */
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, relative } from 'node:path';
 import { optionsOrExit, parse } from '../../command/shared/arguments.ts';
-import { isMain } from '../../command/shared/isMain.ts';
 import { Unusable } from '../experiment/cluster.ts';
 import { newestRuns } from '../experiment/files.ts';
 import { publish } from '../experiment/publish.ts';
@@ -27,10 +25,10 @@ import { judged } from './latexLog.ts';
 import { run, toolsMissing, toolsWanted } from './tools.ts';
 
 /** The directory of package.json. This file is compiled into <outDir>/scripts/report/. */
-const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
+const root = join(import.meta.dirname, '../..');
 const textFolder = join(root, 'report');
 const resultFolder = join(textFolder, 'results');
-const buildFolder = join(dirname(fileURLToPath(import.meta.url)), '..', '..', 'report');
+const buildFolder = join(root, 'results', 'report');
 
 const pagesMax = 6;
 /** References and figure positions settle after three runs, so a fifth run would change nothing. */
@@ -216,7 +214,7 @@ function main(): number {
   return build(values.out ?? relative('.', join(textFolder, 'report.pdf')), say) ? 0 : 1;
 }
 
-if (isMain(import.meta.url)) {
+if (import.meta.main) {
   try {
     process.exitCode = main();
   } catch (error) {

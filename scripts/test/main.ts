@@ -1,5 +1,5 @@
 /**
- * `npm test` runs the linter and the test files that its arguments select (tiers.ts). The preceding build has checked the types.
+ * `npm test` runs the linter, the type checker, and the test files that its arguments select (tiers.ts).
  *
  * The last line is `N passed, N failed`, followed by `, N skipped` if any were skipped. The times go to results/tests.json.
  */
@@ -15,7 +15,7 @@ const wanted = testFiles().filter((name) => isWanted(name, plan));
 const isWhole = plan.words.length === 0;
 const run = new TestRun(plan.depth);
 endAllOnSignals();
-await Promise.all([isWhole && run.lint(), run.files(wanted)]);
+await Promise.all([isWhole && run.check(), run.files(wanted)]);
 
 if (isWhole) {
   const files = Object.fromEntries(run.outcomes.map(({ name, ms }) => [name, seconds(ms)]));

@@ -2,14 +2,12 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { SourceMap } from 'node:module';
 import { constants, setPriority, tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import type { Ended } from './judge.ts';
 
-const worker = fileURLToPath(new URL('worker.js', import.meta.url));
+const worker = join(import.meta.dirname, 'worker.ts');
 /** Simulations allocate many short-lived objects. A large young generation cuts their time in the garbage collector. */
 const heapFlags = ['--min-semi-space-size=32', '--max-semi-space-size=32'];
 const outputBytesMax = 4 * 1024 * 1024;
@@ -76,30 +74,12 @@ export function endAllOnSignals(): void {
   }
 }
 
-/**
- * Makes stack traces point to the TypeScript sources. `--enable-source-maps` would do the same, but it reads the map of every
- * module at startup, which adds almost a tenth to the CPU time of a small test file.
- */
-function withSourcePositions(output: string): string {
-  return output.replace(/(file:\/\/\S+\.js):(\d+):(\d+)/g, (position, url: string, line: string, column: string) => {
-    try {
-      const path = fileURLToPath(url);
-      const map = new SourceMap(JSON.parse(readFileSync(`${path}.map`, 'utf8')));
-      const entry = map.findEntry(Number(line) - 1, Number(column) - 1);
-      if (!('originalSource' in entry)) return position;
-      return `${join(dirname(path), entry.originalSource)}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
-    } catch {
-      return position; // The file has no source map.
-    }
-  });
-}
-
 export interface TestFile {
   /** The source's path in the repository. */
   readonly name: string;
   readonly source: string;
-  /** The absolute path of the compiled file. */
-  readonly compiled: string;
+  /** Its absolute path. */
+  readonly path: string;
 }
 
 /** `timeoutMs` applies to each file. */
@@ -111,15 +91,11 @@ export function runFiles(
 ): Promise<Ended> {
   const mark = randomUUID();
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
-  const child = spawn(
-    process.execPath,
-    [...heapFlags, worker, ...files.flatMap(({ name, compiled }) => [name, compiled])],
-    {
-      detached: true,
-      stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...env, NO_COLOR: '1', FORCE_COLOR: '0', TMPDIR: folder, TEMP: folder, [markVariable]: mark },
-    },
-  );
+  const child = spawn(process.execPath, [...heapFlags, worker, ...files.flatMap(({ name, path }) => [name, path])], {
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    env: { ...env, NO_COLOR: '1', FORCE_COLOR: '0', TMPDIR: folder, TEMP: folder, [markVariable]: mark },
+  });
   if (isBackground && child.pid !== undefined) moveToBackground(child.pid);
   const end = (): number => {
     const left = marked(mark).filter(endQuietly).length;
@@ -165,14 +141,14 @@ export function runFiles(
         return {
           name,
           source,
-          output: part ? withSourcePositions(part.output) : null,
+          output: part?.output ?? null,
           ms: endedAt - (part?.beganAt ?? endedAt),
         };
       });
       const timedOutAfterMs = timedOut ? timeoutMs : null;
       resolve({
         sections,
-        loading: withSourcePositions(loading.output),
+        loading: loading.output,
         code,
         signal,
         timedOutAfterMs,

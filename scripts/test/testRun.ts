@@ -3,15 +3,14 @@ import { execFile, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { type Counts, type FileOutcome, judge, recapOf } from './judge.ts';
 import { runFiles } from './run.ts';
 import { type Queue, scheduleOf } from './schedule.ts';
 import { type Depth, depthVariable, environmentFor, runsOn } from './tiers.ts';
 import { estimateAt } from './times.ts';
 
-/** The directory of package.json. This file runs from dist/scripts/test/. */
-export const root = fileURLToPath(new URL('../../../', import.meta.url));
+/** The directory of package.json. */
+export const root = join(import.meta.dirname, '../..');
 export const cores = availableParallelism();
 /** A file that takes longer than this must be hanging. */
 const timeoutsMs: Readonly<Record<Depth, number>> = { quick: 120_000, ci: 480_000, full: 4_500_000 };
@@ -62,14 +61,19 @@ export class TestRun {
     return this.outcomes.filter(({ failed }) => failed > 0).map(recapOf);
   }
 
-  /** The linter counts as one test, which passes or fails by its exit code. */
-  lint(): Promise<void> {
+  /** The linter and each check of the types count as one test, which passes or fails by its exit code. */
+  async check(): Promise<void> {
+    await this.#tool('lint and format (biome)', '@biomejs/biome/bin/biome', 'check', '--max-diagnostics=50');
+    await this.#tool('types', 'typescript/bin/tsc', '--build', '.', 'ui', 'client');
+  }
+
+  #tool(name: string, program: string, ...args: string[]): Promise<void> {
     const beganAt = performance.now();
-    const biome = join(root, 'node_modules', '@biomejs', 'biome', 'bin', 'biome');
     const options = { cwd: root, timeout: timeoutsMs[this.#depth] };
     return new Promise((resolve) =>
-      execFile(process.execPath, [biome, 'check', '--max-diagnostics=50'], options, (error, stdout, stderr) => {
-        const [name, failed, ms] = ['lint and format (biome)', error ? 1 : 0, performance.now() - beganAt];
+      execFile(process.execPath, [join(root, 'node_modules', program), ...args], options, (error, stdout, stderr) => {
+        const failed = error ? 1 : 0;
+        const ms = performance.now() - beganAt;
         resolve(this.#add({ name, passed: 1 - failed, failed, problems: [], output: stdout + stderr, ms }));
       }),
     );
@@ -100,7 +104,7 @@ export class TestRun {
     const files = names.map((name) => ({
       name,
       source: readFileSync(join(root, name), 'utf8'),
-      compiled: join(root, 'dist', name.replace(/\.ts$/, '.js')),
+      path: join(root, name),
     }));
     const env = { ...environmentFor(names[0] ?? '', process.env), [depthVariable]: this.#depth };
     const timeoutMs = timeoutsMs[this.#depth] * (isBackground ? backgroundSlowdown : 1);

@@ -9,8 +9,7 @@ import { type Depth, tierOf } from './tiers.ts';
 /** Seconds by path. */
 export type Times = Readonly<Record<string, number>>;
 
-/** This file runs from dist/scripts/test/. */
-const file = new URL('../../../scripts/test/times.json', import.meta.url);
+const file = new URL('times.json', import.meta.url);
 /** Shorter times are not saved. */
 const minSeconds = 0.5;
 

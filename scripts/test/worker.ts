@@ -1,5 +1,5 @@
 /**
- * A test process: `node worker.js NAME PATH [NAME PATH …]` loads the compiled files, and runs them one after another. uvu prints
+ * A test process: `node worker.ts NAME PATH [NAME PATH …]` loads the files, and runs them one after another. uvu prints
  * each file's name before its results.
  */
 import childProcess from 'node:child_process';

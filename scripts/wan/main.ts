@@ -7,7 +7,6 @@
 
 import { runCluster } from '../../command/localCluster/main.ts';
 import { optionsOrExit } from '../../command/shared/arguments.ts';
-import { isMain } from '../../command/shared/isMain.ts';
 import { Cable } from './cable.ts';
 import { seededRandom } from './chance.ts';
 import { type WanOptions, type WanPlan, wanArgumentsOf, wanHelp, wanPlanOf } from './plan.ts';
@@ -34,4 +33,4 @@ async function main(): Promise<void> {
   });
 }
 
-if (isMain(import.meta.url)) await main();
+if (import.meta.main) await main();

@@ -14,7 +14,7 @@ import type { Keep } from '../../protocol/membership/changes.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { problemsOnStderr } from '../logging/problemsOnStderr.ts';
 import { messageOf } from '../messageOf.ts';
-import { packageFile } from '../packageFile.ts';
+import { programFile } from '../packageFile.ts';
 import { Thread } from '../thread/thread.ts';
 import { type Access, servesPort } from './access.ts';
 import type { News } from './embeddedInstance.ts';
@@ -64,7 +64,7 @@ export class SharedNode {
 
   private constructor(place: Place) {
     this.#place = place;
-    this.#thread = new Thread(packageFile('dist/server/embedded/threadEntry.js'), {
+    this.#thread = new Thread(programFile('server/embedded/threadEntry.ts'), {
       onNotice: (news) => this.#receive(news),
       onFailure: (error) => this.#fail(error),
     });

@@ -1,5 +1,4 @@
-/** The file that an embedded node's thread loads. It runs threadMain.ts from the node's bundle (scripts/build/bundle.ts). */
-import { createRequire } from 'node:module';
+/** The file that an embedded node's thread loads. In the package, it runs the same function from the node's bundle. */
+import { runEmbeddedThread } from './threadMain.ts';
 
-const require = createRequire(import.meta.url);
-require('../../library/serveNode.cjs').runEmbeddedThread();
+runEmbeddedThread();

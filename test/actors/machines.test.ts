@@ -3,8 +3,7 @@
  * otherwise go unnoticed.
  */
 import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyStateMachine, setup } from 'xstate-pinned';
@@ -173,9 +172,7 @@ Charts('the checks detect a misspelled name', () => {
 });
 
 Charts('every event that can be sent to a statechart is handled somewhere in it', () => {
-  let root = dirname(fileURLToPath(import.meta.url));
-  while (!root.endsWith('/test')) root = dirname(root);
-  root = join(root, '..', '..', 'actors');
+  const root = join(import.meta.dirname, '../../actors');
   const events = readFileSync(join(root, 'runtime/events.ts'), 'utf8');
   /** The event types of the union `name` in events.ts, including those of the unions and helpers that it refers to. */
   const typesOf = (name: string): string[] => {

@@ -5,14 +5,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { BenchResult } from '../../tools/bench/engine/result.ts';
 import { until } from '../support/realCluster.ts';
 
 const Bench = suite('npm run bench');
-const script = fileURLToPath(new URL('../../tools/bench/bench.js', import.meta.url));
+const script = join(import.meta.dirname, '../../tools/bench/bench.ts');
 
 interface Ended {
   readonly code: number | null;

@@ -47,7 +47,7 @@ Picture('has a proportional bar for each result, and renders all labels as text'
   assert.not.match(svg, 'NaN');
 });
 
-const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8');
+const read = (file: string): string => readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
 
 Picture('that is published matches the saved result, and says if a figure is from a trial run', () => {
   const saved = JSON.parse(read(savedFile)) as Saved;

@@ -7,8 +7,7 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -20,7 +19,7 @@ import { withTestCluster } from '../support/testCluster.ts';
 import { all } from './outcomes.ts';
 import { withClients } from './world.ts';
 
-const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
+const root = join(import.meta.dirname, '../..');
 const run = promisify(execFile);
 /** The examples spend most of their time waiting, so more of them run at once than there are cores. */
 const examplesAtOnce = 6;

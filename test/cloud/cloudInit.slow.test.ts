@@ -5,7 +5,6 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { YAML } from 'zx';
@@ -15,7 +14,7 @@ import { lastWordsOf } from '../../scripts/cloud/nodeWords.ts';
 import { readConfig } from '../../server/config.ts';
 import { needs } from '../support/needs.ts';
 
-const gcp = fileURLToPath(new URL('../../../gcp/', import.meta.url));
+const gcp = join(import.meta.dirname, '../../gcp/');
 const scripts = readdirSync(gcp).filter((name) => name.endsWith('.sh'));
 const places = placesOf(zonesByDefault);
 const given = { project: 'demo-project', places, place: places[1]!, leader: 8001, machineType: 'e2-micro', set: {} };

@@ -3,12 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { allowed, needs } from '../support/needs.ts';
 
-const source = fileURLToPath(new URL('../../../gcp/mount-data.sh', import.meta.url));
+const source = join(import.meta.dirname, '../../gcp/mount-data.sh');
 const run = (...argv: readonly string[]) => spawnSync(argv[0] ?? '', argv.slice(1), { encoding: 'utf8' });
 
 class Disk {

@@ -1,10 +1,11 @@
 /** The commands shown to users must get through Google's front ends, which a server on loopback simulates. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { outputLines } from '../../scripts/cloud/outputs.ts';
@@ -38,7 +39,7 @@ const Front = suite("Google's front ends");
       const address = `127.0.0.1:${(front.address() as AddressInfo).port}`;
       const printed = outputLines({ project, address, domain: null, token: true, machines: [] }).at(-1) ?? '';
       assert.is(await statusOf(printed), '200', printed);
-      const page = readFileSync(fileURLToPath(new URL('../../../gcp/README.md', import.meta.url)), 'utf8');
+      const page = readFileSync(join(import.meta.dirname, '../../gcp/README.md'), 'utf8');
       const [, path = '', more = ''] = /`POST (\/\?message=)` needs `([^`]+)`/.exec(page) ?? [];
       const bare = `curl --request POST 'http://${address}${path}hello'`;
       assert.is(await statusOf(bare), '411');

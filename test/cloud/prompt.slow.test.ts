@@ -8,7 +8,7 @@ import { needs } from '../support/needs.ts';
 const Prompt = suite('cloud prompt');
 const InTerminal = needs('script') ? Prompt : Prompt.skip;
 
-const world = new URL('../../scripts/cloud/world.js', import.meta.url).href;
+const world = new URL('../../scripts/cloud/world.ts', import.meta.url).href;
 
 /** Types `keys` when the question appears, and returns all that the terminal showed. The answer is shown in upper case. */
 async function screenAfter(keys: string, hidden: boolean): Promise<string> {

@@ -1,13 +1,14 @@
 /** Checks that docs/command.md lists every command and every exit code. */
+
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { runCommand } from '../../command/main.ts';
 import { exitCodes } from '../../command/shared/exitError.ts';
 
-const page = readFileSync(fileURLToPath(new URL('../../../docs/command.md', import.meta.url)), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../docs/command.md'), 'utf8');
 const firstCells = (pattern: RegExp): string[] => [...page.matchAll(pattern)].map(([, cell = '']) => cell);
 
 async function printedHelp(word: string): Promise<string> {

@@ -3,7 +3,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { GroupStatus } from '../../client/node.ts';
@@ -118,7 +117,7 @@ async function example(path: string, args: readonly string[], input: string): Pr
 Examples('append resumes where docs/append.mjs stopped, and vice versa', async () => {
   const lines = ['one', '', 'two', 'three', 'four'];
   const input = (count: number): string => `${lines.slice(0, count).join('\n')}\n`;
-  const path = fileURLToPath(new URL('../../../docs/append.mjs', import.meta.url));
+  const path = join(import.meta.dirname, '../../docs/append.mjs');
   const theirs = ({ node }: User, count: number) => example(path, ['s', node.url.replace('http', 'ws')], input(count));
   const ours = async (user: User, count: number): Promise<void> =>
     assert.equal(await user.run('append --session s', input(count)), { code: 0, out: `${count} messages\n`, err: '' });

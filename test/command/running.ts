@@ -5,8 +5,8 @@ import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
 import { runCommand } from '../../command/main.ts';
+import { built } from '../support/built.ts';
 import { until } from '../support/waiting.ts';
 
 export interface Ran {
@@ -80,15 +80,15 @@ export function run(urls: readonly string[], words: readonly string[], options: 
 
 let installed: string | undefined;
 
-/** The path of scripts/command.mjs in a folder like an installed package. In the checkout, it could start a build mid-test. */
+/** The path of scripts/command.mjs in a folder like an installed package. */
 export function installedCommand(): string {
   if (installed === undefined) {
-    const root = fileURLToPath(new URL('../../../', import.meta.url));
+    const root = join(import.meta.dirname, '../../');
     const folder = mkdtempSync(join(tmpdir(), 'dlog-command-'));
     process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
     for (const name of ['package.json', 'scripts/command.mjs', 'scripts/nodeVersion.mjs', 'docs/restore.mjs'])
       cpSync(join(root, name), join(folder, name));
-    symlinkSync(join(root, 'dist'), join(folder, 'dist'), 'junction');
+    symlinkSync(built(), join(folder, 'dist'), 'junction');
     installed = join(folder, 'scripts/command.mjs');
   }
   return installed;

@@ -1,16 +1,17 @@
 /** Runs the streaming example against mock nodes that answer slowly or refuse it. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocketServer } from 'ws';
 
 const Example = suite('docs/append.mjs');
 
-const script = fileURLToPath(new URL('../../../docs/append.mjs', import.meta.url));
+const script = join(import.meta.dirname, '../../docs/append.mjs');
 
 Example('closes only after the last answer, because ws gives up 30 s after a close frame', async () => {
   const server = new WebSocketServer({ port: 0, host: '127.0.0.1' });

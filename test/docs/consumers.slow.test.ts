@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { needs } from '../support/needs.ts';
 import { atNodes, callAt } from '../support/nodeCalls.ts';
 
-const page = readFileSync(new URL('../../../docs/consumers.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/consumers.md', import.meta.url), 'utf8');
 const examples = [...page.matchAll(/^\$ (curl .*)\n(\{.*)?/gm)].map(([, command = '', shown = '']) => ({
   command,
   shown,

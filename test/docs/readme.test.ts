@@ -1,7 +1,6 @@
 /** Checks the README and docs/ against the code: error codes, commands, links, paths, rules and response fields. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { calls } from '../../api/calls.ts';
@@ -10,7 +9,7 @@ import { argumentsOf } from '../../command/localCluster/plan.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
 
 /** The compiled test is one folder deeper than its source. */
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../');
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
 const readme = textOf('README.md');
 const api = textOf('docs/api.md');

@@ -1,13 +1,14 @@
 /** The programs in docs/ accept files in any common encoding and with any line endings. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { anHttpWorld, type HttpWorld } from '../support/httpWorld.ts';
 
-const docs = fileURLToPath(new URL('../../../docs/', import.meta.url));
+const docs = join(import.meta.dirname, '../../docs/');
 
 interface Ran {
   readonly code: number;

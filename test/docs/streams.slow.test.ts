@@ -14,7 +14,7 @@ import { needs } from '../support/needs.ts';
 import { atNodes, callAt } from '../support/nodeCalls.ts';
 import { until } from '../support/waiting.ts';
 
-const textOf = (page: string): string => readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8');
+const textOf = (page: string): string => readFileSync(new URL(`../../docs/${page}`, import.meta.url), 'utf8');
 const blocksOf = (language: string, page = 'streams.md'): string[] =>
   [...textOf(page).matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)].flatMap(([, name, text = '']) =>
     name === language ? [text] : [],

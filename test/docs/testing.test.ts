@@ -1,7 +1,6 @@
 /** Checks the counts in docs/testing.md, and its description of the simulator's last long run. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { campaignFile, campaignIn, campaignPage, toldIn } from '../../scripts/report/campaign.ts';
@@ -15,7 +14,7 @@ import { faultNames } from '../simulation/faults.ts';
 import { invariants } from '../support/invariants.ts';
 
 /** The compiled test is one folder deeper than its source. */
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../');
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
 const facts = factsOf(textOf);
 

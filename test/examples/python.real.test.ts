@@ -15,7 +15,7 @@ import { needs } from '../support/needs.ts';
 import { bearer } from '../support/nodeCalls.ts';
 import { longTimeouts, type RealCluster, until, withRunningCluster } from '../support/realCluster.ts';
 
-const root = new URL('../../../', import.meta.url);
+const root = new URL('../../', import.meta.url);
 const token = 'the-token-of-the-python-programs';
 const leaseMs = 12_000;
 

@@ -2,13 +2,15 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import { isFree } from '../../command/localCluster/ports.ts';
 import { freePort, holdPort } from '../../tools/harness/ports.ts';
+import { built } from '../support/built.ts';
 import { run, type ScriptProcess } from '../support/clusterScript.ts';
 
-export const runner = fileURLToPath(new URL('../../scripts/example/main.js', import.meta.url));
+built();
+
+export const runner = join(import.meta.dirname, '../../scripts/example/main.ts');
 
 /** The runner checks these ports, counted from the first. */
 const offsets = [0, 1_000, 2_000].flatMap((base) => [base, base + 1, base + 2]);

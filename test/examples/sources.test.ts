@@ -1,12 +1,11 @@
 /** The TypeScript examples stay short and can be copied. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { release } from '../../client/copies.ts';
 
-const folder = fileURLToPath(new URL('../../../examples/', import.meta.url));
+const folder = join(import.meta.dirname, '../../examples/');
 const names = readdirSync(folder).filter((name) => name !== 'README.md' && name !== 'python');
 const sourceOf = (name: string): string =>
   readdirSync(join(folder, name))

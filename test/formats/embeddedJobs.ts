@@ -1,8 +1,9 @@
 /** The jobs that embeddedProgram.ts leaves in the folder of `openLog`, how to run that program, and how the jobs must continue. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import type { Log } from '../../client/node.ts';
 import { everyChild } from '../../tools/harness/realNode.ts';
@@ -23,8 +24,8 @@ export const leftJobs = {
   cancelled: 'cancelled',
 } as const;
 
-export const todaysPackage = new URL('../../library/index.mjs', import.meta.url);
-const program = fileURLToPath(new URL('embeddedProgram.js', import.meta.url));
+export const todaysPackage = new URL('../../server/index.ts', import.meta.url);
+const program = join(import.meta.dirname, 'embeddedProgram.ts');
 
 export interface Program {
   readonly pid: number | undefined;

@@ -1,11 +1,9 @@
 /** The saved folders in `test/formats/`, in which every file is compressed. */
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { gunzipSync, gzipSync } from 'node:zlib';
 
-export const folderOf = (format: number): string =>
-  fileURLToPath(new URL(`../../../test/formats/${format}`, import.meta.url));
+export const folderOf = (format: number): string => join(import.meta.dirname, `../../test/formats/${format}`);
 
 export const unpacked = (path: string): Buffer => gunzipSync(readFileSync(`${path}.gz`));
 

@@ -1,5 +1,5 @@
 /**
- * `node dist/test/formats/save.js` saves a data folder of the newest log format for the tests, with its archive, a backup and the
+ * `node test/formats/save.ts` saves a data folder of the newest log format for the tests, with its archive, a backup and the
  * responses of the node that wrote it. It replaces the saved folder, unless that format is released, as the floor always is.
  *
  *   the first segments: compacted before the archive was turned on, and then trimmed and deleted, so only the archive has them

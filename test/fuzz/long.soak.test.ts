@@ -1,13 +1,14 @@
 /** Searches each file of this folder with fresh seeds for two minutes of CPU time (run.ts). */
+
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 
-const script = fileURLToPath(new URL('run.js', import.meta.url));
+const script = join(import.meta.dirname, 'run.ts');
 const names = readdirSync(new URL('.', import.meta.url)).flatMap(
-  (file) => /^(\w+)\.slow\.test\.js$/.exec(file)?.[1] ?? [],
+  (file) => /^(\w+)\.slow\.test\.ts$/.exec(file)?.[1] ?? [],
 );
 
 const Long = suite('fuzz, long');

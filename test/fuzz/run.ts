@@ -1,28 +1,29 @@
 /**
  * Runs one file of this folder on one seed after another, until it has used the given minutes of CPU time:
  *
- *   node dist/test/fuzz/run.js archive 10
+ *   node test/fuzz/run.ts archive 10
  *
  * The first seed comes from the clock, unless FUZZ_SEED gives it. A parser that trusts a length runs out of memory or time here.
  */
+
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type { Effort } from './property.ts';
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
-const limits = { execArgv: ['--enable-source-maps', '--max-old-space-size=512'], timeout: 15 * 60_000 };
+const limits = { execArgv: ['--max-old-space-size=512'], timeout: 15 * 60_000 };
 const names = readdirSync(new URL('.', import.meta.url)).flatMap(
-  (file) => /^(\w+)\.slow\.test\.js$/.exec(file)?.[1] ?? [],
+  (file) => /^(\w+)\.slow\.test\.ts$/.exec(file)?.[1] ?? [],
 );
 const [name = '', minutes] = process.argv.slice(2);
 const firstSeed = Number(process.env.FUZZ_SEED ?? Date.now() % 2 ** 30);
 if (!names.includes(name) || !(Number(minutes) > 0)) {
-  say(`Usage: node dist/test/fuzz/run.js FILE MINUTES\nFILE is one of ${names.join(', ')}.`);
+  say(`Usage: node test/fuzz/run.ts FILE MINUTES\nFILE is one of ${names.join(', ')}.`);
   process.exit(2);
 }
-const file = fileURLToPath(new URL(`${name}.slow.test.js`, import.meta.url));
+const file = join(import.meta.dirname, `${name}.slow.test.ts`);
 
 async function runOnce(seed: number): Promise<Effort | null> {
   const env = { FUZZ: '20000', FUZZ_SECONDS: '20', ...process.env, FUZZ_SEED: `${seed}` };

@@ -50,7 +50,7 @@ for (const prefix of isSoak ? ['/', '/log/'] : ['/log/']) {
   WithNginx(
     `carries the client library, its append stream and its live tail at ${prefix}`,
     behindNginx(prefix, async ({ url, requests }) => {
-      await runTrusting(pathOf('./nginxClient.js'), url);
+      await runTrusting(pathOf('./nginxClient.ts'), url);
       // The client falls back to single requests where it cannot open a WebSocket.
       await untilTrue('the append stream in the access log', () => requests().includes(`101 GET ${prefix}append?`));
     }),

@@ -1,6 +1,7 @@
 /** compose.yaml as docker and podman read it; image.soak.test.ts runs it. */
+
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { YAML } from 'zx';
@@ -14,7 +15,7 @@ interface Service {
 }
 /** The package's types omit the options parameter. */
 const parse = YAML.parse as (text: string, options: { merge: boolean }) => { services: Record<string, Service> };
-const text = readFileSync(fileURLToPath(new URL('../../../compose.yaml', import.meta.url)), 'utf8');
+const text = readFileSync(join(import.meta.dirname, '../../compose.yaml'), 'utf8');
 const services = Object.values(parse(text, { merge: true }).services);
 
 const Compose = suite('compose.yaml');

@@ -6,7 +6,6 @@ import { createHash } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { allowed } from '../support/needs.ts';
@@ -15,8 +14,8 @@ import { writeBaseImage } from './baseImage.ts';
 import { LoopbackRegistry } from './loopbackRegistry.ts';
 import { IsolatedPodman, reasonAgainstContainers } from './ownPodman.ts';
 
-const root = fileURLToPath(new URL('../../../', import.meta.url));
-const imageScript = fileURLToPath(new URL('../../scripts/image/main.js', import.meta.url));
+const root = join(import.meta.dirname, '../../');
+const imageScript = join(import.meta.dirname, '../../scripts/image/main.ts');
 const image = 'distributed-log:latest';
 /** A marker in the build's .npmrc, which must never appear in the image. */
 const npmrcMark = 'only-for-the-build';
@@ -135,18 +134,11 @@ run('holds what a node needs in production, and nothing else', async () => {
   const folder = own.path(mounted);
   assert.equal(readdirSync(join(folder, 'app')).sort(), ['bin', 'dist', 'node_modules', 'package.json']);
   assert.equal(readdirSync(join(folder, 'app/dist')).sort(), [
-    'actors',
-    'api',
-    'client',
     'command',
-    'database',
-    'diagnosis',
-    'http',
-    'protocol',
+    'library',
     'scripts',
     'server',
-    'storage',
-    'transport',
+    'testing',
     'ui',
   ]);
   const lock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {

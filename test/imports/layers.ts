@@ -53,7 +53,6 @@ const branches = ['ingress', 'reads', 'election', 'membership', 'replication', '
 const belowBranches = [...edge, 'actors/runtime/', 'xstate-pinned', 'node:buffer', 'node:zlib'];
 const belowToolkit = ['api/parsing/', 'api/errors.ts', ...edge];
 const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
-const building = ['node:', 'esbuild', 'elkjs'];
 const belowServer = [...pure, 'api/', 'actors/', 'transport/', 'storage/', 'diagnosis/', 'http/', 'client/', 'node:'];
 const fromOutside = ['scripts/', 'server/', 'command/', 'client/'];
 /** The first rule that matches a file applies. */
@@ -81,6 +80,7 @@ const rules: readonly Rule[] = [
   { of: 'api/parsing/', may: [...belowToolkit, 'node:buffer'] },
   { of: 'api/schema/', may: ['api/schema/', ...belowToolkit] },
   { of: 'api/', may: ['api/', 'diagnosis/', ...edge] },
+  { of: 'http/metrics/processMetrics.ts', may: ['http/metrics/', 'package.json'] },
   { of: 'http/', may: ['http/', 'api/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
   { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
@@ -97,9 +97,8 @@ const rules: readonly Rule[] = [
   { of: 'client/steps/', may: ['client/', jobNames, stepEntries, sha256] },
   { of: 'client/workers/tryReports.ts', may: ['client/', jobNames] },
   { of: 'client/', may: ['client/'] },
-  // Run by the build, never in a browser.
-  { of: 'ui/build.mjs', may: ['ui/', ...building] },
-  { of: 'ui/layout.mjs', may: ['ui/', ...building] },
+  // Run by a developer, never in a browser.
+  { of: 'ui/layout.mjs', may: ['ui/', 'actors/', 'node:', 'elkjs'] },
   // The layout engine is large, so only these two may name it. The first imports its types, and the second the URL of its worker.
   { of: 'ui/actors/arranging.ts', may: ['ui/', 'actors/observation.ts', 'elkjs/lib/elk-api.js'] },
   { of: 'ui/workflows/elk.ts', may: ['ui/', 'actors/observation.ts', 'elkjs/lib/'] },
@@ -115,9 +114,8 @@ const rules: readonly Rule[] = [
   // The demo shows a cluster in a browser.
   { of: 'scripts/demo/', may: [...fromOutside, 'node:', 'playwright-core'] },
   { of: 'scripts/', may: ['scripts/', 'server/', 'command/', ...belowServer, 'zx'] },
-  // The command starts a node from its bundle, which has a documented path.
-  { of: 'command/', may: ['command/', 'server/', 'scripts/serve.ts', ...belowServer] },
-  { of: 'server/', may: ['server/', ...belowServer, 'bunyan'] },
+  { of: 'command/', may: ['command/', 'server/', ...belowServer] },
+  { of: 'server/', may: ['server/', 'package.json', ...belowServer, 'bunyan'] },
 ];
 
 /** Returns one message per forbidden import, naming both files. */
@@ -133,7 +131,6 @@ export function forbiddenImports(file: string, source: string): string[] {
 export function importsOfInternals(file: string, source: string): string[] {
   if (file.startsWith('client/')) return [];
   return importedBy(file, source)
-    .map((name) => name.replace(/^dist\/(.*)\.js$/, '$1.ts'))
     .filter((name) => name.startsWith('client/') && !library.includes(name))
     .map((name) => `${file} must not import ${name}. Use one of ${library.join(', ')}.`);
 }
@@ -146,6 +143,7 @@ export function strayModules(file: string): string[] {
 
 /** The dashboard and the library may import only types from the node's code, except for the modules in `atBothEnds`. */
 export function importsThatRun(file: string, source: string): string[] {
+  if (file === 'ui/layout.mjs') return [];
   if (!/^(?:ui|client)\//.test(file) && !atBothEnds.includes(file)) return [];
   const code = withoutComments(source).replace(/\b(?:import|export)\s+type\b[^'"]*?\bfrom\s*['"][^'"]+['"]/g, ' ');
   return importedBy(file, code)

@@ -1,7 +1,6 @@
 /** Reads the project's sources as text, and finds their imports. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, posix } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, posix } from 'node:path';
 
 export interface Source {
   /** The path from the project's root. */
@@ -10,7 +9,7 @@ export interface Source {
 }
 
 /** The folder that holds package.json. This file is built into <outDir>/test/imports/. */
-const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
+const root = join(import.meta.dirname, '../..');
 
 export function sourcesIn(folder: string): Source[] {
   if (!existsSync(join(root, folder))) return [];

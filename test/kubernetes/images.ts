@@ -53,7 +53,7 @@ async function build(own: IsolatedPodman, archive: string): Promise<void> {
   const npmrc = join(homedir(), '.npmrc');
   const options = ['--engine=podman', `--base=${base}`, `--tag=${productImage.tag}`];
   if (existsSync(npmrc)) options.push(`--npmrc=${npmrc}`);
-  await run(process.execPath, join(repository, 'dist/scripts/image/main.js'), 'build', ...options);
+  await run(process.execPath, join(repository, 'scripts/image/main.ts'), 'build', ...options);
 
   const product = `${productImage.repository}:${productImage.tag}`;
   await run('podman', 'save', '--quiet', '--multi-image-archive', `--output=${archive}`, pauseImage, product);

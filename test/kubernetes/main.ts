@@ -9,7 +9,6 @@ import { once } from 'node:events';
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { optionsOrExit, parse } from '../../command/shared/arguments.ts';
 import { createAuthority } from './authority.ts';
 import { imageArchive } from './images.ts';
@@ -62,7 +61,7 @@ async function runInside(options: Options, images: string, signal: AbortSignal):
       NODE_EXTRA_CA_CERTS: (await createAuthority(folder)).cert,
     };
     const plan: Plan = { ...options, folder, images, networkPlugins };
-    const inside = [process.execPath, fileURLToPath(new URL('inside.js', import.meta.url)), JSON.stringify(plan)];
+    const inside = [process.execPath, join(import.meta.dirname, 'inside.ts'), JSON.stringify(plan)];
     const [program = '', ...args] = [...unshare, catatonit, '--', ...inside];
     signal.throwIfAborted();
     const child = spawn(program, args, { env, stdio: ['pipe', 'inherit', 'inherit'], detached: true });

@@ -1,9 +1,10 @@
 /** Runs programs and shows progress, for both halves of the Kubernetes test. */
+
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type { Ended } from '../image/ownPodman.ts';
 
-export const repository = fileURLToPath(new URL('../../../', import.meta.url));
+export const repository = join(import.meta.dirname, '../../');
 
 export interface RunOptions {
   readonly cwd?: string;

@@ -22,7 +22,6 @@
  */
 
 import { type Arguments, optionsOrExit, type Parsed, parse } from '../../command/shared/arguments.ts';
-import { isMain } from '../../command/shared/isMain.ts';
 import { check, describe, formatStatistics, type Model, type Progress } from './checker.ts';
 import { type ForwardingWorld, forwardingRules, smallForwardingWorld } from './forwarding/rules.ts';
 import { ForwardingModel } from './forwarding.ts';
@@ -166,4 +165,4 @@ const describeWorld = (world: World): string =>
     .map(([name, value]) => (value === true ? name : `${value === numbersMax ? 'any number of' : value} ${name}`))
     .join(', ');
 
-if (isMain(import.meta.url)) process.exitCode = main();
+if (import.meta.main) process.exitCode = main();

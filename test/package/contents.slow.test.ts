@@ -3,14 +3,15 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import { basename, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { release } from '../../client/copies.ts';
+import { built } from '../support/built.ts';
 
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../');
+built();
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 function listPackage(): ReadonlySet<string> {
@@ -26,7 +27,7 @@ function packed(): ReadonlySet<string> {
   return listed;
 }
 
-/** Files that are loaded by their paths. The build has a list of its own, so that a path cannot vanish by one edit. */
+/** Files that are loaded by their paths. */
 const loadedByPath = [
   'dist/command/main.js', // The command imports it.
   'dist/scripts/serve.js', // Service units and images start these two.
@@ -96,12 +97,12 @@ Package('contains every file that its entry points reach, and no other', async (
   const files = packed();
   const { code, packages } = await reachedByCode();
   const types = reachedByTypes();
-  assert.ok(code.length > 150 && types.length > 15, `${code.length} and ${types.length} files`);
+  assert.ok(code.length > 50 && types.length > 15, `${code.length} and ${types.length} files`);
   const needed = new Set([...code, ...types, ...reachedByPage(), 'dist/library/LICENSES.txt', 'README.md', 'LICENSE']);
   assert.equal(
     [...needed].filter((path) => !files.has(path)),
     [],
-    'the package lacks these files: see scripts/build/contents.ts, and `files` in package.json',
+    'the package lacks these files: see scripts/build/, and `files` in package.json',
   );
   const isForReaders = (path: string): boolean => /\.(?:md|py)$|^package\.json$/.test(path);
   assert.equal(
@@ -180,8 +181,7 @@ Package('gives browsers a client without dependencies, of at most 30 KB', async 
     absWorkingDir: root,
   });
   const foreign = Object.keys(metafile.inputs).filter((path) => path !== '<stdin>' && !path.startsWith('dist/client/'));
-  assert.equal(foreign, ['dist/database/schema/jobNames.js']);
-  assert.not.ok(metafile.inputs['dist/client/node.js']);
+  assert.equal(foreign, []);
   const { contents, text } = outputFiles[0] ?? { contents: new Uint8Array(), text: '' };
   assert.not.match(text, /\bnode:|\brequire\(/);
   assert.match(text, 'LogError');

@@ -3,11 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import { freePort } from '../../tools/harness/ports.ts';
+import { built } from '../support/built.ts';
 
-export const root = fileURLToPath(new URL('../../../', import.meta.url));
+export const root = join(import.meta.dirname, '../../');
 /** Restores a user's defaults. npm passes this project's .npmrc settings to everything it runs, including this test. */
 export const env: NodeJS.ProcessEnv = {
   ...process.env,
@@ -49,7 +49,8 @@ export const install = (folder: string, ...packages: readonly string[]): string 
 
 /** Packs the package into a folder, and returns the path that `npm run package` says to install. */
 export function packInto(folder: string): string {
-  const told = said(root, 'npm', 'run', 'package', '--', folder);
+  built(); // `npm run package` would build again, while other tests use the files.
+  const told = said(root, process.execPath, 'scripts/package/main.ts', folder);
   const tarball = /^ {2}npm install (\S+\.tgz)$/m.exec(told)?.[1] ?? '';
   assert.ok(existsSync(tarball), told);
   return tarball;

@@ -1,7 +1,6 @@
 /** The installed package on the oldest supported Node, and in Bun and Deno. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -37,7 +36,7 @@ Runtimes('runs on Node 26.0.0 with import, with require and in Jest', async () =
   assert.equal(await runProgram(folder, node, 'both.mjs'), { stdout: 'copies: 1\n', stderr: '' });
   const { stderr } = await runProgram(folder, node, tool('jest'), `--cacheDirectory=${join(folder, '.jest')}`);
   assert.match(stripVTControlCharacters(stderr), /^Tests: +3 passed, 3 total$/m);
-  await runProgram(folder, node, fileURLToPath(new URL('../client/runtime/contexts.slow.test.js', import.meta.url)));
+  await runProgram(folder, node, join(import.meta.dirname, '../client/runtime/contexts.slow.test.ts'));
 });
 
 for (const [name, scope, path, args] of [

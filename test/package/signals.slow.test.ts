@@ -3,14 +3,13 @@ import { spawn } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { needs } from '../support/needs.ts';
 import { endsOf, heavy, isSoak } from '../support/seeds.ts';
 import { untilTrue } from '../support/waiting.ts';
 
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../');
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const scripts: Readonly<Record<string, string>> = manifest.scripts;
 const plainFormOf = (script: string): string => script.slice(script.indexOf('node scripts/bootstrap.mjs'));
@@ -41,10 +40,11 @@ class Run {
   constructor(shell: string, script: string, program: string) {
     for (const name of ['scripts/bootstrap.mjs', 'scripts/nodeVersion.mjs'])
       cpSync(join(root, name), join(this.folder, name));
+    writeFileSync(join(this.folder, 'scripts/prepare.mjs'), 'export const root = process.cwd(), prepare = () => {};');
     const bootstrap = readFileSync(join(root, 'scripts/bootstrap.mjs'), 'utf8');
-    for (const [, path = ''] of bootstrap.matchAll(/: '([\w/]+\.js)',$/gm)) {
-      mkdirSync(dirname(join(this.folder, 'dist', path)), { recursive: true });
-      writeFileSync(join(this.folder, 'dist', path), program);
+    for (const [, path = ''] of bootstrap.matchAll(/: \['([\w/]+\.ts)',/g)) {
+      mkdirSync(dirname(join(this.folder, path)), { recursive: true });
+      writeFileSync(join(this.folder, path), program);
     }
     writeFileSync(join(this.folder, 'package.json'), JSON.stringify({ ...manifest, scripts: { tested: script } }));
     const args = ['run', 'tested', '--silent', '--update-notifier=false', `--script-shell=${shell}`];

@@ -16,12 +16,14 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { freePort } from '../../tools/harness/ports.ts';
+import { built } from '../support/built.ts';
 import { captureOutput, type ScriptProcess } from '../support/clusterScript.ts';
 import { isSoak } from '../support/seeds.ts';
 
-const root = fileURLToPath(new URL('../../../', import.meta.url));
-const built = (path: string): string => new URL(path, import.meta.url).href;
-const faking = (platform: string): string[] => ['--import', `${built('fake.js')}?${platform}`];
+built(); // program.ts imports the package.
+const root = join(import.meta.dirname, '../../');
+const moduleUrl = (path: string): string => new URL(path, import.meta.url).href;
+const faking = (platform: string): string[] => ['--import', `${moduleUrl('fake.ts')}?${platform}`];
 
 const Platforms = suite('faked platforms');
 /** How often each shipped file reads the platform, according to the tests. */
@@ -57,7 +59,7 @@ test(
     const dir = join(cwd, 'data').padEnd(100, '-');
     const started: ScriptProcess[] = [];
     const start = (role: string, ...ports: readonly number[]): ScriptProcess => {
-      const args = [...faking(platform), fileURLToPath(built('program.js')), role, dir, ...ports.map(String)];
+      const args = [...faking(platform), fileURLToPath(moduleUrl('program.ts')), role, dir, ...ports.map(String)];
       started.push(captureOutput(spawn(process.execPath, args, { cwd })));
       return started.at(-1) as ScriptProcess;
     };
@@ -104,11 +106,11 @@ test(
   (platform, cwd) => {
     const program = `
       import { Writable } from 'node:stream';
-      import { curl, quoted } from '${built('../../command/localCluster/shell.js')}';
-      import { neverWaitFor } from '${built('../../server/logging/standardOutput.js')}';
-      import { FolderBackend } from '${built('../../storage/archive/folder.js')}';
-      import { roomForClients } from '${built('../../server/node/openFiles.js')}';
-      import { lockFile } from '${built('../../storage/lock/fileLock.js')}';
+      import { curl, quoted } from '${moduleUrl('../../command/localCluster/shell.ts')}';
+      import { neverWaitFor } from '${moduleUrl('../../server/logging/standardOutput.ts')}';
+      import { FolderBackend } from '${moduleUrl('../../storage/archive/folder.ts')}';
+      import { roomForClients } from '${moduleUrl('../../server/node/openFiles.ts')}';
+      import { lockFile } from '${moduleUrl('../../storage/lock/fileLock.ts')}';
       await new FolderBackend('.', 60_000).create('timeline/object', [Buffer.from('stored')]);
       const terminal = Object.assign(new Writable({ write: (text) => console.log('libuv: ' + text) }), { isTTY: true, fd: 1 });
       neverWaitFor(terminal);
@@ -125,15 +127,9 @@ test(
 
 test(
   'a fresh clone finds npm, and watches its parent only where that works',
-  { 'scripts/bootstrap.mjs': 2 },
+  { 'scripts/bootstrap.mjs': 1, 'scripts/prepare.mjs': 1 },
   (platform, cwd) => {
-    for (const file of [
-      'package.json',
-      'tsconfig.json',
-      'scripts/bootstrap.mjs',
-      'scripts/nodeVersion.mjs',
-      'scripts/serve.ts',
-    ])
+    for (const file of ['package.json', 'scripts/bootstrap.mjs', 'scripts/nodeVersion.mjs', 'scripts/prepare.mjs'])
       cpSync(join(root, file), join(cwd, file));
     writeFileSync(join(cwd, 'package-lock.json'), '{}');
     mkdirSync(join(cwd, 'bin'));

@@ -158,7 +158,7 @@ async function command(nodes: readonly RealNode[], words: readonly string[], mor
   return ran;
 }
 
-const page = readFileSync(new URL('../../../docs/archive.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/archive.md', import.meta.url), 'utf8');
 
 /** Runs the documented command that starts with these words. Its nodes 8001 … are our 1 …, and its bucket is ours. */
 async function documented({ nodes, url }: World, start: string): Promise<Ran> {

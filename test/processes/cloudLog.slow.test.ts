@@ -2,7 +2,6 @@
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { freePort, run } from '../support/clusterScript.ts';
@@ -10,7 +9,7 @@ import { call } from '../support/realCluster.ts';
 
 const Cloud = suite('log lines for the cloud');
 
-const serveScript = fileURLToPath(new URL('../../scripts/serve.js', import.meta.url));
+const serveScript = join(import.meta.dirname, '../../scripts/serve.ts');
 const secrets = { CLUSTER_SECRET: 'never-in-any-log-line-1', API_TOKEN: 'never-in-any-log-line-2' };
 
 type Line = Readonly<Record<string, unknown>>;

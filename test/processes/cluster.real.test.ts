@@ -4,7 +4,6 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { prepareFolder } from '../../command/localCluster/folder.ts';
@@ -15,7 +14,7 @@ import { call, until, untilTrue, withCluster } from '../support/realCluster.ts';
 const Cluster = suite('npm start');
 const Node = suite('a node process');
 
-const serveScript = fileURLToPath(new URL('../../scripts/serve.js', import.meta.url));
+const serveScript = join(import.meta.dirname, '../../scripts/serve.ts');
 
 Cluster('starts, reports readiness, and stops on Ctrl-C with exit code 0', async () => {
   const { cluster, port, args, env } = await aCluster();

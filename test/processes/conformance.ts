@@ -26,7 +26,7 @@ interface Report {
 /** The suite skips six more tests, which are for subscriptions. Its default timeout of five seconds is too short for a busy machine. */
 export async function assertConforms({ folder }: RealCluster, port: number): Promise<void> {
   const [config, report] = [join(folder, 'vitest.config.mjs'), join(folder, 'report.json')];
-  const test = { include: ['conformanceSuite.js'], exclude: [], testTimeout: 60_000 };
+  const test = { include: ['conformanceSuite.ts'], exclude: [], testTimeout: 60_000 };
   writeFileSync(config, `export default ${JSON.stringify({ root: pathOf('.'), cacheDir: folder, test })}`);
   const args = [vitest, 'run', '--config', config, '--reporter=json', `--outputFile=${report}`];
   const options = { env: { ...process.env, STREAMS_URL: `http://127.0.0.1:${port}` } };

@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser } from '../support/browser.ts';
@@ -18,7 +17,7 @@ const hasFfmpeg = spawnSync('ffmpeg', ['-version']).status === 0;
 const films =
   hasBrowser() && allowed(hasFfmpeg ? undefined : 'ffmpeg is not there, so nothing is filmed') ? Demo : Demo.skip;
 
-const script = fileURLToPath(new URL('../../scripts/demo/main.js', import.meta.url));
+const script = join(import.meta.dirname, '../../scripts/demo/main.ts');
 const withinMs = 180_000;
 
 /** Runs the demo with `folder` as its temporary directory, so that leftovers can be found. */

@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeToken } from '../../http/auth/tokenFile.ts';
@@ -11,7 +10,7 @@ import { type Ran, Running, runProcess as run } from '../command/running.ts';
 import { aCertificate } from '../support/certificate.ts';
 import { call, NodeProcess, RealCluster, type RealNode, until, withCluster } from '../support/realCluster.ts';
 
-const healthScript = fileURLToPath(new URL('../../scripts/health.js', import.meta.url));
+const healthScript = join(import.meta.dirname, '../../scripts/health.ts');
 
 /** A TCP proxy that records everything it forwards. */
 async function recorderBefore(

@@ -1,7 +1,6 @@
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { clusterAt, nodeOf } from '../../scripts/experiment/cluster.ts';
@@ -10,7 +9,7 @@ import { aCluster, freePort, run } from '../support/clusterScript.ts';
 
 const Experiments = suite('experiments');
 
-const script = fileURLToPath(new URL('../../scripts/experiment/main.js', import.meta.url));
+const script = join(import.meta.dirname, '../../scripts/experiment/main.ts');
 const folder = (): string => mkdtempSync(join(tmpdir(), 'experiment-'));
 /** The smallest runs that still show each guarantee, even if a busy machine stalls a node for a second or two. */
 const small = '--messages 30 --rounds 2 --samples 3 --every 200 --apart 5000 --down 200 --conversations 8'.split(' ');

@@ -17,7 +17,7 @@ const Cut = allowed(reasonAgainstDisks()) ? Power : Power.skip;
 const Torn = allowed(reasonAgainstTracing()) ? Cut : Power.skip;
 
 const random = new SeededRandom('power');
-const lateSyncs = new URL('../torture/root/lateSyncs.js', import.meta.url).href;
+const lateSyncs = new URL('../torture/root/lateSyncs.ts', import.meta.url).href;
 
 const loadOf = (cluster: RealCluster, name: string, bytes = 0): Load =>
   startLoad({

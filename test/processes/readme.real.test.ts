@@ -2,9 +2,10 @@
  * Runs the commands in the README and docs/api.md against a real cluster, line by line, and compares the output. Ids must
  * match. Other numbers are times, so they may differ.
  */
+
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pause, type RealCluster, untilTrue, withCluster } from '../support/realCluster.ts';
@@ -16,7 +17,7 @@ interface Shown {
 
 /** The order matters: the second page continues where the first ends. */
 const pages = ['README.md', 'docs/api.md']
-  .map((path) => readFileSync(fileURLToPath(new URL(`../../../${path}`, import.meta.url)), 'utf8'))
+  .map((path) => readFileSync(join(import.meta.dirname, `../../${path}`), 'utf8'))
   .join('\n');
 
 /** The commands and outputs of the console blocks, in order. `npm` commands are tested elsewhere. */

@@ -3,7 +3,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { TestCluster } from '../../testing/cluster.ts';
@@ -13,7 +12,7 @@ import { asUser } from '../command/user.ts';
 import { messagesIn } from '../history/messages.ts';
 import { untilTrue } from '../support/waiting.ts';
 
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../');
 const page = readFileSync(join(root, 'docs/backup.md'), 'utf8');
 
 /** The first command block under the heading that starts with these words. */

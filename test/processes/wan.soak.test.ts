@@ -2,7 +2,6 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { freePort, run, type ScriptProcess } from '../support/clusterScript.ts';
@@ -10,7 +9,7 @@ import { call, printNote, untilTrue } from '../support/realCluster.ts';
 
 const Wan = suite('npm run wan');
 
-const script = fileURLToPath(new URL('../../scripts/wan/main.js', import.meta.url));
+const script = join(import.meta.dirname, '../../scripts/wan/main.ts');
 
 const started = new Set<ScriptProcess>();
 Wan.after(() => {

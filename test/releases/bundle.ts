@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { build, type Plugin } from 'esbuild';
+import { build } from 'esbuild';
 
 interface Manifest {
   readonly name: string;
@@ -11,17 +11,6 @@ interface Manifest {
 }
 const manifestOf = (folder: string): Manifest =>
   JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
-
-/** Inlines the version. A node reads it from the enclosing package.json, which for a kept bundle belongs to a later release. */
-const saysVersion = (version: string): Plugin => ({
-  name: 'version',
-  setup: ({ onLoad }) => {
-    const text = `'${JSON.stringify({ version })}'`;
-    onLoad({ filter: /[\\/]dist[\\/](?:http|scripts|server)[\\/].*\.js$/ }, ({ path }) => ({
-      contents: readFileSync(path, 'utf8').replace("readFileSync(packageFile, 'utf8')", text),
-    }));
-  },
-});
 
 /** The licence notices of these packages. A text that several share appears only once. */
 function licences(folders: readonly string[]): string {
@@ -47,7 +36,7 @@ function licences(folders: readonly string[]): string {
 export async function bundleNode(checkout: string, folder: string): Promise<string> {
   const { version } = manifestOf(checkout);
   const { metafile, outputFiles } = await build({
-    entryPoints: [join(checkout, 'dist', 'server', 'main.js')],
+    entryPoints: [join(checkout, 'server', 'main.ts')],
     absWorkingDir: checkout,
     bundle: true,
     minify: true,
@@ -58,7 +47,6 @@ export async function bundleNode(checkout: string, folder: string): Promise<stri
     banner: { js: "import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);" },
     // Optional dependencies, which the packages can do without.
     external: ['dtrace-provider', 'mv', 'safe-json-stringify', 'bufferutil', 'utf-8-validate'],
-    plugins: [saysVersion(version)],
     metafile: true,
     write: false,
   });
@@ -74,9 +62,9 @@ export async function bundleNode(checkout: string, folder: string): Promise<stri
 /** Writes library-VERSION.mjs into this folder and returns its path. It exports the client, the workflows and the steps, and imports its packages. */
 export async function bundleLibrary(checkout: string, folder: string): Promise<string> {
   const outfile = join(folder, `library-${manifestOf(checkout).version}.mjs`);
-  const contents = "export * from './node.js'; export * from './xstate.js'; export * from './steps/index.js';";
+  const contents = "export * from './node.ts'; export * from './xstate.ts'; export * from './steps/index.ts';";
   await build({
-    stdin: { contents, resolveDir: join(checkout, 'dist', 'client') },
+    stdin: { contents, resolveDir: join(checkout, 'client') },
     bundle: true,
     minify: true,
     keepNames: true,

@@ -9,11 +9,10 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { bundleLibrary, bundleNode, keepEmbedded } from './bundle.ts';
 import { keepPrograms } from './programs/collect.ts';
 
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../');
 
 /** Runs a command and shows its output. Throws if it fails. */
 function run(cwd: string, command: string, ...args: readonly string[]): void {

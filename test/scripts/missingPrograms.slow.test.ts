@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 
@@ -12,8 +11,8 @@ const Missing = suite('with an empty PATH');
 /** Checks that the script exits with code 2 and leaves no file. Returns its output. */
 function refusalOf(name: string): { readonly stdout: string; readonly stderr: string } {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
-  const result = spawnSync(process.execPath, [`dist/scripts/${name}/main.js`, '--out', join(folder, 'out')], {
-    cwd: fileURLToPath(new URL('../../..', import.meta.url)),
+  const result = spawnSync(process.execPath, [`scripts/${name}/main.ts`, '--out', join(folder, 'out')], {
+    cwd: join(import.meta.dirname, '../..'),
     encoding: 'utf8',
     env: { ...process.env, PATH: '', TMPDIR: folder },
   });

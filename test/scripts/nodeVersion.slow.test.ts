@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 
 const Version = suite('Node version check');
-const script = new URL('../../../scripts/nodeVersion.mjs', import.meta.url).href;
+const script = new URL('../../scripts/nodeVersion.mjs', import.meta.url).href;
 
 function checkAs(version: string, runtime = 'node'): { readonly status: number | null; readonly stderr: string } {
   const program = `for (const name of ['node', '${runtime}']) Object.defineProperty(process.versions, name, { value: '${version}' });

@@ -318,12 +318,12 @@ Reading('reads every variable of its table, and no other', () => {
   assert.equal([...read].sort(), variables.map(({ name }) => name).sort());
 });
 
-const page = new URL('../../../docs/configuration.md', import.meta.url);
+const page = new URL('../../docs/configuration.md', import.meta.url);
 Reading('has its table in docs/configuration.md', () => {
   assert.ok(existsSync(page), 'there is no docs/configuration.md');
   const [, table] =
     /<!-- configuration -->\n([\s\S]*?)\n<!-- \/configuration -->/.exec(readFileSync(page, 'utf8')) ?? [];
-  assert.is(table?.trim(), configTable(), 'run: node dist/server/configTable.js');
+  assert.is(table?.trim(), configTable(), 'run: node server/configTable.ts');
 });
 
 Reading.run();

@@ -3,11 +3,12 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import * as assert from 'uvu/assert';
 import { flagsFor } from '../../server/node/engine.ts';
 import { freePort } from '../../tools/harness/ports.ts';
 import { importsOf, sourcesIn } from '../imports/scanner.ts';
+import { built } from '../support/built.ts';
 import { worldSuite } from '../support/worldSuite.ts';
 
 const Engine = worldSuite((test: (folder: string) => Promise<void>) => () => {
@@ -15,7 +16,7 @@ const Engine = worldSuite((test: (folder: string) => Promise<void>) => () => {
   return test(folder).finally(() => rmSync(folder, { recursive: true }));
 })('V8 flags');
 
-const built = (path: string): URL => new URL(`../../${path}`, import.meta.url);
+const libraryUrl = (name: string): URL => pathToFileURL(built(`library/${name}.mjs`));
 const watcher = `
   import { cachedDataVersionTag as tag } from 'node:v8';
   const before = tag();
@@ -29,7 +30,7 @@ const runWatched = (folder: string, ...args: string[]) =>
   });
 
 Engine("are set in a node's own process, and V8 knows them all", async (folder) => {
-  const { stdout, stderr } = runWatched(folder, fileURLToPath(built('scripts/serve.js')));
+  const { stdout, stderr } = runWatched(folder, built('scripts/serve.js'));
   assert.match(stdout, flagsFor(process.versions, []).length > 0 ? 'flags changed' : 'flags unchanged');
   assert.match(stderr, /^the configuration is not valid/); // V8's errors would come first.
 });
@@ -37,8 +38,8 @@ Engine("are set in a node's own process, and V8 knows them all", async (folder) 
 Engine('are not set by openLog, serve or testLog', async (folder) => {
   const variables = { NODE_ID: '1', PORT: `${await freePort()}`, PEERS: `1@127.0.0.1:${await freePort()}` };
   const application = `
-    import { openLog, readConfig, serve } from '${built('library/index.mjs')}';
-    import { testLog } from '${built('library/testing.mjs')}';
+    import { openLog, readConfig, serve } from '${libraryUrl('index')}';
+    import { testLog } from '${libraryUrl('testing')}';
     for (const log of [await openLog({ dir: 'own' }), await openLog({ dir: 'shared', shared: true }), await testLog()]) {
       await log.append('hello');
       await log.close();
@@ -58,7 +59,7 @@ Engine("are reachable only from a node's program, which `distributed-log node` a
       .map(({ file }) => file);
   assert.equal(importersOf('server/node/engine.ts'), ['server/main.ts']);
   assert.equal(importersOf('server/main.ts'), ['scripts/serve.ts']);
-  assert.equal(importersOf('scripts/serve.ts'), ['command/local/node.ts']);
+  assert.equal(importersOf('scripts/serve.ts'), []);
 });
 
 Engine.run();

@@ -3,7 +3,6 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { allowed, needs } from '../support/needs.ts';
@@ -23,7 +22,7 @@ const linesIn = (text: string): Record<string, unknown>[] =>
 Traced('keeps writing to a file that cannot be renamed, as on Windows while it is being read', () => {
   const path = join(mkdtempSync(join(tmpdir(), 'logger-')), 'log');
   const program = `
-    const { RotatingFile } = await import(${JSON.stringify(import.meta.resolve('../../server/logging/rotatingFile.js'))});
+    const { RotatingFile } = await import(${JSON.stringify(import.meta.resolve('../../server/logging/rotatingFile.ts'))});
     const told = (words) => process.stdout.write(words);
     const file = new RotatingFile({ path: process.argv[1], maxBytes: 8, maxFiles: 3, onError: told, onRecovered: told });
     for (const line of ['one', 'two', 'three', 'four']) file.write(line + '\\n');
@@ -35,7 +34,7 @@ Traced('keeps writing to a file that cannot be renamed, as on Windows while it i
   assert.is(readFileSync(path, 'utf8'), 'one\ntwo\nthree\nfour\n');
 });
 
-const talker = fileURLToPath(new URL('./talker.js', import.meta.url));
+const talker = join(import.meta.dirname, 'talker.ts');
 for (const [what, command] of [
   ['a pipe that is not read', (words: readonly string[]) => words],
   [
@@ -70,7 +69,7 @@ for (const [what, command] of [
 
 Files('are waited for if they run out, and the wait is reported', () => {
   const folder = mkdtempSync(join(tmpdir(), 'files-'));
-  const disk = JSON.stringify(new URL('../../storage/fileDisk.js', import.meta.url).href);
+  const disk = JSON.stringify(new URL('../../storage/fileDisk.ts', import.meta.url).href);
   const program = `
     import { closeSync, openSync } from 'node:fs';
     import { fileDisk } from ${disk};

@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isSoak } from '../support/seeds.ts';
@@ -12,8 +11,8 @@ import { firstSeedIn } from './commitSeeds.ts';
 const CommitSeeds = suite('seeds from the commit');
 
 /** The built test is one folder deeper than its source. */
-const root = fileURLToPath(new URL('../../../', import.meta.url));
-const simulator = fileURLToPath(new URL('./simulate.js', import.meta.url));
+const root = join(import.meta.dirname, '../../');
+const simulator = join(import.meta.dirname, 'simulate.ts');
 const hasGit = spawnSync('git', ['--version']).status === 0;
 
 CommitSeeds('start at the hash of the commit, and at a random seed where there is none', () => {

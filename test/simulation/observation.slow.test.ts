@@ -71,7 +71,7 @@ const observerOf = (scenario: Scenario, id: NodeId): Observer =>
 
 /** Returns the sequence of events in a diagram of docs/how-it-works.md. */
 function drawnInDocs(heading: string): readonly string[] {
-  const page = readFileSync(new URL('../../../docs/how-it-works.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/how-it-works.md', import.meta.url), 'utf8');
   const [, drawing = ''] = page.slice(page.indexOf(`### ${heading}`)).split('```');
   return [...drawing.matchAll(/\b(?:[A-Z]{3,}(?= -)|commits)/g)].map(([word]) => word.toLowerCase());
 }

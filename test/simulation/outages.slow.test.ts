@@ -120,7 +120,7 @@ async function record(strike: (typeof outages)[string]): Promise<string> {
   ].join('\n');
 }
 
-const file = new URL('../../../test/simulation/outages.txt', import.meta.url);
+const file = new URL('../../test/simulation/outages.txt', import.meta.url);
 const Outages = suite('recorded outages');
 
 for (const [i, [name, strike]] of Object.entries(outages).entries())

@@ -5,11 +5,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { heavy } from '../support/seeds.ts';
-import { createMutant } from './bugs/mutant.ts';
+import { withBug } from './bugs/mutant.ts';
 import { type SeededBug, seededBugs } from './bugs/table.ts';
 import { type FaultName, failpoints } from './faults.ts';
 import { distributeSeeds, startWorker } from './player.ts';
@@ -19,25 +18,24 @@ const Simulate = suite('npm run simulate');
 const Jobs = suite('simulate --jobs');
 const Failpoints = suite('simulation at every failpoint');
 
-const script = fileURLToPath(new URL('./simulate.js', import.meta.url));
+const script = [join(import.meta.dirname, 'simulate.ts')];
 /** The same script with a seeded bug. */
-const buggy = createMutant(
+const buggy = withBug(
   seededBugs.find(({ name }) => name === 'promiseForgotten') as SeededBug,
-  'test/simulation/simulate.js',
+  'test/simulation/simulate.ts',
 );
-process.once('exit', buggy.remove);
 
-const command = (args: readonly string[], env: Readonly<Record<string, string>> = {}, path = script) =>
-  spawnSync(process.execPath, ['--no-turbo-inlining', path, ...args], {
+const command = (args: readonly string[], env: Readonly<Record<string, string>> = {}, program = script) =>
+  spawnSync(process.execPath, ['--no-turbo-inlining', ...program, ...args], {
     encoding: 'utf8',
     env: { ...process.env, ...env },
   });
 
-function simulate(args: readonly string[], env: Readonly<Record<string, string>> = {}, path = script) {
+function simulate(args: readonly string[], env: Readonly<Record<string, string>> = {}, program = script) {
   const folder = mkdtempSync(join(tmpdir(), 'simulate-'));
   try {
     const json = join(folder, 'summary.json');
-    const { status, stdout } = command([...args, '--json', json], env, path);
+    const { status, stdout } = command([...args, '--json', json], env, program);
     return { status, stdout, summary: JSON.parse(readFileSync(json, 'utf8')) };
   } finally {
     rmSync(folder, { recursive: true });
@@ -73,7 +71,7 @@ Simulate('exits with 1 on a violation, and prints the invariant, the event trace
   try {
     const json = join(folder, 'summary.json');
     const args = ['--nodes', '3', '--faults', 'power,kill'];
-    const found = command([...args, '--seeds', '9', '--from', '1', '--story', '12', '--json', json], {}, buggy.script);
+    const found = command([...args, '--seeds', '9', '--from', '1', '--story', '12', '--json', json], {}, buggy);
     assert.is(found.status, 1, found.stdout);
     const [, seed = '', hash = ''] =
       /VIOLATION with seed (\d+) \(hash ([0-9a-f]{8})\)\n {2}I8 {2}/.exec(found.stdout) ?? [];
@@ -88,7 +86,7 @@ Simulate('exits with 1 on a violation, and prints the invariant, the event trace
 
     const [, again = ''] = /\nSEED=\d+ npm run simulate -- (.*)\n/.exec(found.stdout) ?? [];
     assert.is(again, "--nodes 3 --faults 'power,kill'");
-    const repeated = command([...args, '--story', '0'], { SEED: seed }, buggy.script);
+    const repeated = command([...args, '--story', '0'], { SEED: seed }, buggy);
     assert.is(repeated.status, 1);
     assert.ok(repeated.stdout.includes(`VIOLATION with seed ${seed} (hash ${hash})`), repeated.stdout);
   } finally {
@@ -123,7 +121,7 @@ heavy(Jobs)('replaces a worker whose memory has grown too large, and the next on
     child.once('exit', () => pids.push(child.pid));
   };
   subscribe('child_process', note);
-  const play = startWorker(script, 0);
+  const play = startWorker(script[0]!, 0);
   const [first, second] = [await play({ seed: 5, calm: true }), await play({ seed: 5, calm: true })];
   unsubscribe('child_process', note);
   assert.equal([new Set(pids).size, second.result.hash], [2, first.result.hash]);
@@ -150,16 +148,12 @@ Jobs('has run a contiguous range of seeds when time is up, even if one worker is
 
 heavy(Jobs)('exits with 1 on a violation in any worker, and prints the command and hash of that run', () => {
   const args = ['--nodes', '3', '--faults', 'power,kill', '--story', '1'];
-  const { status, stdout, summary } = simulate(
-    [...args, '--seeds', '9', '--from', '1', '--jobs', '2'],
-    {},
-    buggy.script,
-  );
+  const { status, stdout, summary } = simulate([...args, '--seeds', '9', '--from', '1', '--jobs', '2'], {}, buggy);
   assert.is(status, 1, stdout);
   const { seed, hash } = summary.violation;
   assert.ok(stdout.includes(`VIOLATION with seed ${seed} (hash ${hash})`), stdout);
   assert.ok(stdout.includes(`\nSEED=${seed} npm run simulate -- --nodes 3 --faults 'power,kill'\n`), stdout);
-  assert.is(simulate(args, { SEED: seed }, buggy.script).summary.violation.hash, hash);
+  assert.is(simulate(args, { SEED: seed }, buggy).summary.violation.hash, hash);
 });
 
 Failpoints('crashes nodes at every failpoint, and injects bit rot', () => {

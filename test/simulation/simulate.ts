@@ -7,7 +7,6 @@
 
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { optionsOrExit } from '../../command/shared/arguments.ts';
 import { invariants as historyInvariants } from '../history/checkers.ts';
 import { groupInvariants } from '../history/groupCheckers.ts';
@@ -98,9 +97,7 @@ async function main(wanted: SimulateOptions): Promise<never> {
   const jobs = Math.min(wanted.jobs, seeds);
   // A search of the library needs a process that can be replaced (see `startWorker`).
   const isInProcess = wanted.library ? seeds === 1 : jobs === 1;
-  const players = isInProcess
-    ? [runInProcess]
-    : Array.from({ length: jobs }, () => startWorker(fileURLToPath(import.meta.url)));
+  const players = isInProcess ? [runInProcess] : Array.from({ length: jobs }, () => startWorker(import.meta.filename));
   if (wanted.seed === undefined) say(`seeds from ${wanted.from}`);
   await distributeSeeds(players, seeds, goesOn, async (play, n) => {
     const { result, coreMs } = await play({ ...wanted, seed: wanted.seed ?? String(wanted.from + n) });

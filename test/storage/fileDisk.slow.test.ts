@@ -21,13 +21,13 @@ import { ask } from './asking.ts';
 const Real = suite('log in a real folder');
 const Traced = allowed(reasonAgainstTracing()) ? Real : Real.skip;
 
-const built = (path: string): string => JSON.stringify(new URL(`../../${path}`, import.meta.url).href);
+const moduleUrl = (path: string): string => JSON.stringify(new URL(`../../${path}`, import.meta.url).href);
 const options = { segmentBytes: 256 * 1024, cacheBytes: 4096 };
 /** Opens the log, appends groups as fast as possible, and prints the last durable index after each one. */
 const program = `
-  const { SegmentedLog } = await import(${built('actors/store/segments/segments.js')});
-  const { fileDisk } = await import(${built('storage/fileDisk.js')});
-  const { BatchGenerator } = await import(${built('test/support/logWorld.js')});
+  const { SegmentedLog } = await import(${moduleUrl('actors/store/segments/segments.ts')});
+  const { fileDisk } = await import(${moduleUrl('storage/fileDisk.ts')});
+  const { BatchGenerator } = await import(${moduleUrl('test/support/logWorld.ts')});
   const log = new SegmentedLog(fileDisk(process.argv[1]), ${JSON.stringify(options)});
   const author = new BatchGenerator();
   const next = (outcome) => {
@@ -187,7 +187,7 @@ Traced('list syncs the folder before it returns names, because a killed process 
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     const program = `
-      const { fileDisk } = await import(${built('storage/fileDisk.js')});
+      const { fileDisk } = await import(${moduleUrl('storage/fileDisk.ts')});
       fileDisk(process.argv[1]).list(() => process.stdout.write('named'));
     `;
     const node = [process.execPath, '--input-type=module', '--eval', program, folder];
@@ -204,8 +204,8 @@ function callsOfWrite(platform: NodeJS.Platform): string {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     const program = `
-      const { fileDisk } = await import(${built('storage/fileDisk.js')});
-      const { fileSystemOf } = await import(${built('storage/fileSystem.js')});
+      const { fileDisk } = await import(${moduleUrl('storage/fileDisk.ts')});
+      const { fileSystemOf } = await import(${moduleUrl('storage/fileSystem.ts')});
       fileDisk(process.argv[1], fileSystemOf('${platform}', 0)).create('a', 64, ({ value: file }) => {
         process.stdout.write('made');
         file.write(0, [Buffer.alloc(8, 1), Buffer.alloc(8, 2)], () => process.stdout.write('written'));
@@ -247,7 +247,7 @@ Traced('the name of an existing folder is synced, because a killed process may h
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     const program = `
-      const { makeFolder } = await import(${built('storage/fileDisk.js')});
+      const { makeFolder } = await import(${moduleUrl('storage/fileDisk.ts')});
       makeFolder(process.argv[1]);
     `;
     const node = [process.execPath, '--input-type=module', '--eval', program, folder];

@@ -11,7 +11,7 @@ import { lockBySocket } from '../../storage/lock/socketLock.ts';
 import { allowed } from '../support/needs.ts';
 import { reasonAgainstTracing } from '../torture/root/tracing.ts';
 
-const moduleOf = (name: string): string => new URL(`../../storage/lock/${name}.js`, import.meta.url).href;
+const moduleOf = (name: string): string => new URL(`../../storage/lock/${name}.ts`, import.meta.url).href;
 const lockModule = moduleOf('folderLock');
 /** A program that locks the folder, prints the result, and keeps running. */
 const program = (way: Way): string => `

@@ -14,7 +14,6 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Disk, DiskFile } from '../../actors/ports.ts';
@@ -53,7 +52,7 @@ class World {
 
   /** Resolves once the process has stopped itself. */
   lateHolder = async (change: string): Promise<ScriptProcess> => {
-    const script = fileURLToPath(new URL('lateHolder.js', import.meta.url));
+    const script = join(import.meta.dirname, 'lateHolder.ts');
     const holder = captureOutput(spawn(process.execPath, [script, this.dir, change]));
     this.#holders.push(holder);
     await holder.says(/stopped/);

@@ -10,8 +10,11 @@
 import { spawnSync } from 'node:child_process';
 import { AxeBuilder } from '@axe-core/playwright';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { built } from './built.ts';
 import { needs } from './needs.ts';
 import { until } from './waiting.ts';
+
+built();
 
 const launchArguments = [
   '--no-sandbox',

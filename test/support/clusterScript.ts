@@ -3,12 +3,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Subprocess } from '../../command/localCluster/nodeProcess.ts';
 import { pollUntil } from '../../command/localCluster/waiting.ts';
 import { holdPort } from '../../tools/harness/ports.ts';
 
-export const clusterScript = fileURLToPath(new URL('../../command/localCluster/main.js', import.meta.url));
+export const clusterScript = join(import.meta.dirname, '../../command/localCluster/main.ts');
 
 export interface ScriptProcess {
   readonly child: ChildProcess;

@@ -1,18 +1,7 @@
-/**
- * A fake node for dashboard tests. It serves the built page and a `/live` endpoint that the test controls.
- *
- *   const feed = await fakeFeed();
- *   feed.tick({ views: [seen(aView(8001, { lamport: 9 }))] });
- *
- * Like a real node, it keeps sending ticks: it repeats the latest views so that the page does not consider it dead, unless
- * `isSilent` is set. It speaks api/live/protocol.ts. POST requests get the response that `onPost` returns.
- */
-import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { dirname, extname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { extname, join } from 'node:path';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { LinkView, MessageView, MetricsView, NodeView, StatusView } from '../../actors/observation.ts';
 import type { ClusterStatus } from '../../actors/status.ts';
@@ -29,17 +18,10 @@ import {
 import type { SpaceAdvice } from '../../diagnosis/cluster/space/spaceView.ts';
 import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
+import { built } from './built.ts';
 import { exampleIncidents } from './incidents.ts';
 
-const built = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
-const root = dirname(built);
-
-/** Returns the folder of the built page. Builds the page first if it is missing, as it is after running only the compiler. */
-export function builtPage(): string {
-  const folder = join(built, 'ui');
-  if (!existsSync(join(folder, 'index.html'))) execFileSync(process.execPath, [join(root, 'ui', 'build.mjs'), folder]);
-  return folder;
-}
+export const builtPage = (): string => built('ui');
 
 export interface Posted {
   readonly path: string;

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import type { TestCluster } from '../../testing/cluster.ts';
 import { freePort } from '../../tools/harness/ports.ts';
 
-const root = new URL('../../../', import.meta.url);
+const root = new URL('../../', import.meta.url);
 const run = promisify(execFile);
 
 export interface Example {

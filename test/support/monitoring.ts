@@ -1,9 +1,10 @@
 /** Reads the Grafana dashboard and the Prometheus alerts in docs/monitoring/. */
+
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
 /** The path is relative to the built file, which is one folder deeper than its source. */
-export const monitoringFolder = fileURLToPath(new URL('../../../docs/monitoring/', import.meta.url));
+export const monitoringFolder = join(import.meta.dirname, '../../docs/monitoring/');
 export const monitoringText = (file: string): string => readFileSync(`${monitoringFolder}${file}`, 'utf8');
 
 export interface Panel {

@@ -23,7 +23,7 @@ export interface DocumentedNginx extends Nginx {
   readonly url: string;
 }
 
-const documented = readFileSync(new URL('../../../docs/nginx.conf', import.meta.url), 'utf8');
+const documented = readFileSync(new URL('../../docs/nginx.conf', import.meta.url), 'utf8');
 export const nginxCertificate = aCertificate('nginx');
 
 /** Runs docs/nginx.conf with only the edits that its first lines ask for, and with free ports on loopback. */

@@ -14,15 +14,18 @@ import {
   readFileSync,
   rmSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { built } from './built.ts';
 import { until } from './waiting.ts';
 
 /** The oldest Node version that the project supports. Newer ones need a newer Windows than wine provides. */
 const nodeVersion = '20.20.2';
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+const sourceFolders =
+  'protocol database actors transport storage diagnosis api http client server command scripts'.split(' ');
+const root = join(import.meta.dirname, '../../');
 /** Wine exposes the host's file system as drive Z:. */
 const asWindows = (path: string): string => `Z:${path.replaceAll('/', '\\')}`;
 
@@ -50,14 +53,17 @@ export interface Started {
 }
 
 export class Windows {
-  /** An installed copy of the project, used as the working directory of the processes. */
+  /** A copy of the project, used as the working directory of the processes. */
   readonly folder = mkdtempSync(join(tmpdir(), 'windows-'));
   readonly #env: NodeJS.ProcessEnv;
   #started = 0;
 
   constructor() {
-    for (const name of ['package.json', 'scripts/bootstrap.mjs', 'scripts/nodeVersion.mjs', 'dist'])
+    built();
+    for (const name of ['package.json', 'dist', ...sourceFolders])
       cpSync(join(root, name), join(this.folder, name), { recursive: true });
+    // The packages are those for Linux, so nothing can be built there.
+    writeFileSync(join(this.folder, 'scripts/prepare.mjs'), 'export const root = process.cwd(), prepare = () => {};');
     symlinkSync(join(root, 'node_modules'), join(this.folder, 'node_modules'));
     this.#env = {
       ...process.env,

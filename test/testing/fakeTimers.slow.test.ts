@@ -24,11 +24,11 @@ function runVitest(settings: object): string {
   const folder = mkdtempSync(join(tmpdir(), 'vitest-'));
   try {
     // Vitest leaves an installed package to Node, so it must not transform the kit here either.
-    const server = { deps: { external: ['/dist/client/', '/dist/testing/'] } };
-    const test = { include: ['vitestSuite.js'], exclude: [], testTimeout: 60_000, server, ...settings };
+    const server = { deps: { external: ['client', 'testing'].map((name) => pathOf(`../../${name}/`)) } };
+    const test = { include: ['vitestSuite.ts'], exclude: [], testTimeout: 60_000, server, ...settings };
     const config = join(folder, 'vitest.config.mjs');
     writeFileSync(config, `export default ${JSON.stringify({ root: pathOf('runners'), cacheDir: folder, test })}`);
-    return outputOf(pathOf('../../../node_modules/vitest/vitest.mjs'), 'run', '--config', config);
+    return outputOf(pathOf('../../node_modules/vitest/vitest.mjs'), 'run', '--config', config);
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -42,17 +42,17 @@ heavy(Runners)('works under Vitest', () => {
 });
 
 heavy(Runners)('works under Vitest if a setup file fakes the timers', () => {
-  const settings = { setupFiles: ['vitestSetup.js'], testNamePattern: '^(?!.*nextTick)' };
+  const settings = { setupFiles: ['vitestSetup.ts'], testNamePattern: '^(?!.*nextTick)' };
   assert.match(runVitest(settings), /Tests +7 passed/);
 });
 
 Runners('works under node:test', () => {
-  assert.match(outputOf('--test-reporter=tap', pathOf('runners/nodeSuite.js')), /^# pass 5$/m);
+  assert.match(outputOf('--test-reporter=tap', pathOf('runners/nodeSuite.ts')), /^# pass 5$/m);
 });
 
 heavy(Runners)('works under node:test if a preloaded file mocks the timers', () => {
-  const preload = `--import=${urlOf('runners/nodeSetup.js')}`;
-  assert.match(outputOf('--test-reporter=tap', preload, pathOf('runners/nodeSuite.js')), /^# pass 5$/m);
+  const preload = `--import=${urlOf('runners/nodeSetup.ts')}`;
+  assert.match(outputOf('--test-reporter=tap', preload, pathOf('runners/nodeSuite.ts')), /^# pass 5$/m);
 });
 
 Runners.run();

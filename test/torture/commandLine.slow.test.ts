@@ -1,11 +1,12 @@
 /** Tests what `npm run torture` prints before it starts any node. */
+
 import { spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { allFaults } from './faults.ts';
 
-const script = fileURLToPath(new URL('./torture.js', import.meta.url));
+const script = join(import.meta.dirname, 'torture.ts');
 const command = (...args: readonly string[]) =>
   spawnSync(process.execPath, [script, ...args], { encoding: 'utf8', timeout: 100_000 });
 

@@ -1,7 +1,6 @@
 /** The pure parts of the Actors page: the actor tree of all nodes, the statechart drawings, and their layouts. */
 import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createMachine, getInitialSnapshot, transition } from 'xstate-pinned';
@@ -21,7 +20,7 @@ import { chartNamer, firstChoice, transitionsOf, treeOf } from '../../ui/actors/
 import { aView } from '../support/fakeFeed.ts';
 import { anActor, charts } from './actorsWorld.ts';
 
-const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
+const root = join(import.meta.dirname, '../..');
 const layouts = JSON.parse(readFileSync(join(root, 'ui', 'actors', 'layouts.json'), 'utf8')) as Layouts;
 const kinds: readonly Kind[] = ['small', 'whole'];
 const chartNamed = (id: string) => charts.find((chart) => chart.id === id)!;

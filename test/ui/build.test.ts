@@ -1,7 +1,6 @@
 /** The built dashboard: its size, and the files that it references. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -58,7 +57,7 @@ Built('has content hashes in all asset names, and references no external URL', (
 });
 
 Built('is complete in the folder that nodes serve it from', () => {
-  const served = fileURLToPath(new URL('../../ui/', import.meta.url));
+  const served = builtPage();
   assert.equal(readdirSync(join(served, 'assets')), assets);
 });
 

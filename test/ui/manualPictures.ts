@@ -1,5 +1,5 @@
 /**
- * `node dist/test/ui/manualPictures.js`: retakes the pictures of a queue, a job's steps and a workflow in docs/pictures, or only the
+ * `node test/ui/manualPictures.ts`: retakes the pictures of a queue, a job's steps and a workflow in docs/pictures, or only the
  * named ones. Their nodes run in this process, so that an hour of a queue's history takes seconds.
  */
 import { setTimeout as pause } from 'node:timers/promises';

@@ -1,11 +1,11 @@
 /** Locates the node script of the current build, or of an earlier release that `npm run keep` saved in test/releases/. */
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 
-const folder = fileURLToPath(new URL('../../../test/releases/', import.meta.url));
-const built = (path: string): string => fileURLToPath(new URL(`../../scripts/${path}`, import.meta.url));
+const folder = join(import.meta.dirname, '../../test/releases/');
+const root = join(import.meta.dirname, '../..');
 
 /** The newest kept release. Its nodes and its library must work beside the current ones. */
 export const lastRelease = readdirSync(folder)
@@ -22,8 +22,10 @@ export const unbundled = 'unbundled';
 
 /** The script of the given release, or of the current build if none is given. */
 export function nodeScript(release?: string): string {
-  if (release === undefined) return built('serve.js');
-  return release === unbundled ? built('../server/main.js') : `${folder}${release}.mjs`;
+  if (release !== undefined && release !== unbundled) return `${folder}${release}.mjs`;
+  // The bundle starts sooner, and is what users run. But it is known to be current only if an npm script has just built it.
+  const isBundled = release === undefined && process.env.DLOG_BUILT !== undefined;
+  return join(root, isBundled ? 'dist/scripts/serve.js' : 'scripts/serve.ts');
 }
 
 type KeptLibrary = typeof import('../../client/node.ts') &
@@ -36,13 +38,13 @@ export const libraryOf = (release: string): Promise<KeptLibrary> =>
 
 /** Unpacks a release's `openLog` below this folder, with the current dependencies. Returns the URL of the module that exports it. */
 export function unpackEmbedded(release: string, parent: string): URL {
-  const root = join(parent, `package-${release}`);
+  const unpacked = join(parent, `package-${release}`);
   const packed = readFileSync(`${folder}embedded-${release}.json.gz`);
   const files: Record<string, string> = JSON.parse(String(gunzipSync(packed)));
   for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), text);
+    mkdirSync(dirname(join(unpacked, path)), { recursive: true });
+    writeFileSync(join(unpacked, path), text);
   }
-  symlinkSync(join(folder, '..', '..', 'node_modules'), join(root, 'node_modules'), 'junction');
-  return pathToFileURL(join(root, 'dist', 'library', 'index.mjs'));
+  symlinkSync(join(root, 'node_modules'), join(unpacked, 'node_modules'), 'junction');
+  return pathToFileURL(join(unpacked, 'dist', 'library', 'index.mjs'));
 }

@@ -16,7 +16,7 @@ import {
   savedFile,
 } from '../../../tools/bench/publish/saved.ts';
 
-const read = (file: string): string => readFileSync(new URL(`../../../../${file}`, import.meta.url), 'utf8');
+const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8');
 const details = 'tools/bench/README.md';
 const saved = JSON.parse(read(savedFile)) as Saved;
 

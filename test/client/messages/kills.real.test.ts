@@ -1,7 +1,8 @@
 /** The client and docs/append.mjs against real nodes, which are killed while they write and read. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Message } from '../../../client/node.ts';
@@ -78,7 +79,7 @@ Cluster('docs/append.mjs resumes when its own node is killed', () =>
     const log = connect(urlsOf(cluster));
     const { id: after } = await log.append('before the script');
     const lines = Array.from({ length: 20_000 }, (_, i) => `message ${i} ${'x'.repeat(500)}`);
-    const script = fileURLToPath(new URL('../../../../docs/append.mjs', import.meta.url));
+    const script = join(import.meta.dirname, '../../../docs/append.mjs');
     const nodes = [3, 1, 2].map((id) => `ws://127.0.0.1:${cluster.node(id).port}`);
     const child = spawn(process.execPath, [script, 'example', ...nodes]);
     let said = '';

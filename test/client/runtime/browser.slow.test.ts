@@ -1,7 +1,8 @@
 /** The client in a cross-origin page, while its node is killed and while the browser is offline. */
+
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { build } from 'esbuild';
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
@@ -14,7 +15,7 @@ import { hasBrowser, inBrowser } from '../../support/browser.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 import { until, untilTrue } from '../../support/waiting.ts';
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../../');
 
 /** The page's script. It follows the log, and writes when the test asks it to. */
 const program = `

@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import { build } from 'esbuild';
@@ -11,12 +10,15 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
 import type { Connect } from '../../../client/session/connect.ts';
+import { built } from '../../support/built.ts';
 import { inWorld } from '../../support/httpWorld.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 
+built();
+
 const Bundle = suite('client: bundled');
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../../');
 
 const program = `
   import { connect } from 'distributed-log/client';

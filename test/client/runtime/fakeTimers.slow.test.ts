@@ -19,7 +19,7 @@ for (const [runner, fake] of Object.entries(fakes))
     const program = `
       setInterval(() => {}, 1_000); // A test runner keeps its process alive, which fake timers do not.
       ${fake};
-      const { connect } = await import(${JSON.stringify(new URL('../../../client/node.js', import.meta.url))});
+      const { connect } = await import(${JSON.stringify(new URL('../../../client/node.ts', import.meta.url))});
       const log = connect(${JSON.stringify(url)});
       const adding = log.queue('q').addAll([1, 2]);
       await log.close({ timeoutMs: 600_000 });
@@ -33,7 +33,7 @@ for (const [runner, fake] of Object.entries(fakes))
 FakeTimers("the test kit's workers run if node:test has mocked node:timers before anything imported it", async () => {
   const program = `
     ${fakes['node:test']};
-    const { testLog } = await import(${JSON.stringify(new URL('../../../testing/index.js', import.meta.url))});
+    const { testLog } = await import(${JSON.stringify(new URL('../../../testing/index.ts', import.meta.url))});
     const log = await testLog();
     const job = await log.queue('q').add(1);
     log.queue('q').work(({ value }) => value + 1);

@@ -3,20 +3,22 @@ import { execFile, execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../../client/node.ts';
 import { freePort } from '../../../tools/harness/ports.ts';
+import { built } from '../../support/built.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 import { until } from '../../support/waiting.ts';
 import { all } from '../outcomes.ts';
 
+built();
+
 const Runtimes = suite('client: other runtimes');
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../../');
 const tools = mkdtempSync(join(tmpdir(), 'runtimes-'));
 /** Each package gets its executable from an optional dependency for this platform. */
 function executable(scope: string, path: string): string {

@@ -1,17 +1,20 @@
 /** A browser has six HTTP connections to a host for all its tabs. Each tab's socket carries any number of replicas. */
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../../client/node.ts';
 import { hasBrowser, inBrowser } from '../../support/browser.ts';
+import { built } from '../../support/built.ts';
 import { withServer } from '../../support/loopbackServer.ts';
 import { tokensFor } from '../../support/nodeCalls.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 
+built();
+
 const Tabs = suite('client: many tabs');
 
-const resolveDir = fileURLToPath(new URL('../../../../', import.meta.url));
+const resolveDir = join(import.meta.dirname, '../../../');
 const stdin = { contents: "export { connect } from './dist/client/browser.js';", resolveDir };
 const names = Array.from({ length: 20 }, (_, i) => `counters/${i}`);
 const [guarded, auth = ''] = tokensFor(['read:counters/', 'write:counters/']);

@@ -20,7 +20,7 @@ Control('RetryLater cuts its wait to what a node accepts, and refuses what is no
 test('subclasses with other names count, also those of another copy of the library', async (world) => {
   const { log, sent } = world;
   const copy: typeof errors = await import(
-    `${new URL('../../../client/common/handlerErrors.js?copy', import.meta.url)}`
+    `${new URL('../../../client/common/handlerErrors.ts?copy', import.meta.url)}`
   );
   class Declined extends copy.PermanentFailure {
     override name = 'Declined';

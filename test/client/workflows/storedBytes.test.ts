@@ -98,7 +98,7 @@ Bytes('of a DataView that 0.10.0 stored with its whole buffer are still read', (
 });
 
 Bytes('come from one exact version of devalue, which promises no stable format', () => {
-  const { dependencies } = JSON.parse(readFileSync(new URL('../../../../package.json', import.meta.url), 'utf8'));
+  const { dependencies } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));
   assert.match(dependencies.devalue, /^\d+\.\d+\.\d+$/);
 });
 

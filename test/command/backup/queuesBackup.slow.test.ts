@@ -189,7 +189,7 @@ Backup(
   'in a backup of log format 7, a job whose last failure has no letter yet is dead after the restore',
   async (user) => {
     const file = user.file('backup', '');
-    copyFileSync(new URL('../../../../test/command/backup/backup-format7.streams', import.meta.url), `${file}.streams`);
+    copyFileSync(new URL('../../../test/command/backup/backup-format7.streams', import.meta.url), `${file}.streams`);
     await asUser(async (other) => {
       await other.succeeds(['restore', file]);
       assert.match((await other.succeeds('jobs q --list --state dead')).out, /^dead +dying .*no way\n$/);

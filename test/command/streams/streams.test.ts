@@ -166,7 +166,7 @@ Streams('backup shows one moment of an application that deletes streams all the 
 });
 
 Streams('restore brings back all of a backup that the command of 0.8.0 wrote', async (user) => {
-  const saved = readFileSync(new URL('../../../../test/command/backup/backup-0.8.0.streams', import.meta.url), 'utf8');
+  const saved = readFileSync(new URL('../../../test/command/backup/backup-0.8.0.streams', import.meta.url), 'utf8');
   user.file('old.streams', saved);
   await user.succeeds(['restore', user.file('old', '')]);
   await user.succeeds(['backup', join(user.folder, 'new')]);

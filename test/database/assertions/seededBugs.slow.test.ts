@@ -2,14 +2,14 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { copyWith } from '../../simulation/bugs/mutant.ts';
+import { withReplaced } from '../../simulation/bugs/mutant.ts';
 import { assertionBugs } from './seededBugs.ts';
 
 const folder = 'test/database/assertions';
 
 async function playWith(replacements: ReadonlyMap<string, string>): Promise<string> {
-  const { script, remove } = copyWith(replacements, `${folder}/play.js`);
-  return (await promisify(execFile)(process.execPath, [script]).finally(remove)).stdout;
+  const mutant = withReplaced(replacements, `${folder}/play.ts`);
+  return (await promisify(execFile)(process.execPath, [...mutant])).stdout;
 }
 
 const Assertions = suite("the database's assertions");
@@ -20,7 +20,7 @@ Assertions('find nothing without a seeded bug', async () => {
 
 for (const { file, replaces, shows } of assertionBugs)
   Assertions(`find the seeded bug ${file}`, async () => {
-    assert.match(await playWith(new Map([[`${replaces}.js`, `${folder}/${file}.js`]])), shows);
+    assert.match(await playWith(new Map([[`${replaces}.ts`, `${folder}/${file}.ts`]])), shows);
   });
 
 Assertions.run();

@@ -1,9 +1,10 @@
 /** The commands on the /docs page send the described requests. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { IncomingMessage, RequestListener } from 'node:http';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { languages } from '../../../api/call.ts';
@@ -16,7 +17,7 @@ import { withServer } from '../../support/loopbackServer.ts';
 import { needs } from '../../support/needs.ts';
 import { commandsOn } from './pageText.ts';
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../../');
 const base = 'http://127.0.0.1:8001';
 
 const Commands = suite('docs commands');

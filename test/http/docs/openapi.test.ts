@@ -1,6 +1,7 @@
 /** The OpenAPI document is valid and complete, and describes what a node really returns. */
+
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type Router from '@koa/router';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -20,8 +21,7 @@ import { slow } from '../../support/seeds.ts';
 
 const base = 'http://127.0.0.1:8001';
 const documentOf = (chaos: boolean): OpenApi => JSON.parse(JSON.stringify(openApiOf({ chaos, base })));
-const textOf = (path: string): string =>
-  readFileSync(fileURLToPath(new URL(`../../../../${path}`, import.meta.url)), 'utf8');
+const textOf = (path: string): string => readFileSync(join(import.meta.dirname, `../../../${path}`), 'utf8');
 
 // --------------------------------------------------------------------------------------------------- the document
 

@@ -1,7 +1,8 @@
 /** Dashboard, alerts and metrics fit each other: every metric that is queried is exported, and every exported one is shown. */
+
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { EventLoop } from '../../../http/metrics/eventLoop.ts';
@@ -19,7 +20,7 @@ import {
 } from '../../support/monitoring.ts';
 import { needs } from '../../support/needs.ts';
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const root = join(import.meta.dirname, '../../../');
 
 /** What a node tells that has been asked for something. */
 const inExposition = (use: (text: string, families: Map<string, ParsedFamily>) => void): (() => Promise<void>) =>

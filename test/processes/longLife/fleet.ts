@@ -1,11 +1,12 @@
 /** The processes of the long life: three nodes and three workers, which can be restarted, upgraded and deployed. */
+
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { urlsOf } from '../../support/operator.ts';
 import { NodeProcess, pause, type RealCluster, untilTrue } from '../../support/realCluster.ts';
 import type { Version } from './application.ts';
 
-const workerScript = fileURLToPath(new URL('worker.js', import.meta.url));
+const workerScript = join(import.meta.dirname, 'worker.ts');
 
 /** Whatever takes longer than this is stuck, even on a busy machine. */
 export const patienceMs = 240_000;

@@ -5,7 +5,7 @@
  *
  *   npm test -- --ci differential                              all operations
  *   OPERATIONS=addJob,getJob npm test -- --ci differential     only those with these ids in /openapi.json
- *   DETAILS=1 node dist/test/releases/differential/differential.slow.test.js     also prints each reworded `detail`
+ *   DETAILS=1 node test/releases/differential/differential.slow.test.ts     also prints each reworded `detail`
  *
  * CI sends every operation's samples and examples, and a share of their variations. The soak sends all, and so does a run without `--ci`.
  */

@@ -1,13 +1,12 @@
 /** Collects the examples and the manual's code blocks from a checkout, and keeps them in one file per release. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { gunzipSync, gzipSync } from 'node:zlib';
 
 /** The text of each file, by its path in the release. */
 export type Files = Readonly<Record<string, string>>;
 
-const keptFolder = fileURLToPath(new URL('../../../../test/releases/', import.meta.url));
+const keptFolder = join(import.meta.dirname, '../../../test/releases/');
 const fileOf = (folder: string, release: string): string => join(folder, `programs-${release}.json.gz`);
 
 const folders = ['docs', 'examples'];

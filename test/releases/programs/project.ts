@@ -4,12 +4,14 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSyn
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { root } from '../../../scripts/test/testRun.ts';
+import { built } from '../../support/built.ts';
 import type { Files } from './collect.ts';
 
 const run = promisify(execFile);
 
 /** Fills a node_modules folder. The package is a copy of just the files that npm would ship. Other packages are links to ours. */
 async function installPackages(modules: string): Promise<void> {
+  built();
   const { stdout } = await run('npm', ['pack', '--dry-run', '--json', '--silent'], { cwd: root });
   const [{ files }] = JSON.parse(stdout) as [{ readonly files: readonly { readonly path: string }[] }];
   for (const { path } of files) cpSync(join(root, path), join(modules, 'distributed-log', path));
@@ -27,9 +29,9 @@ export async function writeProject(project: string, files: Files): Promise<void>
 
 /** Copies the current `npm run example` into the project, where it finds that project's examples. Returns the copy's path. */
 export function copyRunner(project: string): string {
-  const original = new URL('../../../scripts/example/main.js', import.meta.url);
+  const original = new URL('../../../scripts/example/main.ts', import.meta.url);
   const resolve = (specifier: string): string => new URL(specifier, original).href;
-  const copy = join(project, 'dist', 'scripts', 'example', 'main.js');
+  const copy = join(project, 'scripts', 'example', 'main.ts');
   mkdirSync(dirname(copy), { recursive: true });
   writeFileSync(copy, readFileSync(original, 'utf8').replace(/(?<= from ['"])\.[^'"]*/g, resolve));
   return copy;

@@ -1,6 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parseCommandLine, type Wanted } from '../../../scripts/demo/commandLine.ts';
@@ -223,7 +222,7 @@ Captions('format numbers for each language', () => {
 // ----------------------------------------------------------------------------------------------------------- script
 
 /** The folder that holds package.json; this file is built into <outDir>/test/scripts/demo/. */
-const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..', '..');
+const root = join(import.meta.dirname, '../../..');
 const spoken = readFileSync(join(root, 'report', 'video-script.md'), 'utf8');
 
 Script('names only files and functions that exist', () => {

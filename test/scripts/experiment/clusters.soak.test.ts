@@ -4,7 +4,6 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Message } from '../../../command/localCluster/nodeClient.ts';
@@ -118,7 +117,7 @@ Clusters('that are gone for good do not keep a client from stopping', () =>
   }),
 );
 
-const script = fileURLToPath(new URL('../../../scripts/experiment/main.js', import.meta.url));
+const script = join(import.meta.dirname, '../../../scripts/experiment/main.ts');
 
 async function experiment(...args: readonly string[]): Promise<{ code: number | null; output: string }> {
   const { ends, text } = run(script, args, {});

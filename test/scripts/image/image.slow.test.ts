@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ImageOptions, optionsOf } from '../../../scripts/image/options.ts';
@@ -176,7 +175,7 @@ Plan('is quoted so that a shell reads each word unchanged', () => {
 
 // --------------------------------------------------------------------------------------------------------- running
 
-const imageScript = fileURLToPath(new URL('../../../scripts/image/main.js', import.meta.url));
+const imageScript = join(import.meta.dirname, '../../../scripts/image/main.ts');
 const digest = `sha256:${'c'.repeat(64)}`;
 
 /** A stub for podman and gcloud. It records its arguments and input, and responds as they would. */

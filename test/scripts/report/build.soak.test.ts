@@ -2,8 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { toolsMissing } from '../../../scripts/report/tools.ts';
@@ -15,13 +14,13 @@ const building = allowed(missing.length === 0 ? undefined : `npm run report has 
   ? Building
   : Building.skip;
 
-const built = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
+const root = join(import.meta.dirname, '../../..');
 
 function pdf(folder: string, name: string): Buffer {
   const out = join(folder, name);
-  const script = join(built, 'scripts', 'report', 'main.js');
+  const script = join(root, 'scripts', 'report', 'main.ts');
   const { status, stdout, stderr } = spawnSync(process.execPath, [script, '--out', out], {
-    cwd: join(built, '..'),
+    cwd: root,
     encoding: 'utf8',
   });
   assert.is(status, 0, `${stdout}${stderr}`);

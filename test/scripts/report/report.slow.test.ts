@@ -1,6 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Summary } from '../../../scripts/experiment/results.ts';
@@ -34,8 +33,7 @@ const Log = suite('report log');
 const Missing = suite('report without');
 const Whole = suite('report');
 
-const built = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
-const root = join(built, '..');
+const root = join(import.meta.dirname, '../../..');
 const file = (name: string): string => readFileSync(join(root, name), 'utf8');
 const messageOf = (work: () => unknown): string => {
   try {

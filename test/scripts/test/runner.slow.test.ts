@@ -14,14 +14,14 @@ const Shared = suite('test files that share a process');
 const Needs = suite('needs');
 
 const uvu = JSON.stringify(import.meta.resolve('uvu'));
-const waiting = JSON.stringify(new URL('../../support/waiting.js', import.meta.url).href);
+const waiting = JSON.stringify(new URL('../../support/waiting.ts', import.meta.url).href);
 
 /** Writes a temporary test file. */
 function aFile(name: string, body: string): TestFile {
-  const compiled = join(mkdtempSync(join(tmpdir(), 'planted-')), 'planted.mjs');
+  const path = join(mkdtempSync(join(tmpdir(), 'planted-')), 'planted.mjs');
   const source = `import { suite } from ${uvu};\nconst S = suite('planted');\n${body}`;
-  writeFileSync(compiled, source);
-  return { name, source, compiled };
+  writeFileSync(path, source);
+  return { name, source, path };
 }
 async function planted(body: string, timeoutMs = 60_000) {
   const { files, skipped } = judge(await runFiles([aFile('a.slow.test.ts', body)], timeoutMs, process.env));

@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { floorFormat } from '../../../protocol/formats/logFormats.ts';
@@ -59,7 +58,7 @@ test('the first `openLog` of an old folder resolves once its log is raised', asy
 
 // A node of 0.1.0 has left this folder. One that was killed before it had agreed on its format leaves the same.
 test('so does that of an empty folder in the first log format', async ({ dir }) => {
-  unpackFolder(fileURLToPath(new URL('../../../../test/server/embedded/emptyFormat1', import.meta.url)), dir);
+  unpackFolder(join(import.meta.dirname, '../../../test/server/embedded/emptyFormat1'), dir);
   assert.is(await formatAfterOpening(dir), floorFormat);
 });
 

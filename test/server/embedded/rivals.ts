@@ -3,7 +3,6 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import { openLog } from '../../../server/index.ts';
 import { unpackEmbedded } from '../../../tools/harness/releases.ts';
@@ -21,8 +20,8 @@ export interface Kind {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-const script = fileURLToPath(new URL('rival.js', import.meta.url));
-const fake = new URL('../../platforms/fake.js', import.meta.url).href;
+const script = join(import.meta.dirname, 'rival.ts');
+const fake = new URL('../../platforms/fake.ts', import.meta.url).href;
 
 /** Returns a command that runs `words` with an overlay mount of its own, at `place`/mount. */
 function inOverlay(upper: string, place: string, words: readonly string[]): string[] {

@@ -1,10 +1,10 @@
 /** Judges what processes of sharer.ts have left in their log. */
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { Log } from '../../../client/node.ts';
 import { untilTrue } from '../../support/waiting.ts';
 
-export const sharerScript = fileURLToPath(new URL('sharer.js', import.meta.url));
+export const sharerScript = join(import.meta.dirname, 'sharer.ts');
 
 /** Runs the jobs that are left. Each one that `output` names must then exist once, with one result. Resolves with the number of jobs. */
 export async function checkJobs(log: Log, output: string): Promise<number> {

@@ -4,14 +4,13 @@ import { once } from 'node:events';
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Log } from '../../../client/node.ts';
 import { type OpenLogOptions, openLog } from '../../../server/index.ts';
 import { type Ran, run } from '../../command/running.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { worldSuite } from '../../support/worldSuite.ts';
 
-export const hostScript = fileURLToPath(new URL('host.js', import.meta.url));
+export const hostScript = join(import.meta.dirname, 'host.ts');
 
 export class Host {
   readonly child: ChildProcess;

@@ -1,7 +1,7 @@
 /** Searches for a seeded bug in a child process, so that the module is replaced only there. Control runs need no child. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { createMutant } from './mutant.ts';
+import { withBug } from './mutant.ts';
 import type { Found } from './run.ts';
 import type { SeededBug } from './table.ts';
 import { play } from './worlds.ts';
@@ -12,9 +12,9 @@ const safety = /^(?!§10|answers:|I1[6-9]|I2[01])/;
 /** Runs seeds until the bug causes a violation. */
 export async function hunt(bug: SeededBug): Promise<Found> {
   const { name, measured } = bug;
-  const { script, remove } = createMutant(bug, 'test/simulation/bugs/run.js');
+  const mutant = withBug(bug, 'test/simulation/bugs/run.ts');
   // Most hunts are over before inlining would pay for its compile time.
-  const { stdout } = await promisify(execFile)(process.execPath, ['--no-turbo-inlining', script, name]).finally(remove);
+  const { stdout } = await promisify(execFile)(process.execPath, ['--no-turbo-inlining', ...mutant, name]);
   const found = JSON.parse(stdout) as Found;
   if (found.seed !== null && found.seed !== measured)
     process.stdout.write(`note: seed ${found.seed} finds ${name}. Put it in bugs/table.ts to save the search.\n`);

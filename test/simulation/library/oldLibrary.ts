@@ -19,7 +19,7 @@ export function loadOldLibrary(): Promise<Library> {
 }
 
 async function load(): Promise<Library> {
-  const bundle = readFileSync(new URL(`../../../../test/releases/${file}`, import.meta.url), 'utf8');
+  const bundle = readFileSync(new URL(`../../../test/releases/${file}`, import.meta.url), 'utf8');
   // A module that is loaded from a text can import packages only by their URLs.
   const located = bundle.replace(/from"(ws|xstate|devalue)"/g, (_, name) => `from"${import.meta.resolve(name)}"`);
   // The bundle does not export `connectIn`, but it gives each minified function its original name.

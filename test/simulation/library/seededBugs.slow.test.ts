@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { endsOf, isSoak } from '../../support/seeds.ts';
-import { copyWith } from '../bugs/mutant.ts';
+import { withReplaced } from '../bugs/mutant.ts';
 import { libraryBugs, maxSeeds, optionsFor } from './bugs/table.ts';
 import { runLibrary } from './run.ts';
 
@@ -14,11 +14,9 @@ const folder = 'test/simulation/library/bugs';
 
 for (const bug of endsOf(libraryBugs))
   Bugs(`${bug.name}: the simulation finds it (${bug.breaks})`, async () => {
-    const replacements = new Map([[`${bug.replaces}.js`, `${folder}/${bug.file}.js`]]);
-    const { script, remove } = copyWith(replacements, `${folder}/hunt.js`);
-    const { stdout } = await promisify(execFile)(process.execPath, ['--no-turbo-inlining', script, bug.name]).finally(
-      remove,
-    );
+    const replacements = new Map([[`${bug.replaces}.ts`, `${folder}/${bug.file}.ts`]]);
+    const mutant = withReplaced(replacements, `${folder}/hunt.ts`);
+    const { stdout } = await promisify(execFile)(process.execPath, ['--no-turbo-inlining', ...mutant, bug.name]);
     const seed = Number(stdout);
     assert.ok(seed > 0, `no violation of ${bug.breaks} within ${maxSeeds} seeds`);
     if (seed !== bug.measured)

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { heavy } from '../../support/seeds.ts';
-import { copyWith } from '../bugs/mutant.ts';
+import { withReplaced } from '../bugs/mutant.ts';
 import { loadOldLibrary } from './oldLibrary.ts';
 import { hangMs, onlySickNode, type Story, sickDisk } from './sickNode.ts';
 
@@ -42,9 +42,9 @@ heavy(Sick)('go on using a slow disk, if they know no other node', async () => {
 
 Sick('are found out by the simulation if they stay', async () => {
   const folder = 'test/simulation/library/bugs';
-  const replacements = new Map([['client/connection/sickNodes.js', `${folder}/staysAtSickNode.js`]]);
-  const { script, remove } = copyWith(replacements, `${folder}/sickHunt.js`);
-  const { stdout } = await promisify(execFile)(process.execPath, ['--no-turbo-inlining', script]).finally(remove);
+  const replacements = new Map([['client/connection/sickNodes.ts', `${folder}/staysAtSickNode.ts`]]);
+  const mutant = withReplaced(replacements, `${folder}/sickHunt.ts`);
+  const { stdout } = await promisify(execFile)(process.execPath, ['--no-turbo-inlining', ...mutant]);
   assert.match(stdout, /^a job takes \d+ ms/m);
 });
 

@@ -13,7 +13,7 @@ import type { StreamTable } from '../../../database/table/table.ts';
 import { byDepth } from '../../support/seeds.ts';
 import { readingsOf, slotCountOf } from '../../support/tableReadings.ts';
 import { ArchiveStory } from '../archive/story.ts';
-import { copyWith } from '../bugs/mutant.ts';
+import { withReplaced } from '../bugs/mutant.ts';
 import { batchOf, noCleanup, step } from '../jobs/queueWorld.ts';
 import { slotBugs } from './seededBugs.ts';
 import { SlotWorld } from './slotWorld.ts';
@@ -63,8 +63,8 @@ Slots('are all there after a restore from the archive', () => {
 for (const { file, replaces, shows } of slotBugs)
   Slots(`the simulation finds the seeded bug ${file}`, async () => {
     const folder = 'test/simulation/slots';
-    const { script, remove } = copyWith(new Map([[`${replaces}.js`, `${folder}/${file}.js`]]), `${folder}/play.js`);
-    const { stdout } = await promisify(execFile)(process.execPath, [script]).finally(remove);
+    const mutant = withReplaced(new Map([[`${replaces}.ts`, `${folder}/${file}.ts`]]), `${folder}/play.ts`);
+    const { stdout } = await promisify(execFile)(process.execPath, [...mutant]);
     assert.match(stdout, shows);
   });
 

@@ -1,4 +1,4 @@
-/** `node dist/test/simulation/space/search.js TRIAL FIRST [LAST]` prints how each seed ends. For one seed, it also tells the story. */
+/** `node test/simulation/space/search.ts TRIAL FIRST [LAST]` prints how each seed ends. For one seed, it also tells the story. */
 import { runTrial } from './run.ts';
 import { type TrialName, trials } from './trials.ts';
 

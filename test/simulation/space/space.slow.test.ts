@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { heavy, isSoak, seeds } from '../../support/seeds.ts';
-import { copyWith } from '../bugs/mutant.ts';
+import { withReplaced } from '../bugs/mutant.ts';
 import { runTrial } from './run.ts';
 import type { TrialName } from './trials.ts';
 
@@ -15,7 +15,7 @@ const check = (name: TrialName, chosen: readonly number[]) => async (): Promise<
   const failures: string[] = [];
   for (const seed of chosen) {
     const { failure } = await runTrial(name, seed);
-    if (failure) failures.push(`SEED=${seed}: ${failure}\nTo replay it: node dist/${folder}/search.js ${name} ${seed}`);
+    if (failure) failures.push(`SEED=${seed}: ${failure}\nTo replay it: node ${folder}/search.ts ${name} ${seed}`);
   }
   assert.is(failures.length, 0, failures.join('\n'));
 };
@@ -25,11 +25,11 @@ heavy(Space)('a log stays near its size limit while the kept data is under half 
 heavy(Space)('disks that are full of kept data come to rest, and the hints free them too', check('rest', seeds(10)));
 
 heavy(Space)('the simulation finds that nodes without a reserve have no way out', () => {
-  const replacements = new Map([['database/table/space.js', `${folder}/noReserve.js`]]);
-  const { script, remove } = copyWith(replacements, `${folder}/search.js`);
-  const outputOf = (seed: number): string => `${spawnSync(process.execPath, [script, 'recovery', `${seed}`]).stdout}`;
+  const replacements = new Map([['database/table/space.ts', `${folder}/noReserve.ts`]]);
+  const mutant = withReplaced(replacements, `${folder}/search.ts`);
+  const outputOf = (seed: number): string =>
+    `${spawnSync(process.execPath, [...mutant, 'recovery', `${seed}`]).stdout}`;
   const isFound = [53, ...seeds(20)].some((seed) => outputOf(seed).includes('the hints have not freed the disks'));
-  remove();
   assert.ok(isFound);
 });
 

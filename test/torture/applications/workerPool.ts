@@ -4,9 +4,10 @@
  * Kills and pauses follow a schedule of their own, so they overlap with the faults of the nodes. Each one strikes shortly after a
  * worker has received a job, so that the worker is in its handler or is acknowledging. A pause lasts longer than the lease.
  */
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { everyChild } from '../../../tools/harness/realNode.ts';
 import { now } from '../../support/loadClient.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
@@ -16,7 +17,7 @@ import { urlsOf } from './calls.ts';
 import { redeliveries, waitMsMax } from './checks.ts';
 import { groupSettings, type JobDelivery } from './records.ts';
 
-const workerScript = fileURLToPath(new URL('./worker.js', import.meta.url));
+const workerScript = join(import.meta.dirname, 'worker.ts');
 
 /** How long a worker may take to stop. This limit only detects hangs. */
 const stopWithinMs = 60_000;

@@ -11,10 +11,11 @@
  *   A node's rules are replaced atomically, so no packet slips through during a change.
  * - Clients are never cut off, because they connect through the gate and not over any link that is changed here.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { type ClusterOptions, type RealCluster, withCluster } from '../../support/realCluster.ts';
 import { PrivateNamespace, runNow, startBy, whyNamespaceFails } from './room.ts';
 
@@ -37,7 +38,7 @@ export const reasonAgainstNarrowLinks = (): string | undefined =>
 const narrow = (mbit: number): string => `tbf rate ${mbit}mbit burst 16kb latency 100ms`;
 
 const addressOf = (id: number): string => `10.99.0.${id}`;
-const gateScript = fileURLToPath(new URL('./gate.js', import.meta.url));
+const gateScript = join(import.meta.dirname, 'gate.ts');
 
 /** What happens to packets: drop them silently, reject them with a reset, or drop this percentage silently. */
 type Verdict = 'drop' | 'reject' | number;

@@ -1,10 +1,11 @@
 /** Keeps a shop's worker process running, and kills it now and then: in turn during a job and during a workflow's task. */
+
 import { type ChildProcess, fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { everyChild } from '../../../tools/harness/realNode.ts';
 import type { ShopSettings, WorkRun } from './records.ts';
 
-const script = fileURLToPath(new URL('./worker.js', import.meta.url));
+const script = join(import.meta.dirname, 'worker.ts');
 
 export class KilledWorker {
   /** The runs during which it was killed. */

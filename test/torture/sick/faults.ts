@@ -43,7 +43,7 @@ async function preloadSymptoms({ cluster }: World): Promise<void> {
   for (const node of cluster.nodes.filter(({ env }) => env.SYMPTOMS_FILE === undefined)) {
     setSymptoms(node, {});
     node.env.SYMPTOMS_FILE = fileOf(node);
-    node.env.NODE_OPTIONS = `${node.env.NODE_OPTIONS ?? ''} --import=${new URL('./symptoms.js', import.meta.url)}`;
+    node.env.NODE_OPTIONS = `${node.env.NODE_OPTIONS ?? ''} --import=${new URL('./symptoms.ts', import.meta.url)}`;
   }
 }
 

@@ -6,15 +6,16 @@
  *
  * Every process started here is killed, at the latest when this process exits.
  */
+
 import { fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type { Endpoint } from '../systems/systems.ts';
 import { endChild, tracked } from './children.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import type { Percentiles } from './histogram.ts';
 import type { DeliveryJob, LoadCommand, LoadReply } from './loadMessages.ts';
 
-const script = fileURLToPath(new URL('./loadProcess.js', import.meta.url));
+const script = join(import.meta.dirname, 'loadProcess.ts');
 
 export class LoadProcess {
   readonly #child = tracked(fork(script, [], { execArgv: [] }));

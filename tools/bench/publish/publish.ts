@@ -6,7 +6,6 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { PublishOptions } from '../engine/commandLine.ts';
 import { machineOf } from '../engine/machine.ts';
 import type { BenchResult } from '../engine/result.ts';
@@ -18,8 +17,8 @@ import { faultsIn, pagesOf } from './pages.ts';
 import { allSteps, optionsOf, overrideWords, runSteps, type Step, steps } from './plan.ts';
 import { type Findings, findingsOf, nothingFound, type Saved, savedFile, savedText } from './saved.ts';
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
-const script = fileURLToPath(new URL('../bench.js', import.meta.url));
+const root = join(import.meta.dirname, '../../../');
+const script = join(import.meta.dirname, '../bench.ts');
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const complain = (line: string): void => void process.stderr.write(`npm run bench: ${line}\n`);

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { copyWith } from '../../bugs/mutant.ts';
+import { withReplaced } from '../../bugs/mutant.ts';
 
 const Bugs = suite('seeded bugs: fairness');
 
@@ -13,10 +13,9 @@ for (const [bug, replaces, file, test] of [
   ['startedRegainsKey', 'jobs/unstarted', 'queues/jobs', 'regains its unique key'],
 ] as const)
   Bugs(`${bug}: a test finds it`, () => {
-    const replacements = new Map([[`database/decide/${replaces}.js`, `test/simulation/library/bugs/${bug}.js`]]);
-    const { script, remove } = copyWith(replacements, `test/http/${file}.test.js`);
-    const { stdout, stderr } = spawnSync(process.execPath, [script], { encoding: 'utf8' });
-    remove();
+    const replacements = new Map([[`database/decide/${replaces}.ts`, `test/simulation/library/bugs/${bug}.ts`]]);
+    const mutant = withReplaced(replacements, `test/http/${file}.test.ts`);
+    const { stdout, stderr } = spawnSync(process.execPath, [...mutant], { encoding: 'utf8' });
     assert.match(stdout, new RegExp(`FAIL.*${test}`), stdout + stderr);
   });
 

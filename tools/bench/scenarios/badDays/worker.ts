@@ -1,11 +1,12 @@
 /** The benchmark's handle on a worker process. It records the process's runs, including those that its end cuts short. */
+
 import { type ChildProcess, fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { tracked } from '../../engine/children.ts';
 import { type CloseCommand, now, type WorkerPlan, type WorkerReport } from './messages.ts';
 import type { JobRun } from './runs.ts';
 
-const script = fileURLToPath(new URL('./workerProcess.js', import.meta.url));
+const script = join(import.meta.dirname, 'workerProcess.ts');
 const keptStderrChars = 1_000;
 
 export class WorkerProcess {

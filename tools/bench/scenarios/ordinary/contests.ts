@@ -26,7 +26,7 @@ import type { Request, Timing } from './application.ts';
 
 const scenario = 'ordinary';
 const perSecond = 25;
-const script = new URL('./application.js', import.meta.url);
+const script = new URL('./application.ts', import.meta.url);
 
 /** The node runs inside the application, so all that this system provides is a folder. `checkout` is where its code comes from. */
 export const embeddedIn = (checkout: string): System => ({

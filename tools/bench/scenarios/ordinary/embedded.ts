@@ -7,7 +7,6 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { rowMaker } from '../../engine/book.ts';
 import type { Application } from '../../engine/children.ts';
 import {
@@ -41,7 +40,7 @@ export const missingRelease = (): string | null =>
   isReleaseBuilt() ? null : `set RELEASE_CHECKOUT to a built checkout of ${comparedRelease}`;
 
 const systems: readonly System[] = [
-  embeddedIn(fileURLToPath(new URL('../../../../../', import.meta.url))),
+  embeddedIn(join(import.meta.dirname, '../../../../')),
   { ...embeddedIn(releaseCheckout), missing: missingRelease },
 ];
 

@@ -8,7 +8,7 @@ import type { Request } from './sharer.ts';
 
 const scenario = 'embedded';
 const maxWaitMs = 2_000;
-const script = new URL('./sharer.js', import.meta.url);
+const script = new URL('./sharer.ts', import.meta.url);
 
 async function waitsAfterKill(dir: string, jobs: number): Promise<readonly [callMs: number, jobMs: number]> {
   const owner = forkApplication<Request, true>(script, [dir], {});

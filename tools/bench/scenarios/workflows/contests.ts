@@ -45,7 +45,7 @@ const slowTaskMs = 50;
 const warmUpWorkflows = 4_000;
 const row = rowMaker(scenario, `${scenario} `);
 const oneNodeName = 'ours-1-node';
-const script = new URL('./application.js', import.meta.url);
+const script = new URL('./application.ts', import.meta.url);
 
 const startApplication = (role: Role, server: Endpoint, more: Partial<Settings> = {}): Application<Request, number> =>
   forkApplication(script, [role, JSON.stringify(server), JSON.stringify({ maxAtOnce, ...more })], {

@@ -1,7 +1,8 @@
 /** The benchmark's handle on a worker process that counts its runs. */
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { tracked } from '../../../engine/children.ts';
 import type { QueueSettings } from '../library.ts';
 
@@ -25,7 +26,7 @@ export interface Tally {
   readonly cpuMs: number;
 }
 
-const script = fileURLToPath(new URL('./workerProcess.js', import.meta.url));
+const script = join(import.meta.dirname, 'workerProcess.ts');
 const keptStderrChars = 1_000;
 
 export class CountingWorker {
