@@ -7,13 +7,14 @@ import type { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts'
 import type { ClientWarning } from './answer/clientWarning.ts';
 import type { FixedAnswer } from './answer/fixedAnswer.ts';
 import type { LiveCalls } from './answer/liveCalls.ts';
-import type { Sickness } from './answer/sickness.ts';
 import type { Access } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
-import type { Readiness } from './cluster/readiness.ts';
 import type { WebSockets } from './connections/upgrades.ts';
 import type { ClaimQueue } from './groups/claimQueue.ts';
-import type { GroupMonitor } from './groups/monitor.ts';
+import type { EventLoop } from './health/eventLoop.ts';
+import type { GroupMonitor } from './health/groupMonitor.ts';
+import type { Readiness } from './health/readiness.ts';
+import type { Sickness } from './health/sickness.ts';
 import type { Feed } from './live/feed.ts';
 import type { Inspector } from './live/inspector.ts';
 import type { AdmissionControl } from './load/admissionControl.ts';
@@ -21,14 +22,13 @@ import type { AnswerRoom } from './load/answerRoom.ts';
 import type { CallMemory } from './load/callMemory.ts';
 import type { LimitedReads } from './load/limitedReads.ts';
 import type { HttpLimits } from './load/limits.ts';
+import type { LiveReaders } from './load/liveReaders.ts';
 import type { Turns } from './load/turns.ts';
 import type { TailBlocks } from './messages/tailBlocks.ts';
-import type { EventLoop } from './metrics/eventLoop.ts';
 import type { HttpMetrics } from './metrics/httpMetrics.ts';
 import type { JobWaits } from './queues/jobWaits.ts';
 import type { BodyBudget } from './request/body.ts';
 import type { CallSocket } from './socket/callSocket.ts';
-import type { LiveReaders } from './streams/liveReaders.ts';
 import type { Touches } from './streams/touches.ts';
 
 export interface Edge extends HealthNeeds {

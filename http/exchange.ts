@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogFields } from '../actors/ports.ts';
 import type { HttpError } from '../api/errors.ts';
-import type { Ailment, Sickness } from './answer/sickness.ts';
+import type { Ailment, Sickness } from './health/sickness.ts';
 
 declare module 'koa' {
   interface ExtendableContext {

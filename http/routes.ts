@@ -1,17 +1,15 @@
 /** The handlers of all calls. Every route that one of these files exports is served. */
 
 import { calls } from '../api/calls.ts';
-import * as session from './auth/session.ts';
 import * as chaos from './chaosRoutes.ts';
 import * as cluster from './cluster/clusterRoutes.ts';
 import * as incidents from './cluster/incidents.ts';
 import * as status from './cluster/status.ts';
+import * as groupLetters from './deadLetters/letterRoutes.ts';
 import * as docs from './docs/page.ts';
 import * as groupClaims from './groups/claimRoute.ts';
-import * as groupLetters from './groups/letterRoutes.ts';
 import * as groupListing from './groups/listing.ts';
 import * as groupReceipts from './groups/receiptRoutes.ts';
-import * as groupRestore from './groups/restoreRoute.ts';
 import * as groupWrites from './groups/writes.ts';
 import * as inspect from './live/inspectRoute.ts';
 import * as live from './live/route.ts';
@@ -31,8 +29,10 @@ import * as jobOutcomes from './queues/outcomes.ts';
 import * as jobStatus from './queues/status.ts';
 import * as jobSteps from './queues/steps.ts';
 import * as queueWorkers from './queues/workers.ts';
+import * as groupRestore from './restore/restoreRoute.ts';
 import { Route } from './routing/route.ts';
-import * as socket from './socket/route.ts';
+import * as session from './sessionRoutes.ts';
+import * as socket from './socketRoutes.ts';
 import * as streamLifetime from './streams/lifetime.ts';
 import * as streamListing from './streams/listing.ts';
 import * as streamReads from './streams/reads.ts';

@@ -2,10 +2,12 @@
  * Enforces the architecture by reading the sources: which module may import which, and which globals must not be used. The rules
  * are in imports/. Each is also given planted violations, to show that it finds them.
  */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { importsAcrossSeam, importsOutOfOrder, leaksOfSecrets } from './imports/database.ts';
 import { forbiddenWords } from './imports/globals.ts';
+import { upwardHttpImports } from './imports/http.ts';
 import { forbiddenImports, importsOfInternals, importsThatRun, strayModules } from './imports/layers.ts';
 import { circlesIn, importsOf, sourcesIn } from './imports/scanner.ts';
 
@@ -90,6 +92,24 @@ Arrows("follow the order of the database's folders", () => {
   assert.equal(importsOutOfOrder('database/other/x.ts', ''), [
     "database/other/ must have a place in the order of the database's folders",
   ]);
+});
+
+Arrows('follow the order of the folders of http/', () => {
+  assert.equal(
+    sources.flatMap(({ file, text }) => upwardHttpImports(file, text)),
+    [],
+  );
+  assertFinds(upwardHttpImports, [
+    ['http/streams/x.ts', "import type { T } from '../groups/calls.ts';", ['http/groups/calls.ts']],
+    ['http/groups/x.ts', "import '../queues/calls.ts';\nimport '../streams/calls.ts';", ['http/queues/calls.ts']],
+    ['http/auth/x.ts', "import type { Edge } from '../edge.ts';", ['http/edge.ts']],
+    [
+      'http/edge.ts',
+      "import type { T } from './groups/claimQueue.ts';\nimport './live/feed.ts';",
+      ['http/live/feed.ts'],
+    ],
+  ]);
+  assert.equal(upwardHttpImports('http/other/x.ts', ''), ['http/other/x.ts must have a place in the order of http/']);
 });
 
 Arrows('lead from consensus to the database only through the seam', () => {

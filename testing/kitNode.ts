@@ -1,11 +1,11 @@
 /** The node behind one `testLog()`. It lives in the kit's thread, and does the node's half of `advance()` (timeTravel.ts). */
 
 import { type Appended, isError, type RequestError, type StreamsView } from '../actors/facade.ts';
+import { waitOf } from '../database/reading/limitStatus.ts';
 import type { GroupRequest } from '../database/schema/groupRequests.ts';
 import type { GroupRow } from '../database/schema/groupRows.ts';
 import { streamSizes } from '../database/schema/limits.ts';
 import { rangeBelow } from '../database/table/streams/streamMap.ts';
-import { waitOf } from '../http/groups/limitStatus.ts';
 import { TestCluster } from './cluster.ts';
 import { PastTimers } from './pastTimers.ts';
 

@@ -9,9 +9,9 @@
  *   unless it is closed.
  */
 
+import { finishLimitsOf } from '../../api/mapping/finish.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { parseOffset } from '../../database/schema/envelopes.ts';
-import { finishLimitsOf } from '../../http/streams/finish.ts';
 
 export type KeepLimits = NonNullable<ListedStream['finish']>;
 export interface ListedFinish {

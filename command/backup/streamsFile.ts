@@ -14,13 +14,13 @@
  */
 
 import type { ListedGroup, ListedPosition } from '../../api/groupStatus.ts';
+import { routingOf } from '../../api/mapping/routing.ts';
+import { timersIn } from '../../api/mapping/timerFields.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { objectIn } from '../../client/raw.ts';
 import { isJson } from '../../database/schema/envelopes.ts';
 import { placeOf } from '../../database/schema/jobNames.ts';
 import { nameError } from '../../database/schema/limits.ts';
-import { routingOf } from '../../http/streams/routing.ts';
-import { timersIn } from '../../http/streams/timerFields.ts';
 import { counted } from '../shared/counted.ts';
 import { linesOf, type Reading } from '../shared/inputs.ts';
 import { InputFault, type Line } from '../shared/lines.ts';

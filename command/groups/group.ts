@@ -1,9 +1,9 @@
 /** `distributed-log group NAME`: creates, changes or deletes a consumer group. The other actions are in groupActions.ts. */
 
+import { streamsError } from '../../api/mapping/groupSettings.ts';
 import { groupPathOf, objectIn } from '../../client/raw.ts';
 import type { GroupBody, GroupSettingsJson } from '../../client/wire.ts';
 import { defaultSettings, groupLimits } from '../../database/schema/groupRows.ts';
-import { streamsError } from '../../http/groups/settings.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';

@@ -1,6 +1,7 @@
 /** The options `--tenant` and `--priority`, which `append` and `streams --change` share. */
+
+import { routingOf } from '../../api/mapping/routing.ts';
 import { maxTenantBytes, type Routing, worstPriority } from '../../database/schema/rows.ts';
-import { routingOf } from '../../http/streams/routing.ts';
 import type { Arguments } from './arguments.ts';
 
 export const routingOptions = ['tenant', 'priority'] as const;

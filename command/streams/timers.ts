@@ -1,9 +1,9 @@
 /** `distributed-log timers STREAM`: lists, sets or cancels the timers and schedules of a stream. */
 
+import { timersIn } from '../../api/mapping/timerFields.ts';
 import { aTime, normalizeTime, parseTime } from '../../api/parsing/times.ts';
 import { scheduleLimits } from '../../database/decide/streams/schedules.ts';
 import { nameError, timerLimits } from '../../database/schema/limits.ts';
-import { timersIn } from '../../http/streams/timerFields.ts';
 import { visible } from '../../server/logging/visible.ts';
 import { quoted } from '../localCluster/shell.ts';
 import type { Arguments } from '../shared/arguments.ts';

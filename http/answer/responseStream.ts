@@ -1,7 +1,7 @@
 /** A streaming response, with backpressure. A client that reads nothing for `stallMs` is disconnected. */
 
-import type { Edge } from '../edge.ts';
 import type { LiveExchange } from '../exchange.ts';
+import type { HttpLimits } from '../load/limits.ts';
 import type { Turns } from '../load/turns.ts';
 
 /** Messages that are encoded piece by piece, until `at` has reached `lastId`. */
@@ -16,7 +16,7 @@ export class ResponseStream {
   readonly ctx: LiveExchange;
   #wake: (() => void) | undefined;
 
-  constructor(edge: Pick<Edge, 'limits'>, ctx: LiveExchange) {
+  constructor(edge: { readonly limits: HttpLimits }, ctx: LiveExchange) {
     this.ctx = ctx;
     const { res, req } = ctx;
     this.closed = req.socket.destroyed || res.closed; // The client may have left while the first read was waiting.

@@ -8,15 +8,17 @@
  *   guards.ts).
  * - Other people may be able to read the digests in the token file, so cookies of named tokens are signed with a node secret too.
  */
+
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { calls } from '../../api/calls.ts';
 import { covers, prefixWarning } from '../../api/covers.ts';
 import { HttpError } from '../../api/errors.ts';
+import { requestTestOf } from '../../api/paths.ts';
 import { type Caller, type Grant, rights, type TokenFor } from '../../api/rights.ts';
+import { isWrite } from '../connections/isWrite.ts';
 import { isEncrypted } from '../connections/tls.ts';
-import { type ClientRequest, opensWrites } from '../connections/upgrades.ts';
-import { requestTestOf } from '../routing/paths.ts';
+import type { ClientRequest } from '../connections/upgrades.ts';
 
 /** One line of the token file. */
 export interface NamedToken {
@@ -48,13 +50,6 @@ const isForOpenCall = requestTestOf(calls.filter((call) => call.rights === 'none
 /** A page that has not signed in yet must reach the files of the dashboard too. They reveal nothing from the log. */
 const isOpen = (req: IncomingMessage): boolean =>
   isForOpenCall(req) || /^\/(?:dashboard\/|(?:dashboard)?(?:\?|$))/.test(req.url ?? '');
-
-/** Such a read is a POST only because its input does not fit into a URL. */
-const isReadWithBody = requestTestOf(calls.filter(({ method, effect }) => method !== 'GET' && effect === 'read'));
-
-export const isWrite = (req: IncomingMessage): boolean =>
-  (req.method !== 'GET' && req.method !== 'HEAD' && req.method !== 'OPTIONS' && !isReadWithBody(req)) ||
-  opensWrites(req);
 
 /** A slow hash would gain nothing: named tokens are 256 random bits, and the digest of API_TOKEN is only kept in memory. */
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest();

@@ -14,9 +14,10 @@ import { isIP } from 'node:net';
 import { calls } from '../../api/calls.ts';
 import { HttpError } from '../../api/errors.ts';
 import { keyHeaders, sessionHeaders } from '../../api/headers.ts';
+import { isWrite } from '../connections/isWrite.ts';
 import { opensReads } from '../connections/upgrades.ts';
 import type { Answer } from '../exchange.ts';
-import { type Access, isWrite } from './access.ts';
+import type { Access } from './access.ts';
 
 export interface GuardOptions {
   readonly access: Access;

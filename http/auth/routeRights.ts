@@ -5,24 +5,24 @@ import { covers } from '../../api/covers.ts';
 import { type HttpError, orThrow } from '../../api/errors.ts';
 import type { Grant } from '../../api/rights.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
-import type { Edge } from '../edge.ts';
 import type { Exchange } from '../exchange.ts';
+import type { Access } from './access.ts';
+
+interface Guarded {
+  readonly access: Access;
+}
 
 /** A call can name a thousand jobs. Beyond this many needs, it remembers the token's own rights that met them, which calls share. */
 const maxExactNeeds = 8;
 
 /** Checks that the caller has one of these rights. The need is remembered, so that the call ends if its token loses the right. */
-export function requireRights(
-  { access }: Pick<Edge, 'access'>,
-  { req }: Exchange,
-  needs: readonly Grant[],
-): HttpError | undefined {
+export function requireRights({ access }: Guarded, { req }: Exchange, needs: readonly Grant[]): HttpError | undefined {
   const refusal = access.refusalOf(req, needs);
   if (!refusal && access.isNeeded && req instanceof ClientRequest) remember(access, req, needs);
   return refusal;
 }
 
-function remember(access: Edge['access'], req: ClientRequest, enough: readonly Grant[]): void {
+function remember(access: Access, req: ClientRequest, enough: readonly Grant[]): void {
   req.needs ??= [];
   const exact = enough.length === 1 ? enough[0] : enough;
   const meetsNeed = (held: Grant): boolean => enough.some((right) => covers(held, right));
@@ -31,7 +31,7 @@ function remember(access: Edge['access'], req: ClientRequest, enough: readonly G
 }
 
 /** Throws unless the caller meets all these needs. */
-export function requireNeeds(edge: Pick<Edge, 'access'>, ctx: Exchange, needs: readonly Need[]): void {
+export function requireNeeds(edge: Guarded, ctx: Exchange, needs: readonly Need[]): void {
   for (const need of needs) {
     if (typeof need === 'string') orThrow(requireRights(edge, ctx, [need]));
     else if ('anyOf' in need) orThrow(requireRights(edge, ctx, need.anyOf));

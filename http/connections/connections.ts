@@ -11,7 +11,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { isWrite } from '../auth/access.ts';
+import { isWrite } from './isWrite.ts';
 import { answerDue, TrackedResponse } from './pendingResponses.ts';
 import { ClientRequest, isDeclinedUpgrade } from './upgrades.ts';
 

@@ -12,8 +12,10 @@
  */
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
-import { minBytesPerSecond } from '../request/body.ts';
 import type { ServerSocket } from './upgrades.ts';
+
+/** The lowest rate at which a client may send a WebSocket message or a request body. */
+export const minBytesPerSecond = 1024;
 
 export interface LivenessTimeouts {
   readonly heartbeatMs: number;

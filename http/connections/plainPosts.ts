@@ -1,5 +1,5 @@
 /**
- * A fast path for appends: the request is parsed directly from the socket, in a third of the time that Node's HTTP server needs.
+ * A fast path for appends: the request is parsed directly from the socket, which saves about 40 % of the node's CPU time for it.
  *
  *   connection --an ordinary request, complete in one chunk--> answered here, and the next request is examined too
  *              --anything else--> handed over to Node's server for good, with all unprocessed data

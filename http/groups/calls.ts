@@ -1,6 +1,6 @@
 /** What all calls to a consumer group have in common: finding the group, checking rights, and reporting a refusal. */
 
-import { isError, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
+import type { ReadRequest, StreamsView } from '../../actors/facade.ts';
 import { grantFor } from '../../api/covers.ts';
 import { type ErrorCode, HttpError, orThrow } from '../../api/errors.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../database/schema/groupOperations.ts';
@@ -12,7 +12,7 @@ import type { Group } from '../../database/table/groups/group.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import type { Exchange } from '../exchange.ts';
-import { type FailureReason, failureOf, setHeaders } from '../streams/answers.ts';
+import { type FailureReason, failureOf } from '../streams/answers.ts';
 import { objectionToGroup } from '../streams/queueRights.ts';
 import { viewAt } from '../streams/views.ts';
 
@@ -110,10 +110,4 @@ export function errorAfter(error: HttpError, count: number, done: string): HttpE
   if (count === 0) return error;
   const detail = `${error.detail ?? 'a write failed'}; ${count} ${done} before that`;
   return new HttpError(error.code, detail, undefined, { outcome: 'unknown' });
-}
-
-/** A client learns from this header what it may ask for. Every node knows the format that the cluster has agreed on. */
-export function sayFormat({ node }: Pick<Edge, 'node'>, ctx: Exchange): void {
-  const view = node.streams.view();
-  if (!isError(view)) setHeaders(ctx, { 'Log-Format': view.format });
 }

@@ -12,12 +12,12 @@ import { claimBytes, type LeasedMessage } from '../../database/decide/groups/del
 import { deadLettersOf, type GroupRow, type Position } from '../../database/schema/groupRows.ts';
 import { bytesOf } from '../../database/schema/steps.ts';
 import { all, type Task } from '../../protocol/task.ts';
+import { type Found, GrantedLease, giveBackOf } from '../leases/leases.ts';
 import { unreadable } from '../streams/reader.ts';
 import { errorFor } from './calls.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
 import { archiveWaitMs, readLeases } from './claimReads.ts';
 import { Grants } from './grants.ts';
-import { type Found, GrantedLease, giveBackOf } from './leases.ts';
 
 /** The leases and their messages as JSON, an error, or null if there is nothing to deliver. */
 export type ClaimAnswer = string | HttpError | null;

@@ -6,9 +6,9 @@
 import { isError, type RequestError } from '../../actors/facade.ts';
 import type { StreamRange } from '../../database/reading/reading.ts';
 import { all, type Task } from '../../protocol/task.ts';
+import type { Found, GrantedLease } from '../leases/leases.ts';
 import { beginsInArchive } from '../load/archiveWait.ts';
 import type { ClaimPorts } from './claimPorts.ts';
-import type { Found, GrantedLease } from './leases.ts';
 
 /** How long a claim waits for a read from the archive. */
 export const archiveWaitMs = 5000;

@@ -12,18 +12,18 @@ import { shortened } from '../../database/schema/limits.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import type { LiveExchange } from '../exchange.ts';
+import { giveBackOf } from '../leases/leases.ts';
 import type { AnswerTurn } from '../load/answerTurn.ts';
 import { readManyWithArchiveWait, sizeOfParts } from '../load/archiveWait.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { JsonText, route } from '../routing/route.ts';
-import { setHeaders } from '../streams/answers.ts';
+import { setFormatHeader, setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { type Objection, objectionToGroup } from '../streams/queueRights.ts';
 import { awaited, runAsync } from './asyncTask.ts';
-import { deletionError, groupFor, sayFormat } from './calls.ts';
+import { deletionError, groupFor } from './calls.ts';
 import { Claim, type ClaimAnswer } from './claim.ts';
 import type { ClaimPorts } from './claimPorts.ts';
-import { giveBackOf } from './leases.ts';
 import { writeTo } from './writes.ts';
 
 type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls' | 'clientWarning'>;
@@ -156,7 +156,7 @@ export async function runClaim(
     ctx.req.takeBack = releasing(edge, claim.delivered);
   const warning = answer === null && !knowsSteps ? shutOutWarning(edge, name) : undefined;
   setHeaders(ctx, { 'Lamport-Time': token, 'Log-Warning': warning ?? edge.clientWarning.text });
-  sayFormat(edge, ctx);
+  setFormatHeader(edge.node, ctx);
   return answer === null ? undefined : new JsonText(orThrow(answer));
 }
 

@@ -12,8 +12,8 @@ import type { Position } from '../../database/schema/groupRows.ts';
 import type { Operation } from '../../database/schema/operations.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { type Task, wait } from '../../protocol/task.ts';
+import { giveBackOf } from '../leases/leases.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
-import { giveBackOf } from './leases.ts';
 
 /** How long a claim waits to learn whether it was granted before the leader got its withdrawal. */
 const withdrawalMs = 1000;

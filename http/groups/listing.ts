@@ -10,6 +10,9 @@ import {
   shownStreams,
 } from '../../api/groupStatus.ts';
 import * as api from '../../api/groups.ts';
+import { settingsOf } from '../../api/mapping/groupSettings.ts';
+import { countOpenLetters, isDying, waitsForRetry } from '../../database/reading/groupState.ts';
+import { limitCauseOf, rateUseOf } from '../../database/reading/limitStatus.ts';
 import { offsetText, timeText } from '../../database/schema/envelopes.ts';
 import { covers, isParked, type Position } from '../../database/schema/groupRows.ts';
 import { workerOf } from '../../database/schema/holders.ts';
@@ -21,20 +24,13 @@ import type { Edge } from '../edge.ts';
 import { answered, route } from '../routing/route.ts';
 import { viewToRead } from '../streams/views.ts';
 import { denialToLook, groupIn } from './calls.ts';
-import { openCountOf } from './letters.ts';
-import { limitCauseOf, rateUseOf } from './limitStatus.ts';
-import { settingsOf } from './settings.ts';
-
-/** A dying position is held like a back-off, but it waits for its dead letter, and gets no further try. */
-export const isDying = ({ isBackingOff }: Position): boolean => isBackingOff === 'forLetter';
-export const waitsForRetry = (position: Position): boolean => !!position.isBackingOff && !isDying(position);
 
 const summaryOf = ({ groupMonitor }: Edge, view: StreamsView, group: Group): GroupSummary => ({
   ...settingsOf(group.row),
   lag: group.lag,
   leased: group.leased,
   backing_off: group.backingOff,
-  dead: openCountOf(view, group),
+  dead: countOpenLetters(view.table, group),
   replaying: group.letters.replaying,
   paused_streams: group.pausedStreams,
   waits_for: limitCauseOf(group, view.streamClock()),

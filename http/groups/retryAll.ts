@@ -7,6 +7,7 @@
 import { isError, type StreamsView } from '../../actors/facade.ts';
 import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import type * as api from '../../api/groups.ts';
+import { waitsForRetry } from '../../database/reading/groupState.ts';
 import type { ControlRequest } from '../../database/schema/groupRequests.ts';
 import type { Position } from '../../database/schema/groupRows.ts';
 import type { Step } from '../../database/schema/steps.ts';
@@ -17,7 +18,6 @@ import { answered, type ResultOf } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { errorAfter, errorFor, groupFor } from './calls.ts';
-import { waitsForRetry } from './listing.ts';
 
 const retriesInWrite = 500;
 

@@ -2,6 +2,7 @@
 
 import { HttpError, invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/groups.ts';
+import { putRequestOf, settingsOf, streamsError } from '../../api/mapping/groupSettings.ts';
 import { queueOfDeadGroup } from '../../database/decide/jobs/migration/deadGroup.ts';
 import type { ControlRequest, PutGroupRequest } from '../../database/schema/groupRequests.ts';
 import type { GroupId } from '../../database/schema/groupRows.ts';
@@ -10,19 +11,19 @@ import type { StreamRequest } from '../../database/schema/requests.ts';
 import type { Exchange } from '../exchange.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { route, WithStatus } from '../routing/route.ts';
+import { setFormatHeader } from '../streams/answers.ts';
 import { commit, type WriteNeeds } from '../streams/calls.ts';
-import { errorFor, groupFailureOf, groupFor, sayFormat } from './calls.ts';
+import { errorFor, groupFailureOf, groupFor } from './calls.ts';
 import { noRoomForQueue } from './queueRoom.ts';
 import { requireResumable } from './resumeGuard.ts';
 import { retryAll } from './retryAll.ts';
-import { putRequestOf, settingsOf, streamsError } from './settings.ts';
 
 export const putGroup = route(api.putGroup, async ({ edge, ctx, params: { name }, body, write }) => {
   const error = streamsError(name, body.streams);
   if (error) throw invalid(error);
   const request = putRequestOf(name, body.streams, body, body.from === 'now');
   const { head, at } = await commit(edge, ctx, [{ head: request, messages: [] }], write);
-  sayFormat(edge, ctx);
+  setFormatHeader(edge.node, ctx);
   // This is the first call of a queue's worker.
   if (head?.kind === 'refused' && head.reason === 'tooManyGroups' && body.streams === streamsOf(name))
     throw noRoomForQueue(edge, name);

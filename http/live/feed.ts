@@ -10,11 +10,11 @@
 import type { NodeFacade, Watching } from '../../actors/facade.ts';
 import type { NodeView, SeenView } from '../../actors/observation.ts';
 import { type Hello, liveVersion, type Tick, type Want } from '../../api/live/protocol.ts';
+import { countFailingStreams, countOpenLetters } from '../../database/reading/groupState.ts';
 import type { Waits } from '../../diagnosis/incidents/view.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { Chaos } from '../chaos.ts';
-import { openCountOf } from '../groups/letters.ts';
-import { failingCountOf, type GroupMonitor } from '../groups/monitor.ts';
+import type { GroupMonitor } from '../health/groupMonitor.ts';
 import { History } from './history.ts';
 import { type Arrived, asSeen, Groups, nowMs, type Outlet, Viewer } from './viewers.ts';
 
@@ -190,10 +190,10 @@ export class Feed {
     const view = this.#settings.node.streams.view();
     if (view.kind !== 'view') return {};
     const { size, groups } = view.table;
-    const dead = groups.all.reduce((sum, group) => sum + openCountOf(view, group), 0);
+    const dead = groups.all.reduce((sum, group) => sum + countOpenLetters(view.table, group), 0);
     const stalls = this.#settings.groupMonitor.stalls();
     const failing = groups.all
-      .map((group) => ({ group: group.row.name, streams: failingCountOf(group) }))
+      .map((group) => ({ group: group.row.name, streams: countFailingStreams(group) }))
       .filter(({ streams }) => streams > 0);
     return { application: { streams: size, groups: groups.all.length, dead, failing, stalls } };
   }

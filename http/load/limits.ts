@@ -29,7 +29,7 @@ export interface HttpLimits {
    * `maxSocketCalls`.
    */
   readonly maxJobWaits: number;
-  /** Total size of the pieces that live readers are reading or sending (streams/liveReaders.ts). */
+  /** Total size of the pieces that live readers are reading or sending (liveReaders.ts). */
   readonly maxLiveBytes: number;
   /** Append streams (WebSockets). Each holds a connection, and buffers that the next three limits bound. */
   readonly maxStreams: number;
@@ -105,3 +105,6 @@ export const defaultLimits: HttpLimits = {
   quietMs: 1_000,
   stopGraceMs: 3_000,
 };
+
+/** The size of a live response, and of each piece of a long one. */
+export const pieceBytes = 1024 * 1024;

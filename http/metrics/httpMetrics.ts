@@ -3,7 +3,7 @@
  * bounded, because routes come from the router and unknown methods are counted as 'other'.
  */
 import type { Histogram } from '../../actors/facade.ts';
-import { Durations } from './durations.ts';
+import { Durations } from '../health/durations.ts';
 
 const classes = ['1xx', '2xx', '3xx', '4xx', '5xx'];
 

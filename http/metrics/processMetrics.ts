@@ -1,6 +1,6 @@
 /** Process metrics: memory, CPU, event loop and build information. */
 import manifest from '../../package.json' with { type: 'json' };
-import type { EventLoop } from './eventLoop.ts';
+import type { EventLoop } from '../health/eventLoop.ts';
 import { counter, type Family, gauge } from './prometheus.ts';
 
 export function processFamilies(nodeId: number, eventLoop: EventLoop): Family[] {

@@ -1,12 +1,12 @@
 /** The metrics of named streams and consumer groups. No label holds a stream's name, because there can be millions. */
 
 import type { MetricsReading, StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { countOpenLetters } from '../../database/reading/groupState.ts';
+import { limitCauseOf, rateUseOf } from '../../database/reading/limitStatus.ts';
 import { isInChosenWait } from '../../database/schema/groupRows.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { type LimitUse, limitUses } from '../../diagnosis/cluster/limitUse.ts';
-import { openCountOf } from '../groups/letters.ts';
-import { limitCauseOf, rateUseOf } from '../groups/limitStatus.ts';
-import type { GroupMonitor } from '../groups/monitor.ts';
+import type { GroupMonitor } from '../health/groupMonitor.ts';
 import { counter, type Family, gauge } from './prometheus.ts';
 
 /** A workflow's instance reaches this after about a minute without a worker that can continue it. */
@@ -81,7 +81,7 @@ export function streamFamilies(
     byGroup(
       'group_dead_letters',
       'Dead letters and notes of lost messages that are neither replayed nor discarded.',
-      (group, view) => openCountOf(view, group),
+      (group, view) => countOpenLetters(view.table, group),
     ),
     byGroup('group_replaying', 'Dead letters that wait to be handled again.', ({ letters }) => letters.replaying),
     byGroup('group_backoffs', 'Streams that wait after a failure.', ({ backingOff }) => backingOff),

@@ -7,6 +7,7 @@ import { isChosen } from '../../database/decide/jobs/actions.ts';
 import { areTied, jobDelayedBy } from '../../database/decide/jobs/dueOrder.ts';
 import { type DeadJob, deadJobIn } from '../../database/decide/jobs/letters.ts';
 import { asListed, plainRecordOf, recordOfLetter } from '../../database/decide/jobs/replay.ts';
+import { findDeadLetterRow } from '../../database/reading/groupState.ts';
 import { asJob, type JobRow, openLetterOf, recordsIn, type Table, tenantOf } from '../../database/reading/jobState.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
 import { keyOf, prefixOf } from '../../database/schema/jobNames.ts';
@@ -16,7 +17,6 @@ import type { Timer } from '../../database/schema/timers.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
-import { deadRowOf } from '../groups/letters.ts';
 import { SkippingReader } from '../streams/reader.ts';
 import type { Cursor, Filter } from './filter.ts';
 
@@ -134,7 +134,7 @@ async function chooseLetters(
   after: Lamport,
   trustsRecords: boolean,
 ): Promise<Omit<Chosen, 'jobs'>> {
-  const row = deadRowOf(view, group);
+  const row = findDeadLetterRow(view.table, group);
   if (!row) return { letters: [], next: null };
   const from = Math.max(after, row.id, row.cut.offset, group.letters.passed.offset);
   const read = orThrow(await new SkippingReader(streams, view, row, from, bytesInStep).next());

@@ -1,16 +1,15 @@
 /** Declaring, changing, pausing and resuming a queue. */
 
 import type { BodyOf } from '../../api/call.ts';
+import { putRequestOf } from '../../api/mapping/groupSettings.ts';
+import { queueSettingsOf } from '../../api/mapping/queueSettings.ts';
 import * as api from '../../api/queueControls.ts';
 import { prefixOf } from '../../database/schema/jobNames.ts';
 import type { StreamRequest } from '../../database/schema/requests.ts';
-import { sayFormat } from '../groups/calls.ts';
-import { queueSettingsOf } from '../groups/queueSettings.ts';
-import { putRequestOf } from '../groups/settings.ts';
 import { control } from '../groups/writes.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import { route } from '../routing/route.ts';
-import { setHeaders } from '../streams/answers.ts';
+import { setFormatHeader, setHeaders } from '../streams/answers.ts';
 import { changeQueue, declareQueue, findQueue } from './calls.ts';
 
 export const putQueue = route(api.putQueue, async ({ edge, ctx, params: { name }, body, write }) => {
@@ -20,7 +19,7 @@ export const putQueue = route(api.putQueue, async ({ edge, ctx, params: { name }
     setHeaders(ctx, { 'Lamport-Time': nextToken(write.lamportTime, queue.view.commit) });
     return queueSettingsOf(queue.group.row);
   } finally {
-    sayFormat(edge, ctx); // A client learns the log format even if it is refused.
+    setFormatHeader(edge.node, ctx); // A client learns the log format even if it is refused.
   }
 });
 

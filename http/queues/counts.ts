@@ -2,12 +2,12 @@
 
 import type { AnswerOf } from '../../api/call.ts';
 import { mediaTypes } from '../../api/content.ts';
+import { queueSettingsOf } from '../../api/mapping/queueSettings.ts';
 import * as api from '../../api/queues.ts';
 import { countsOf, isActive } from '../../database/reading/jobState.ts';
 import { send } from '../answer/answer.ts';
 import { denialToLook } from '../groups/calls.ts';
 import { summaryBytes } from '../groups/listing.ts';
-import { queueSettingsOf } from '../groups/queueSettings.ts';
 import { answered, route } from '../routing/route.ts';
 import { viewToRead } from '../streams/views.ts';
 import type { Queue } from './calls.ts';

@@ -10,6 +10,7 @@ import type { recentFailure } from '../../api/queues.ts';
 import type { TypeOf } from '../../api/schema/shapes.ts';
 import { deadJobIn } from '../../database/decide/jobs/letters.ts';
 import { asListed, recordOfLetter } from '../../database/decide/jobs/replay.ts';
+import { countOpenLetters, findDeadLetterRow } from '../../database/reading/groupState.ts';
 import { textOf } from '../../database/reading/jobMessages.ts';
 import { recordsIn } from '../../database/reading/jobState.ts';
 import { timeText } from '../../database/schema/envelopes.ts';
@@ -18,7 +19,6 @@ import { keyOf, siblingOf } from '../../database/schema/jobNames.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { maxRecentFailures } from '../../database/table/jobs/activity.ts';
 import { objectIn, parsed } from '../../protocol/formats/json.ts';
-import { deadRowOf, openCountOf } from '../groups/letters.ts';
 import type { Queue } from './calls.ts';
 import { lastOf } from './snapshots.ts';
 
@@ -48,8 +48,8 @@ function attemptRowsOf({ view: { table }, group }: Queue): StreamRow[] {
 }
 
 async function failuresInLetters(streams: StreamsFacade, { view, group }: Queue): Promise<Failure[]> {
-  if (openCountOf(view, group) === 0) return [];
-  const letters = await lastOf(streams, view, deadRowOf(view, group), maxRecentFailures);
+  if (countOpenLetters(view.table, group) === 0) return [];
+  const letters = await lastOf(streams, view, findDeadLetterRow(view.table, group), maxRecentFailures);
   return letters.flatMap((letter) => {
     const job = group.letters.isOpen(letter.count) ? deadJobIn(group.row.name, letter.value) : undefined;
     if (!job) return [];

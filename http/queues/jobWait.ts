@@ -13,7 +13,7 @@ import { lastOffsetOf, type StreamChunk } from '../../database/schema/chunks.ts'
 import { isOpen } from '../../database/schema/jobMetadata.ts';
 import type { StreamId } from '../../database/schema/rows.ts';
 import type { Edge } from '../edge.ts';
-import { pieceBytes } from '../streams/reader.ts';
+import { pieceBytes } from '../load/limits.ts';
 import { type Queue, readyQueue } from './calls.ts';
 import { recordNamed, recordWithId, type Snapshot } from './snapshots.ts';
 

@@ -10,16 +10,17 @@ import { invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/jobs.ts';
 import { deadJobIn } from '../../database/decide/jobs/letters.ts';
 import { asListed, recordOfLetter } from '../../database/decide/jobs/replay.ts';
+import { countOpenLetters, findDeadLetterRow } from '../../database/reading/groupState.ts';
 import { asJob, type JobRow, openLetterOf, recordsIn, tenantOf } from '../../database/reading/jobState.ts';
 import { prefixOf } from '../../database/schema/jobNames.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { waitForAllLetters } from '../groups/deaths.ts';
-import { deadRowOf, openCountOf } from '../groups/letters.ts';
 import type { AnswerTurn } from '../load/answerTurn.ts';
+import { pieceBytes } from '../load/limits.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
-import { pieceBytes, SkippingReader } from '../streams/reader.ts';
+import { SkippingReader } from '../streams/reader.ts';
 import { type Queue, readyQueue } from './calls.ts';
 import { deadJobJson, jobJson } from './jobJson.ts';
 import {
@@ -96,7 +97,7 @@ async function pageStartOf(
   return { streams: turn.counting(streamsFor(edge, query.timeout)), queue, cursor };
 }
 
-const lastLetterOf = ({ view, group }: Queue): Lamport => deadRowOf(view, group)?.tail ?? 0;
+const lastLetterOf = ({ view, group }: Queue): Lamport => findDeadLetterRow(view.table, group)?.tail ?? 0;
 
 function* rowsAfter({ view: { table } }: Queue, { queue, state }: Listing, after: string): Iterable<StreamRow> {
   if (state) return yield* recordsIn(table, queue, state, after);
@@ -123,7 +124,7 @@ function chooseRecords(
     if (record.job.state === 'dead' && (openLetterOf(view.table, group, record)?.offset ?? 0) <= lastLetter) continue;
     if (listing.tenant === undefined || tenantOf(view.table, record) === listing.tenant) records.push(record);
   }
-  const hasLetters = api.includesDead(listing) && lastLetter > 0 && openCountOf(view, group) > 0;
+  const hasLetters = api.includesDead(listing) && lastLetter > 0 && countOpenLetters(view.table, group) > 0;
   return { records, next: hasLetters ? { after: 0, upTo: lastLetter } : null };
 }
 
@@ -157,7 +158,7 @@ async function letterPage(
   { after, upTo }: LetterRange,
 ): Promise<Page> {
   const jobs: string[] = [];
-  const dead = deadRowOf(view, group);
+  const dead = findDeadLetterRow(view.table, group);
   if (!dead) return { jobs, next: null };
   const from = Math.max(after, dead.id, dead.cut.offset, group.letters.passed.offset);
   const reader = new SkippingReader(streams, view, { ...dead, tail: Math.min(dead.tail, upTo) }, from, letterReadBytes);

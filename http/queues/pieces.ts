@@ -1,6 +1,6 @@
 /** Reads many jobs for one response, with a bound on the reads in progress and on the size of the response. */
 import type { AnswerTurn } from '../load/answerTurn.ts';
-import { pieceBytes } from '../streams/reader.ts';
+import { pieceBytes } from '../load/limits.ts';
 
 const maxReadsAtOnce = 32;
 

@@ -17,6 +17,7 @@
 import type { IncomingMessage } from 'node:http';
 import { gunzipSync } from 'node:zlib';
 import { HttpError } from '../../api/errors.ts';
+import { minBytesPerSecond } from '../connections/liveness.ts';
 import type { Answer } from '../exchange.ts';
 import { Turns } from '../load/turns.ts';
 
@@ -52,7 +53,6 @@ export class BodyBudget {
   }
 }
 
-export const minBytesPerSecond = 1024;
 const windowStalls = 10;
 
 const empty = Buffer.alloc(0);

@@ -1,5 +1,6 @@
 /** The responses of stream calls. */
 
+import { isError, type NodeFacade } from '../../actors/facade.ts';
 import { type ErrorCode, HttpError } from '../../api/errors.ts';
 import { offsetText } from '../../database/schema/envelopes.ts';
 import type { GroupRefusalReason } from '../../database/schema/groupOperations.ts';
@@ -18,6 +19,12 @@ export function setHeaders({ res }: Exchange, headers: HeaderValues): void {
     const value = headers[name];
     if (value || value === 0) res.setHeader(name, String(value));
   }
+}
+
+/** A client learns from this header what it may ask for. Every node knows the format that the cluster has agreed on. */
+export function setFormatHeader(node: NodeFacade, ctx: Exchange): void {
+  const view = node.streams.view();
+  if (!isError(view)) setHeaders(ctx, { 'Log-Format': view.format });
 }
 
 /** A stream may have any content type. The sandbox keeps one of `text/html` from running beside the dashboard's cookie. */

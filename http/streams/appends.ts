@@ -1,6 +1,10 @@
 /** Parses a list of appends to several streams, which a transaction or an acknowledgement of a group carries. Pure. */
 
 import { HttpError, invalid } from '../../api/errors.ts';
+import { finishLimitsOf } from '../../api/mapping/finish.ts';
+import { routingOf } from '../../api/mapping/routing.ts';
+import { type ShortcutWish, shortcutIn } from '../../api/mapping/shortcutFields.ts';
+import { type CronBudget, timerNamesIn, timersIn } from '../../api/mapping/timerFields.ts';
 import { checkedJson } from '../../api/parsing/json.ts';
 import { scheduleLimits } from '../../database/decide/streams/schedules.ts';
 import { textOf } from '../../database/reading/jobMessages.ts';
@@ -13,10 +17,6 @@ import type { Step } from '../../database/schema/steps.ts';
 import { noTimers } from '../../database/schema/timers.ts';
 import { elementsOf, membersOf, objectIn, parsed } from '../../protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
-import { finishLimitsOf } from './finish.ts';
-import { routingOf } from './routing.ts';
-import { type ShortcutWish, shortcutIn } from './shortcutFields.ts';
-import { type CronBudget, timerNamesIn, timersIn } from './timerFields.ts';
 
 export interface AppendStep extends Step<AppendRequest>, ShortcutWish {}
 export type Appends = readonly AppendStep[];

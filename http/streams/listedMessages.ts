@@ -10,8 +10,8 @@ import type { StreamMessage } from '../../database/reading/reading.ts';
 import { offsetText, timeText } from '../../database/schema/envelopes.ts';
 import type { TableSnapshot } from '../../database/table/table.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
+import { pieceBytes } from '../load/limits.ts';
 import { indexAt, messagesBelow } from './prefixReader.ts';
-import { pieceBytes } from './reader.ts';
 
 /** Yields the lines for one piece of the log at a time. They are bytes, because they stay in memory until the client has taken them. */
 export async function* messageLinesOf(

@@ -13,7 +13,8 @@ import type { StreamRow } from '../../database/schema/rows.ts';
 import { type NameRange, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Index, Lamport } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
-import { firstPiece, offsetGone, pieceBytes, type Reader, unreadable } from './reader.ts';
+import { pieceBytes } from '../load/limits.ts';
+import { firstPiece, offsetGone, type Reader, unreadable } from './reader.ts';
 
 /** One call scans at most this much, and may then return nothing but a later offset. */
 const maxScanBytes = 16 * 1024 * 1024;

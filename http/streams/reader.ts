@@ -19,10 +19,8 @@ import type { StreamRow } from '../../database/schema/rows.ts';
 import { bytesOf } from '../../database/schema/steps.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { beginsInArchive } from '../load/archiveWait.ts';
+import { pieceBytes } from '../load/limits.ts';
 import { failureOf } from './answers.ts';
-
-/** The size of a live response, and of each piece of a long one. */
-export const pieceBytes = 1024 * 1024;
 
 export interface Reader {
   /** The stream as of the last `refresh`, or null if this reads a prefix. */

@@ -7,9 +7,10 @@ import { streamSizes } from '../../database/schema/limits.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
+import { pieceBytes } from '../load/limits.ts';
 import { failureOf } from './answers.ts';
 import { indexesAround, messagesBelow } from './prefixReader.ts';
-import { firstPiece, offsetGone, pieceBytes, unreadable } from './reader.ts';
+import { firstPiece, offsetGone, unreadable } from './reader.ts';
 
 /**
  * Returns up to `count` messages before an offset, oldest first. There are fewer if they are large, or if older ones have been

@@ -12,7 +12,7 @@ import type { ShortcutRequest } from '../../database/schema/groupRequests.ts';
 import { deadLettersOf, type GroupId } from '../../database/schema/groupRows.ts';
 import type { Step } from '../../database/schema/steps.ts';
 import type { Exchange } from '../exchange.ts';
-import { GrantedLease, giveBackOf } from '../groups/leases.ts';
+import { GrantedLease, giveBackOf } from '../leases/leases.ts';
 import type { Appends } from './appends.ts';
 import { type WriteNeeds, write } from './calls.ts';
 import { objectionToGroup, objectionToStream } from './queueRights.ts';

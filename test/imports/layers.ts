@@ -6,7 +6,7 @@
  * The last three also use the client, but like all code outside `client/` and `test/`, only through the modules in `library`.
  * The rules between `protocol/` and `database/` are in database.ts.
  */
-import { folderOf, importedBy, withoutComments } from './scanner.ts';
+import { folderOf, importedBy, withoutTypeImports } from './scanner.ts';
 
 interface Rule {
   /** The files that the rule applies to: everything under a folder, or a single file. */
@@ -80,7 +80,7 @@ const rules: readonly Rule[] = [
   { of: 'api/parsing/', may: [...belowToolkit, 'node:buffer'] },
   { of: 'api/schema/', may: ['api/schema/', ...belowToolkit] },
   { of: 'api/', may: ['api/', 'diagnosis/', ...edge] },
-  { of: 'http/metrics/processMetrics.ts', may: ['http/metrics/', 'package.json'] },
+  { of: 'http/metrics/processMetrics.ts', may: ['http/metrics/', 'http/health/', 'package.json'] },
   { of: 'http/', may: ['http/', 'api/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
   { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
@@ -145,8 +145,7 @@ export function strayModules(file: string): string[] {
 export function importsThatRun(file: string, source: string): string[] {
   if (file === 'ui/layout.mjs') return [];
   if (!/^(?:ui|client)\//.test(file) && !atBothEnds.includes(file)) return [];
-  const code = withoutComments(source).replace(/\b(?:import|export)\s+type\b[^'"]*?\bfrom\s*['"][^'"]+['"]/g, ' ');
-  return importedBy(file, code)
+  return importedBy(file, withoutTypeImports(source))
     .filter((name) => /^(?:protocol|database|actors|diagnosis|api|http)\//.test(name) && !atBothEnds.includes(name))
     .map((name) => `${file} must import only types of ${name}`);
 }

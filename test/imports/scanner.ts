@@ -22,6 +22,8 @@ export function sourcesIn(folder: string): Source[] {
 
 export const withoutComments = (source: string): string =>
   source.replace(/\/\*[\s\S]*?\*\//g, ' ').replace(/(^|[\s;,{}()])\/\/.*$/gm, '$1');
+export const withoutTypeImports = (source: string): string =>
+  withoutComments(source).replace(/\b(?:import|export)\s+type\b[^'"]*?\bfrom\s*['"][^'"]+['"]/g, ' ');
 /** Strips comments and strings. Expressions inside template literals are stripped too, which is good enough here. */
 export const withoutText = (source: string): string =>
   withoutComments(source).replace(/'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\.|[^`\\])*`/g, "''");

@@ -1,12 +1,12 @@
 /** All that can be read from a committed stream table. A table with packed jobs must read exactly like one without (R96). */
 import { isDeepStrictEqual } from 'node:util';
 import { countsOf, recordsIn, statusOf } from '../../database/reading/jobState.ts';
+import { pageOf } from '../../database/reading/listingPage.ts';
 import { storedStates } from '../../database/schema/jobMetadata.ts';
 import { streamSizes } from '../../database/schema/limits.ts';
 import { Checkpoint } from '../../database/table/checkpoint.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import { StreamTable, type TableSnapshot } from '../../database/table/table.ts';
-import { pageOf } from '../../http/streams/listingPage.ts';
 import { contentsOf } from './streamWorld.ts';
 
 export const tableWithoutSlots = (sizes = streamSizes): StreamTable => new StreamTable({ ...sizes, slotsInBlock: 0 });

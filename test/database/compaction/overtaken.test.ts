@@ -6,7 +6,7 @@ import type { OwnWrite, StreamWriter } from '../../../actors/replication/leader/
 import type { AppendTask } from '../../../actors/replication/leader/trimming/appendTask.ts';
 import { Copier } from '../../../actors/replication/leader/trimming/copier.ts';
 import type { WriterEvent } from '../../../actors/runtime/events.ts';
-import { GrantedLease } from '../../../http/groups/leases.ts';
+import { GrantedLease } from '../../../http/leases/leases.ts';
 import { readContents, type Snapshot } from '../../../http/queues/snapshots.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { SkippingReader, StreamReader } from '../../../http/streams/reader.ts';

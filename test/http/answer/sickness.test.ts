@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeStatus } from '../../../actors/status.ts';
-import { Sickness } from '../../../http/answer/sickness.ts';
+import { Sickness } from '../../../http/health/sickness.ts';
 import { type Fitness, fit } from '../../../protocol/election/fitness.ts';
 
 const Told = suite('what clients hear of a sick node');

@@ -4,7 +4,7 @@ import type { RangeResult } from '../../../actors/facade.ts';
 import type { StreamRange } from '../../../database/reading/reading.ts';
 import type { ClaimPorts } from '../../../http/groups/claimPorts.ts';
 import { readLeases } from '../../../http/groups/claimReads.ts';
-import type { GrantedLease } from '../../../http/groups/leases.ts';
+import type { GrantedLease } from '../../../http/leases/leases.ts';
 import { run, type Task, wait } from '../../../protocol/task.ts';
 
 const ClaimReads = suite("a claim's reads");

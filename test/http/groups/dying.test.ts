@@ -3,9 +3,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { ListedPosition } from '../../../api/groupStatus.ts';
+import { positionsIn } from '../../../api/mapping/groupProgress.ts';
 import { offsetText } from '../../../database/schema/envelopes.ts';
 import { streamListsOf } from '../../../http/groups/listing.ts';
-import { positionsIn } from '../../../http/groups/progress.ts';
 import { atNodes } from '../../support/nodeCalls.ts';
 import { append, get, post, put } from '../jobCalls.ts';
 

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { EventLoop } from '../../../http/metrics/eventLoop.ts';
+import { EventLoop } from '../../../http/health/eventLoop.ts';
 
 const Loop = suite('a process that stood still');
 

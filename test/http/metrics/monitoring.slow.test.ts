@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { EventLoop } from '../../../http/metrics/eventLoop.ts';
+import { EventLoop } from '../../../http/health/eventLoop.ts';
 import { counterHelps } from '../../../http/metrics/metrics.ts';
 import { type ParsedFamily, parseExposition } from '../../support/expositionParser.ts';
 import { inWorld, metricsAt } from '../../support/httpWorld.ts';

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { type PageRequest, pageOf } from '../../../database/reading/listingPage.ts';
 import { PackedStreams } from '../../../database/table/streams/streamMap.ts';
-import { type PageRequest, pageOf } from '../../../http/streams/listingPage.ts';
 import { create, StreamWorld } from '../../support/streamWorld.ts';
 
 const Page = suite('a page of the stream listing');

@@ -2,8 +2,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LiveReaders } from '../../../http/streams/liveReaders.ts';
-import { pieceBytes } from '../../../http/streams/reader.ts';
+import { pieceBytes } from '../../../http/load/limits.ts';
+import { LiveReaders } from '../../../http/load/liveReaders.ts';
 import { until } from '../../support/httpWorld.ts';
 
 const Readers = suite('the memory of live readers');

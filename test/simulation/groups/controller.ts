@@ -10,7 +10,7 @@ import { covers, deadLettersOf } from '../../../database/schema/groupRows.ts';
 import type { StreamRequest } from '../../../database/schema/requests.ts';
 import type { Step } from '../../../database/schema/steps.ts';
 import type { Group } from '../../../database/table/groups/group.ts';
-import { OpenLetters, requestsFor } from '../../../http/groups/letters.ts';
+import { OpenLetters, requestsFor } from '../../../http/deadLetters/letters.ts';
 import type { NodeId } from '../../../protocol/epoch.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';

@@ -8,13 +8,17 @@ import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import { defaultTimeoutMs } from '../../api/parsing/query.ts';
 import type { Letter } from '../../database/decide/groups/deadLetters.ts';
 import { deadJobIn } from '../../database/decide/jobs/letters.ts';
+import { findOrphanedLetters } from '../../database/reading/groupState.ts';
 import { keepsJobs } from '../../database/reading/jobState.ts';
 import { offsetText } from '../../database/schema/envelopes.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { oneLine } from '../../protocol/formats/json.ts';
 import { send } from '../answer/answer.ts';
 import type { LiveExchange } from '../exchange.ts';
+import { errorAfter, errorFor, groupFor, groupIn } from '../groups/calls.ts';
+import { unwrittenLettersError, waitForAllLetters, waitForLetters } from '../groups/deaths.ts';
 import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';
+import { pieceBytes } from '../load/limits.ts';
 import { activeQueue } from '../queues/access.ts';
 import { countIn, writeStep } from '../queues/actions.ts';
 import { toReplay } from '../queues/choosing.ts';
@@ -22,11 +26,9 @@ import type { Write } from '../request/writes.ts';
 import { answered, type Input, type ResultOf, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { commit, type WriteNeeds } from '../streams/calls.ts';
-import { pieceBytes, readWith } from '../streams/reader.ts';
+import { readWith } from '../streams/reader.ts';
 import { viewToRead } from '../streams/views.ts';
-import { errorAfter, errorFor, groupFor, groupIn } from './calls.ts';
-import { unwrittenLettersError, waitForAllLetters, waitForLetters } from './deaths.ts';
-import { type Choice, OpenLetters, orphansOf, requestsFor } from './letters.ts';
+import { type Choice, OpenLetters, requestsFor } from './letters.ts';
 
 /** Replaying and discarding have the same input and response. */
 type Taking = typeof api.replayDeadLetters;
@@ -45,7 +47,7 @@ function lineOf({ message, members }: Letter): string {
 export const listDeadLetters = route(api.listDeadLetters, async ({ edge, ctx, turn, params, query }) => {
   const view = await viewToRead(edge.node, ctx, query);
   const group = groupIn(edge, ctx, view, params.name);
-  const orphans = query.orphaned ? orphansOf(group) : null;
+  const orphans = query.orphaned ? findOrphanedLetters(group) : null;
   let lines: string[] = [];
   if (orphans?.length !== 0) {
     const streams = turn.counting(streamsWithArchiveWait(edge));

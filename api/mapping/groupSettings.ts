@@ -1,10 +1,10 @@
 /** Turns the settings of a consumer group into a request, and shows them in the form in which they were given. Pure. */
 
-import type { GivenSettings, GroupSettings, ShownLimit } from '../../api/groupSettings.ts';
 import { isLimit, type Limit } from '../../database/schema/groupLimits.ts';
 import type { PutGroupRequest } from '../../database/schema/groupRequests.ts';
 import { covers, deadLettersOf, type GroupRow } from '../../database/schema/groupRows.ts';
 import { maxTextBytes, nameError } from '../../database/schema/limits.ts';
+import type { GivenSettings, GroupSettings, ShownLimit } from '../groupSettings.ts';
 import { deletionFieldOf, queueFieldsOf } from './queueSettings.ts';
 
 export function streamsError(group: string, streams: string): string | null {

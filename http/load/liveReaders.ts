@@ -9,8 +9,9 @@
  *   until half of the budget is free. They lose nothing, because they continue from their offset.
  * - Reads from the archive may reserve only a quarter of the budget, so a bucket that hangs does not hold up the other readers.
  */
-import { LimitedReads } from '../load/limitedReads.ts';
-import { pieceBytes } from './reader.ts';
+
+import { LimitedReads } from './limitedReads.ts';
+import { pieceBytes } from './limits.ts';
 
 interface Limits {
   readonly maxLiveBytes: number;

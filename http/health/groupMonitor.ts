@@ -7,16 +7,15 @@
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { GroupHistory, GroupStall } from '../../api/live/protocol.ts';
+import { countFailingStreams } from '../../database/reading/groupState.ts';
+import { limitCauseOf } from '../../database/reading/limitStatus.ts';
 import { rangeFor } from '../../database/reading/reading.ts';
 import { isInChosenWait } from '../../database/schema/groupRows.ts';
 import type { Group } from '../../database/table/groups/group.ts';
-import { limitCauseOf } from './limitStatus.ts';
 
 const stallMs = 30_000;
 /** A handler may hang while its worker renews the lease. So a busy group stalls too, once other work has waited this long. */
 const maxBusyMs = 3_600_000;
-/** A message that has failed or crashed this often has met more than a hiccup. */
-const repeatedFailures = 2;
 const sampleMs = 2_000;
 const maxSamples = 300;
 const rateSamples = 5;
@@ -39,7 +38,7 @@ interface Watched {
   probedAt: number;
 }
 
-const packedJobOf = (at: number): number => Math.floor(at / sampleMs);
+const sampleIndexAt = (at: number): number => Math.floor(at / sampleMs);
 
 export class GroupMonitor {
   readonly #streams: StreamsFacade;
@@ -94,8 +93,8 @@ export class GroupMonitor {
     const last = samples.at(-1) as Sample;
     const first = samples[0] as Sample;
     const base = samples.at(-1 - rateSamples) ?? first;
-    const lags = Array<number | null>(packedJobOf(last.at) - packedJobOf(first.at) + 1).fill(null);
-    for (const { at, lag } of samples) lags[packedJobOf(at) - packedJobOf(first.at)] = lag;
+    const lags = Array<number | null>(sampleIndexAt(last.at) - sampleIndexAt(first.at) + 1).fill(null);
+    for (const { at, lag } of samples) lags[sampleIndexAt(at) - sampleIndexAt(first.at)] = lag;
     const perSecond = ((last.handled - base.handled) * 1000) / Math.max(1000, last.at - base.at);
     return { per_second: Math.round(perSecond * 10) / 10, step_ms: sampleMs, lags };
   }
@@ -106,9 +105,9 @@ export class GroupMonitor {
     const watched = this.#watched.get(group) ?? { samples: [], still: sample, busyAt: at, oldestAt: at, probedAt: at };
     this.#watched.set(group, watched);
     const { samples, still } = watched;
-    while (packedJobOf(samples.at(-1)?.at ?? -1) >= packedJobOf(at)) samples.pop();
+    while (sampleIndexAt(samples.at(-1)?.at ?? -1) >= sampleIndexAt(at)) samples.pop();
     samples.push(sample);
-    while (packedJobOf((samples[0] as Sample).at) <= packedJobOf(at) - maxSamples) samples.shift();
+    while (sampleIndexAt((samples[0] as Sample).at) <= sampleIndexAt(at) - maxSamples) samples.shift();
     // A group that waits for its concurrency has leases, and those may well be stuck.
     const isPaced = /rate|hold/.test(limitCauseOf(group, view.streamClock()) ?? '');
     if (isPaced || hasOnlyChosenWaits(group) || sample.lag === 0 || still.lag === 0 || sample.handled !== still.handled)
@@ -143,21 +142,11 @@ export class GroupMonitor {
   }
 }
 
-/** The number of streams whose next message keeps failing. */
-export function failingCountOf({ held }: Group): number {
-  let count = 0;
-  for (const position of held.values()) {
-    const { failures, unchargedCrashes, isPaused } = position;
-    if (failures + unchargedCrashes >= repeatedFailures && !isPaused && !isInChosenWait(position)) count++;
-  }
-  return count;
-}
-
 const hasOnlyChosenWaits = ({ chosenWaits, laggingStreams }: Group): boolean =>
   chosenWaits > 0 && chosenWaits >= laggingStreams;
 
 /** A lease runs out unless its worker renews it. So while nothing keeps failing, a long one only means a long job. */
-const isBusy = (group: Group): boolean => group.leased > 0 && failingCountOf(group) === 0;
+const isBusy = (group: Group): boolean => group.leased > 0 && countFailingStreams(group) === 0;
 
 function causeOf(group: Group): GroupStall['cause'] {
   const { row, leased, readyCount } = group;

@@ -1,9 +1,9 @@
 /** Shows the settings of a queue. Pure. */
 
-import type { queue } from '../../api/queues.ts';
-import type { TypeOf } from '../../api/schema/shapes.ts';
 import type { GroupRow } from '../../database/schema/groupRows.ts';
 import { isBeingDeleted, type QueueSettings } from '../../database/schema/jobMetadata.ts';
+import type { queue } from '../queues.ts';
+import type { TypeOf } from '../schema/shapes.ts';
 
 export type QueueFields = Pick<TypeOf<typeof queue>, 'ready' | 'keep_finished'>;
 

@@ -1,6 +1,6 @@
 /** Selects the entries of a listing. Pure. */
-import type { StreamRow } from '../../database/schema/rows.ts';
-import { nextAfter, rangeBelow, type StreamMap, type Totals } from '../../database/table/streams/streamMap.ts';
+import type { StreamRow } from '../schema/rows.ts';
+import { nextAfter, rangeBelow, type StreamMap, type Totals } from '../table/streams/streamMap.ts';
 
 export interface PageRequest {
   readonly prefix: string;

@@ -1,11 +1,15 @@
 /** Matches paths against those of the calls, where Koa's router is not used. Unlike that, it minds case and a final slash. Pure. */
-import type { IncomingMessage } from 'node:http';
-import type { Call } from '../../api/call.ts';
+import type { Call } from './call.ts';
 
 export interface PathMatcher {
   matches(path: string): boolean;
   /** Returns the parameter of a path that matches. One with slashes stays percent-encoded. */
   textsIn(path: string): Readonly<Record<string, string>>;
+}
+
+interface RequestLine {
+  readonly method?: string | undefined;
+  readonly url?: string | undefined;
 }
 
 const noTexts = {};
@@ -31,7 +35,7 @@ export function pathMatcherOf({ path: pattern }: Call): PathMatcher {
  * Returns a test of whether a request is for one of these calls, for the decisions that come before routing. It accepts only the plain
  * spelling of a name, so it matches no URL that reaches another route.
  */
-export function requestTestOf(calls: readonly Call[]): (request: Pick<IncomingMessage, 'method' | 'url'>) => boolean {
+export function requestTestOf(calls: readonly Call[]): (request: RequestLine) => boolean {
   const patterns = new Map<string | undefined, RegExp>();
   for (const method of new Set(calls.map((call) => call.method))) {
     const paths = calls

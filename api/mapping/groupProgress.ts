@@ -1,15 +1,15 @@
 /** The progress of consumer groups, as `GET /v1/streams?groups=true` lists it for a backup. Pure. */
 
-import type { ListedGroup, ListedPosition } from '../../api/groupStatus.ts';
+import { isDying } from '../../database/reading/groupState.ts';
 import { offsetText, timeText } from '../../database/schema/envelopes.ts';
 import { covers, type Position } from '../../database/schema/groupRows.ts';
 import { noStream } from '../../database/schema/letters.ts';
 import type { Stream } from '../../database/schema/packing.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import type { GroupsSnapshot } from '../../database/table/groups/table.ts';
-import { isDying } from './listing.ts';
+import type { ListedGroup, ListedPosition } from '../groupStatus.ts';
+import { settingsOf } from './groupSettings.ts';
 import { queueFieldsOf } from './queueSettings.ts';
-import { settingsOf } from './settings.ts';
 
 export function groupsLineOf({ all }: GroupsSnapshot): string {
   const groups = all.map(

@@ -1,8 +1,8 @@
 /** The routes for signing a browser in and out. */
 
-import { HttpError } from '../../api/errors.ts';
-import * as api from '../../api/session.ts';
-import { route } from '../routing/route.ts';
+import { HttpError } from '../api/errors.ts';
+import * as api from '../api/session.ts';
+import { route } from './routing/route.ts';
 
 /** Tells a page whether it must sign in before it can show anything. */
 export const getSession = route(api.getSession, ({ edge: { access }, ctx }) => {

@@ -4,10 +4,10 @@ import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import { lettersInWrite } from '../../api/deadLetters.ts';
 import { HttpError } from '../../api/errors.ts';
 import { type Letter, letterOf, originalOf } from '../../database/decide/groups/deadLetters.ts';
+import { findDeadLetterRow } from '../../database/reading/groupState.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
 import type { LettersRequest } from '../../database/schema/groupRequests.ts';
-import { covers, deadLettersOf } from '../../database/schema/groupRows.ts';
-import type { StreamRow } from '../../database/schema/rows.ts';
+import { covers } from '../../database/schema/groupRows.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { type Reading, SkippingReader } from '../streams/reader.ts';
@@ -22,20 +22,6 @@ export interface Choice {
   readonly contains?: string | undefined;
 }
 
-export function deadRowOf({ table }: Pick<StreamsView, 'table'>, { row }: Group): StreamRow | undefined {
-  const dead = table.named(deadLettersOf(row.name));
-  return dead?.isDeleted ? undefined : dead;
-}
-
-/** The number of dead letters and notes of lost messages that have been neither replayed nor discarded. */
-export function openCountOf(view: Pick<StreamsView, 'table'>, group: Group): number {
-  return group.letters.countOpenIn(deadRowOf(view, group));
-}
-
-/** The offsets of the letters that are replayed under the leases of `dead/GROUP`, because their own stream was gone. */
-export const orphansOf = ({ letters }: Group): Lamport[] =>
-  [...(letters.waiting.get(letters.stream) ?? [])].map(({ offset }) => offset);
-
 /** Reads the letters that exist now. Later ones are left out, so that a replay does not chase the letters that die again. */
 export class OpenLetters {
   readonly #group: Group;
@@ -45,7 +31,7 @@ export class OpenLetters {
   constructor(streams: StreamsFacade, view: StreamsView, group: Group, choice: Choice, after: Lamport = 0) {
     this.#group = group;
     this.#choice = choice;
-    const dead = deadRowOf(view, group);
+    const dead = findDeadLetterRow(view.table, group);
     if (!dead) return;
     const first = choice.letters?.reduce((a, b) => Math.min(a, b)) ?? 1;
     const last = choice.letters?.reduce((a, b) => Math.max(a, b)) ?? dead.tail;

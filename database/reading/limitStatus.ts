@@ -1,8 +1,8 @@
 /** What a group's status says about its limits and tenants. Pure. */
 
-import type { Obstacle } from '../../database/schema/groupLimits.ts';
-import type { Group } from '../../database/table/groups/group.ts';
-import type { LimitCause, LimitWait } from '../../database/table/groups/waits.ts';
+import type { Obstacle } from '../schema/groupLimits.ts';
+import type { Group } from '../table/groups/group.ts';
+import type { LimitCause, LimitWait } from '../table/groups/waits.ts';
 
 /** If this many tenant queues in a row must wait, we assume that all must. */
 const maxExaminedTenantQueues = 10_000;

@@ -1,8 +1,8 @@
 /** Parses the `finish` of an append, and shows it in the same form. Pure. */
 
-import { type finishLimits, maxKeepSeconds, maxKeepStreams } from '../../api/finish.ts';
-import type { TypeOf } from '../../api/schema/shapes.ts';
 import type { FinishLimits } from '../../database/schema/finish.ts';
+import { type finishLimits, maxKeepSeconds, maxKeepStreams } from '../finish.ts';
+import type { TypeOf } from '../schema/shapes.ts';
 
 export { maxKeepSeconds, maxKeepStreams };
 

@@ -1,11 +1,11 @@
 /** Parses the `timers` of an append. Pure. */
 
-import { nameIn } from '../../api/parsing/query.ts';
-import { aTime, parseTime } from '../../api/parsing/times.ts';
 import { cronError, scheduleLimits } from '../../database/decide/streams/schedules.ts';
 import { maxTextBytes, timerLimits } from '../../database/schema/limits.ts';
 import type { Schedule, TimerRequest } from '../../database/schema/timers.ts';
 import { membersOf, oneLine, parsed } from '../../protocol/formats/json.ts';
+import { nameIn } from '../parsing/query.ts';
+import { aTime, parseTime } from '../parsing/times.ts';
 
 /** Checking a pattern takes a while, so a write may have only so many. */
 export interface CronBudget {

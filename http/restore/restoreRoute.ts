@@ -10,14 +10,14 @@ import { shortened } from '../../database/schema/limits.ts';
 import type { RefusalReason } from '../../database/schema/operations.ts';
 import { refusalIn } from '../cluster/clusterRoutes.ts';
 import type { Exchange } from '../exchange.ts';
-import { putQueues } from '../queues/restoring.ts';
+import { denialToUse, groupFailureOf } from '../groups/calls.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import { route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { commit, type WriteNeeds } from '../streams/calls.ts';
 import { objectionToGroup } from '../streams/queueRights.ts';
 import { viewAt } from '../streams/views.ts';
-import { denialToUse, groupFailureOf } from './calls.ts';
+import { putQueues } from './restoring.ts';
 
 /** A call with an empty body writes nothing. */
 export const restoreGroups = route(api.restoreGroups, async ({ edge, ctx, body, write }) => {

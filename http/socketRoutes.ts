@@ -1,18 +1,18 @@
 /** The WebSocket route `GET /v1/socket`, and the calls that it carries. */
 
 import type { IncomingMessage } from 'node:http';
-import { HttpError, invalid } from '../../api/errors.ts';
-import * as api from '../../api/sockets.ts';
-import { refuse } from '../answer/answer.ts';
-import { watch } from '../connections/liveness.ts';
-import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
-import type { Edge } from '../edge.ts';
-import type { LiveExchange } from '../exchange.ts';
-import { dispatcherOf } from '../routing/dispatch.ts';
-import { type PathMatcher, pathMatcherOf } from '../routing/paths.ts';
-import { answered, koaRoute, type Route } from '../routing/route.ts';
-import { CallSocket, type ServeCall } from './callSocket.ts';
-import { maxParts } from './frames.ts';
+import { HttpError, invalid } from '../api/errors.ts';
+import { type PathMatcher, pathMatcherOf } from '../api/paths.ts';
+import * as api from '../api/sockets.ts';
+import { refuse } from './answer/answer.ts';
+import { watch } from './connections/liveness.ts';
+import { acceptWebSocket, opensReads } from './connections/upgrades.ts';
+import type { Edge } from './edge.ts';
+import type { LiveExchange } from './exchange.ts';
+import { dispatcherOf } from './routing/dispatch.ts';
+import { answered, koaRoute, type Route } from './routing/route.ts';
+import { CallSocket, type ServeCall } from './socket/callSocket.ts';
+import { maxParts } from './socket/frames.ts';
 
 declare module 'koa' {
   interface ExtendableContext {

@@ -1,9 +1,9 @@
 /** Parses the members `take` and `handled` of an append (R98, R99). Pure. */
 
-import { Fault } from '../../api/schema/faults.ts';
-import { handledBy, takenBy } from '../../api/shortcuts.ts';
 import type { PassRequest } from '../../database/schema/groupRequests.ts';
 import { shortened } from '../../database/schema/limits.ts';
+import { Fault } from '../schema/faults.ts';
+import { handledBy, takenBy } from '../shortcuts.ts';
 
 /** It has at most one of the two. The groups are given by their names. */
 export interface ShortcutWish {
