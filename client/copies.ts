@@ -2,6 +2,7 @@
  * Lets several copies of the library work together in one process. An application has several if it loads the package both as an ES
  * module and as CommonJS, or if each of its bundles contains one, as in Next.js. The copies find each other through global symbols.
  */
+import { asRecord } from '../protocol/unknown.ts';
 
 /** It must equal the version in package.json. A bundle cannot read that file. */
 export const release: string = '0.14.0';
@@ -13,7 +14,7 @@ export function shareClass(type: abstract new (...args: never) => object, name: 
   Object.defineProperty(type, Symbol.hasInstance, {
     configurable: true,
     value(this: unknown, value: unknown): boolean {
-      return this === type ? mark in Object(value) : Function.prototype[Symbol.hasInstance].call(this, value);
+      return this === type ? mark in asRecord(value) : Function.prototype[Symbol.hasInstance].call(this, value);
     },
   });
 }
@@ -29,7 +30,7 @@ export const sourceKey: unique symbol = /* @__PURE__ */ Symbol.for('distributed-
 
 /** A source consists of the library's internal parts, so only a copy of the same release can use it. */
 export function sourceOf<Source>(session: object): Source {
-  const found: { readonly release: string; readonly source: Source } | undefined = Object(session)[sourceKey];
+  const found = asRecord(session)[sourceKey] as { readonly release: string; readonly source: Source } | undefined;
   if (found?.release === release) return found.source;
   const advice = 'Run `npm ls distributed-log`, and install the same version everywhere';
   if (found)

@@ -8,7 +8,7 @@ import type { addJobs, completeJobs } from '../api/batches.ts';
 import type { AnswerOf, LineOf, SentBodyOf, SentQueryOf } from '../api/call.ts';
 import type { claimMessages } from '../api/claims.ts';
 import type { listDeadLetters, replayDeadLetters } from '../api/deadLetters.ts';
-import type { getGroup, listGroups, putGroup, retryStream } from '../api/groups.ts';
+import type { getGroup, listGroups, putGroup } from '../api/groups.ts';
 import type { awaitJobs, cancelJobs, getJob, listJobs, retryJobs } from '../api/jobs.ts';
 import type { acknowledgeMessages, failMessage, renewLease } from '../api/leases.ts';
 import type { streamLine } from '../api/messageShapes.ts';
@@ -46,7 +46,6 @@ export type GroupDetailsJson = Parsed<AnswerOf<typeof getGroup>>;
 export type GroupSettingsJson = Parsed<AnswerOf<typeof putGroup>>;
 export type LetterJson = Parsed<LineOf<typeof listDeadLetters>>;
 export type LetterCount = AnswerOf<typeof replayDeadLetters>;
-export type StreamCount = AnswerOf<typeof retryStream>;
 
 export type Lease = Parsed<AnswerOf<typeof claimMessages>>;
 export type LeasedMessage = Lease['messages'][number];

@@ -48,7 +48,7 @@ function fail(why) {
 
 function parsed(line) {
   try {
-    return Object(JSON.parse(line));
+    return JSON.parse(line) ?? {};
   } catch {
     return {};
   }

@@ -16,7 +16,7 @@ const checkEveryMs = 10;
 const runFakedEveryMs = 1;
 
 const clocksOfFakedMicrotasks = (): FakeClock[] =>
-  [process.nextTick, queueMicrotask].flatMap((each) => Object(each).clock ?? []);
+  [process.nextTick, queueMicrotask].flatMap((each) => (each as { readonly clock?: FakeClock }).clock ?? []);
 /** The client keeps the `nextTick` that it finds when it is loaded. */
 const clocksAtImport = clocksOfFakedMicrotasks();
 

@@ -2,6 +2,7 @@
 
 import { inspect } from 'node:util';
 import { type GroupWork, InstanceFailed, isValidResult, RetryLater, reasonOf } from '../client/host.ts';
+import { asRecord, errorCode } from '../protocol/unknown.ts';
 import type { HandlerError, TestLogOptions } from './types.ts';
 
 /** A handler that always fails is retried for as long as the test advances the clock. */
@@ -31,7 +32,7 @@ export class HandlerErrors {
       const { stream, signal } = message;
       const add = (error: unknown): void => this.add({ group, stream, error });
       const addTimeout = (): void => {
-        if (Object(signal.reason).code === 'TIMEOUT') add(signal.reason);
+        if (errorCode(signal.reason) === 'TIMEOUT') add(signal.reason);
       };
       signal.addEventListener('abort', addTimeout);
       try {
@@ -41,7 +42,7 @@ export class HandlerErrors {
         return results;
       } catch (error) {
         // A handler that gives up because its signal tells it to has done nothing wrong.
-        const hasGivenUp = signal.aborted && (error === signal.reason || Object(error).name === 'AbortError');
+        const hasGivenUp = signal.aborted && (error === signal.reason || asRecord(error).name === 'AbortError');
         if (!hasGivenUp) add(error);
         throw error;
       } finally {
@@ -56,7 +57,7 @@ export class HandlerErrors {
   };
 
   add(entry: HandlerError): void {
-    const { code } = Object(entry.error);
+    const { code } = asRecord(entry.error);
     if (
       entry.error instanceof RetryLater ||
       entry.error instanceof InstanceFailed ||

@@ -2,12 +2,13 @@
 
 import type { Part, StreamsFacade } from '../actors/facade.ts';
 import type { TimerRequest } from '../database/schema/timers.ts';
+import { asRecord } from '../protocol/unknown.ts';
 
 /** `at: new Date()` asks for a run at once, and we know the test's date only roughly. */
 const marginMs = 100;
 
 /** A workflow computes the times of its delays from the node's clock, and names each timer after its cause. */
-const isOfWorkflow = ({ name, value }: TimerRequest): boolean => Object(JSON.parse(`${value}`)).cause === name;
+const isOfWorkflow = ({ name, value }: TimerRequest): boolean => asRecord(JSON.parse(`${value}`)).cause === name;
 const textOf = (time: number): string => new Date(time).toISOString();
 
 export class PastTimers {

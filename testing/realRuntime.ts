@@ -34,7 +34,7 @@ function setTimer(ms: number, callback: () => void, isBackground?: boolean): () 
  */
 function openSocket(...args: Parameters<Runtime['openSocket']>): ReturnType<Runtime['openSocket']> {
   const socket = nodeRuntime.openSocket(...args);
-  if (socket) socket.close = Object(socket).terminate ?? socket.close;
+  if (socket) socket.close = (socket as { terminate?(): void }).terminate ?? socket.close;
   return socket;
 }
 

@@ -1,4 +1,6 @@
 /** What a try that failed means: its error, what became of a write, and whether another try can help. */
+
+import { asRecord } from '../../protocol/unknown.ts';
 import { InvalidAnswer, LogError } from '../common/errors.ts';
 import type { Reply, ReplyHeaders } from './request.ts';
 
@@ -18,7 +20,7 @@ const retryAfterRefusal = ({ code }: LogError): Failure['retry'] =>
 /** The JSON object in a text; empty if there is none, as in a proxy's error page. */
 export function objectIn(text: string): ReturnType<typeof JSON.parse> {
   try {
-    return Object(JSON.parse(text));
+    return asRecord(JSON.parse(text));
   } catch {
     return {};
   }
@@ -69,15 +71,15 @@ export function failureOfThrow(
   if (cause instanceof LogError) return { error: cause, retry: retryAfterRefusal(cause), waitMs: 0 };
   const isDone = isAccepted && !(cause instanceof InvalidAnswer);
   // fetch wraps the error that says what happened.
-  const reason = Object(cause).cause ?? cause;
-  const { code, message } = Object(reason);
+  const reason = asRecord(cause).cause ?? cause;
+  const { code, message } = asRecord(reason);
   const details = {
-    outcome: isDone ? 'done' : neverSent?.test(code ?? message) ? 'not_done' : 'unknown',
+    outcome: isDone ? 'done' : neverSent?.test(String(code ?? message)) ? 'not_done' : 'unknown',
     cause,
   } as const;
   const error =
     whyLate === undefined
-      ? new LogError('UNREACHABLE', message || String(code ?? reason), details)
+      ? new LogError('UNREACHABLE', String(message || (code ?? reason)), details)
       : new LogError('TIMEOUT', whyLate, details);
   return { error, retry: 'anywhere', waitMs: 0 };
 }

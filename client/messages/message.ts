@@ -1,10 +1,12 @@
 /** Messages in their wire format, and as the objects that the caller receives. */
+
+import { asRecord } from '../../protocol/unknown.ts';
 import { InvalidAnswer, LogError } from '../common/errors.ts';
 import type { Codec, Message } from '../types.ts';
 import type { WireMessage } from '../wire.ts';
 
 export function checkedMessage(value: unknown): WireMessage {
-  const { id, content, lamport_timestamp: lamport } = Object(value);
+  const { id, content, lamport_timestamp: lamport } = asRecord(value);
   if (Number.isInteger(id) && Number.isInteger(lamport) && typeof content === 'string') return value as WireMessage;
   throw new InvalidAnswer('a message');
 }

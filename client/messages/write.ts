@@ -1,5 +1,6 @@
 /** Sends one write. Its idempotency key stays the same across retries, so it is committed at most once. */
 
+import { asRecord, isInteger } from '../../protocol/unknown.ts';
 import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { maxJsonLength, maxMessageBytes } from '../common/limits.ts';
 import type { Nodes, RetriedCall } from '../connection/nodes.ts';
@@ -47,17 +48,15 @@ export const withBomIfAmbiguous = (text: string): string =>
 
 /** The response must give a position for each of the `count` messages that were sent. */
 function positionsIn(body: unknown, count: number): readonly Position[] {
-  const messages: unknown[] = Object(body).messages ?? [body];
-  const positions = Array.from(
-    messages,
-    (one): Position => ({ id: Object(one).id, lamport: Object(one).lamport_timestamp }),
-  );
+  const messages = asRecord(body).messages ?? [body];
+  if (!Array.isArray(messages)) throw new InvalidAnswer();
+  const positions = messages.map(asRecord).map(({ id, lamport_timestamp: lamport }) => ({ id, lamport }));
   if (positions.length === count && positions.every(isPosition)) return positions;
   throw new InvalidAnswer();
 }
 
-export const isPosition = ({ id, lamport }: Position): boolean =>
-  Number.isInteger(id) && id > 0 && Number.isInteger(lamport);
+export const isPosition = (position: Record<keyof Position, unknown>): position is Position =>
+  isInteger(position.id) && position.id > 0 && isInteger(position.lamport);
 
 export const byteLength = (text: string): number =>
   /[^ -~]/.test(text) ? new TextEncoder().encode(text).length : text.length;

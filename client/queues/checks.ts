@@ -1,6 +1,7 @@
 /** Checks what applications give to a queue, so that a mistake is an error instead of a lost option or a damaged value. */
 
 import { queueNamePattern } from '../../database/schema/jobNames.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
 import { tagOf } from '../runtime/realms.ts';
 import type { StandardSchema, Validation } from './types.ts';
@@ -32,7 +33,7 @@ export function checkJson(value: unknown, path: string, parents: unknown[] = [])
   const tag = tagOf(value);
   if (tag === 'Date' && Number.isNaN(+value))
     throw new TypeError(`${path} is an invalid date, which JSON cannot store`);
-  if (typeof Object(value).toJSON === 'function' && !ArrayBuffer.isView(value)) return;
+  if (typeof asRecord(value).toJSON === 'function' && !ArrayBuffer.isView(value)) return;
   if (tag !== 'Object' && tag !== 'Array')
     throw new TypeError(`${path} is ${tag === 'Number' ? value : `of the type ${tag}`}, which JSON cannot store`);
   if (parents.includes(value)) throw new TypeError(`${path} refers to itself, which JSON cannot store`);
@@ -50,7 +51,7 @@ export function validated(schema: Schema, value: unknown): unknown {
 }
 
 /** A program may have replaced the global `Promise`, and a schema may use the promises of another library. */
-export const isThenable = (value: unknown): value is PromiseLike<unknown> => typeof Object(value).then === 'function';
+export const isThenable = (value: unknown): value is PromiseLike<unknown> => typeof asRecord(value).then === 'function';
 
 function outputOf(validation: Validation<unknown>): unknown {
   if (!validation.issues) return validation.value;
@@ -78,7 +79,9 @@ export function checkedCopy(value: unknown): unknown {
   const text = JSON.stringify({ value });
   // Only `JSON.rawJSON` makes a number with more digits than a double has, and parsing would round it.
   const keepDigits = (_: string, part: unknown, { source }: { source?: string } = {}): unknown =>
-    part === Number(source) && source !== `${part}` ? Object(JSON).rawJSON(source) : part;
+    source !== undefined && part === Number(source) && source !== `${part}`
+      ? (JSON as JSON & RawJson).rawJSON(source)
+      : part;
   return JSON.parse(text, /[\d.]{16}/.test(text) ? keepDigits : undefined).value;
 }
 
@@ -86,4 +89,9 @@ export function checkedCopy(value: unknown): unknown {
 export function checkQueueName(name: string): void {
   if (typeof name !== 'string' || !queueNamePattern.test(name))
     throw new TypeError('the name of a queue has 1 to 59 of A-Za-z0-9._@-, and starts with a letter or digit');
+}
+
+/** ES2023 lacks this function. Every runtime that gives a reviver the `source` has it. */
+interface RawJson {
+  rawJSON(text: string): unknown;
 }

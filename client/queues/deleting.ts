@@ -1,5 +1,6 @@
 /** Implements `deleteQueue()`. It is no method, so that test doubles of `Log` need not have it, and browsers do not load it. */
 
+import { asRecord, errorCode } from '../../protocol/unknown.ts';
 import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { sourceOf } from '../copies.ts';
 import { jsonType, keyFor, type StreamSource, write } from '../streams/calls.ts';
@@ -30,7 +31,7 @@ export async function deleteQueue<T>(
   let cursor: string | undefined;
   do {
     const step = await askForStep(source, name, { cursor }, options).catch((error) => {
-      const hasBegun = cursor !== undefined || Object(error).outcome !== 'not_done';
+      const hasBegun = cursor !== undefined || asRecord(error).outcome !== 'not_done';
       throw hasBegun ? interruption(error) : error;
     });
     cursor = step.cursor ?? undefined;
@@ -55,9 +56,9 @@ async function askForStep(
       body: JSON.stringify(body),
     }),
     read: async ({ response }) => {
-      const step = Object(await response.json());
+      const step = asRecord(await response.json());
       if (!step.left || step.cursor === undefined) throw new InvalidAnswer('from a queue');
-      return step;
+      return step as QueueDeletionStep;
     },
   });
 }
@@ -76,7 +77,7 @@ const failureOf = (error: unknown, fields: Partial<Pick<LogError, 'outcome' | 'h
 const interruption = (error: unknown): unknown =>
   failureOf(error, {
     outcome: 'unknown',
-    ...(Object(error).code !== 'QUEUE_IN_USE' && {
+    ...(errorCode(error) !== 'QUEUE_IN_USE' && {
       hint: 'The queue may be partly deleted. Repeat the call to finish.',
     }),
   });

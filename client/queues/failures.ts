@@ -1,5 +1,6 @@
 /** Words the errors of a queue's calls in terms of jobs. Their codes and fields stay. Pure. */
 import { inWordsOfJobs, wordingOf } from '../../database/schema/jobWording.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { hintForSeveral, LogError } from '../common/errors.ts';
 
 const deadHint = 'Its status has the errors of its tries. Once the cause is mended, retry the job.';
@@ -31,9 +32,9 @@ export function asJobError<Thrown>(queue: string, error: Thrown): Thrown | LogEr
 
 /** Says which job of an `addAll` an error is about. An error of the application's own class stays as it is. */
 export function withIndex(error: unknown, index: number): unknown {
-  const message = `${Object(error).message} (the job at index ${index})`;
+  const message = `${asRecord(error).message} (the job at index ${index})`;
   if (error instanceof LogError) return new LogError(error.code, message, { ...error, cause: error.cause });
-  return Object(error).constructor === TypeError ? new TypeError(message, { cause: error }) : error;
+  return asRecord(error).constructor === TypeError ? new TypeError(message, { cause: error }) : error;
 }
 
 /** For the `catch` of a call's promise. */

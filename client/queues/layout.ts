@@ -8,6 +8,7 @@
  * Other clients can write this format too, so docs/jobs-over-http.md describes it.
  */
 import { type Folder, prefixOf, streamOf } from '../../database/schema/jobNames.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import type { Append } from '../types.ts';
 
 export interface JobMessage {
@@ -34,8 +35,8 @@ export type Outcome =
   | { readonly state: 'dead'; readonly error: string; readonly failures: number; readonly letter: string }
   | { readonly state: 'cancelled' | 'skipped' };
 
-export const isOutcome = (message: unknown): message is Outcome => 'state' in Object(message) && !isJob(message);
-export const isJob = (message: unknown): message is JobMessage => 'value' in Object(message);
+export const isOutcome = (message: unknown): message is Outcome => 'state' in asRecord(message) && !isJob(message);
+export const isJob = (message: unknown): message is JobMessage => 'value' in asRecord(message);
 
 /** A schedule's timer keeps its stream from expiring, so this counts only once it has been removed. */
 export const scheduleTtlSeconds = 86_400;

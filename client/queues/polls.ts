@@ -5,6 +5,7 @@
  * So the polls double in size until they are full, and an id is sent again only a few times.
  */
 
+import { asRecord } from '../../protocol/unknown.ts';
 import { InvalidAnswer } from '../common/errors.ts';
 import { longPollMs, maxFollowers, maxRefusals, maxUnmergedPolls, pollMs, repeatedIdsPerMs } from '../common/limits.ts';
 import { Attempts } from '../connection/attempts.ts';
@@ -117,7 +118,7 @@ export class Polls {
   }
 
   async #becomesReady(error: unknown): Promise<boolean> {
-    const { code } = Object(error);
+    const { code } = asRecord(error);
     if (this.#pollOf.size <= maxFollowers) return false;
     if (code !== 'QUEUE_NOT_FOUND') return code === 'QUEUE_NOT_READY';
     return declareIfUsed(this.#context, {}).catch(() => false);
@@ -134,7 +135,7 @@ export class Polls {
       watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
       call: () => ({ path: this.#path, headers: jsonType, body }),
       read: async ({ response }) => {
-        const { outcomes } = Object(await response.json());
+        const { outcomes } = asRecord(await response.json());
         if (!Array.isArray(outcomes)) throw new InvalidAnswer('from a queue');
         return { outcomes, headers: response.headers };
       },

@@ -1,5 +1,6 @@
 /** Implements `schedules()`. A schedule is the timer of a stream, so this needs only the listing of streams. */
 import { keyOf, ownTimer } from '../../database/schema/jobNames.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions, ListedStream } from '../types.ts';
 import type { TimerJson } from '../wire.ts';
@@ -34,7 +35,7 @@ function scheduleOf<Value>(
   { stream, tenant, priority = defaultPriority }: ListedStream,
   timer: TimerJson,
 ): ListedSchedule<Value> {
-  const { value, headers = {} } = Object(timer.value);
+  const { value, headers = {} } = asRecord(timer.value);
   return {
     name: keyOf(stream),
     value: value as Stored<Value>,
@@ -42,7 +43,7 @@ function scheduleOf<Value>(
     timeZone: timer.time_zone,
     everyMs: timer.every_ms,
     nextAt: new Date(timer.at),
-    headers,
+    headers: headers as ListedSchedule<Value>['headers'],
     tenant,
     priority,
   };

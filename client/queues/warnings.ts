@@ -1,6 +1,7 @@
 /** Warns a producer of options that do not have the effect that it expects. Only the full client has this. */
 
 import { keyOf, queueNameOf } from '../../database/schema/jobNames.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { lacksRight, type StreamSource } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import { warnOfSchedules } from '../streams/scheduleWarnings.ts';
@@ -48,7 +49,7 @@ export async function checkSchedule(source: StreamSource, append: Append, option
   const [listed] = await listings
     .listStreams(source, { ...options, prefix: append.stream, limit: 1, timeoutMs: lookupMs })
     .catch(() => []);
-  const { stream, tenant } = Object(listed);
+  const { stream, tenant } = asRecord(listed);
   if (stream === append.stream && tenant !== undefined)
     warnUser(
       source,

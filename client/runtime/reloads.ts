@@ -21,7 +21,11 @@ interface Memory {
   hasWarned: boolean;
 }
 const memoryKey = Symbol.for('distributed-log.reloads');
-const sharedMemory = (): Memory => (Object(globalThis)[memoryKey] ??= { running: new Set(), hasWarned: false });
+interface Globals {
+  [memoryKey]?: Memory;
+  readonly Deno?: { readonly permissions: { querySync(permission: object): { readonly state: string } } };
+}
+const sharedMemory = (): Memory => ((globalThis as Globals)[memoryKey] ??= { running: new Set(), hasWarned: false });
 
 const sourceFile = /\.(?:[cm]?[jt]sx?|vue|svelte|astro)$/;
 const libraryFile = /node_modules|dist[\\/]library[\\/]/;
@@ -50,7 +54,7 @@ export const noteWorkerStart: NonNullable<Runtime['noteWorkerStart']> = (title, 
 
 /** Vite, Next.js and Nuxt set this value while they reload, and test runners set another. Deno would ask its user before we read it. */
 function isDevelopment(): boolean {
-  const permission = Object(globalThis).Deno?.permissions.querySync({ name: 'env', variable: 'NODE_ENV' });
+  const permission = (globalThis as Globals).Deno?.permissions.querySync({ name: 'env', variable: 'NODE_ENV' });
   return (permission?.state ?? 'granted') === 'granted' && process.env.NODE_ENV === 'development';
 }
 

@@ -52,7 +52,8 @@ export const pageRuntime: Runtime = {
   monotonicNow: () => performance.now(),
   setTimer: (ms, callback, isBackground) => {
     const timer = setTimeout(callback, ms);
-    if (isBackground) Object(timer).unref?.();
+    // In a browser, a timer is only a number.
+    if (isBackground) (timer as { unref?(): void }).unref?.();
     return () => clearTimeout(timer);
   },
   soon: inMicrotask,

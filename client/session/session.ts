@@ -1,5 +1,6 @@
 /** Sessions. Each has its own read position and write queue, and all sessions of a client share its connections. */
 
+import { asRecord } from '../../protocol/unknown.ts';
 import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { Nodes, Reach } from '../connection/nodes.ts';
@@ -229,9 +230,10 @@ class ClientSession<T> implements Session<T> {
   }
   async relation(a: number, b: number, options?: CallOptions): Promise<Relation> {
     return this.#ask(`/messages/${a}/relation/${b}`, options, (body) => {
-      const { relation } = Object(body);
-      if (!['before', 'after', 'concurrent', 'same'].includes(relation)) throw new InvalidAnswer('a relation');
-      return relation as Relation;
+      const { relation } = asRecord(body);
+      if (relation === 'before' || relation === 'after' || relation === 'concurrent' || relation === 'same')
+        return relation;
+      throw new InvalidAnswer('a relation');
     });
   }
 

@@ -1,5 +1,6 @@
 /** Checks the arguments and the results of steps. Pure. */
 import { stepLimits } from '../../database/schema/stepEntries.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { PermanentFailure } from '../common/handlerErrors.ts';
 import { byteLength } from '../messages/write.ts';
 import { checkJson, checkKey, checkOptions } from '../queues/checks.ts';
@@ -35,7 +36,7 @@ export function checkedEvents(events: string | readonly string[]): string[] {
 export function checkedDue(
   due: Due,
 ): { readonly afterMs: number; readonly at?: never } | { readonly at: string; readonly afterMs?: never } {
-  const { at, afterMs } = Object(due);
+  const { at, afterMs } = asRecord(due);
   if ((at === undefined) === (afterMs === undefined)) throw new TypeError('a time is either { afterMs } or { at }');
   checkOptions('a time', due, ['afterMs', 'at']);
   if (at === undefined) {
@@ -43,7 +44,8 @@ export function checkedDue(
     throw new TypeError(`afterMs must be a number of milliseconds from 0 to ten years, not ${afterMs}`);
   }
   // The nodes check a text, because `Date` would read one without an offset in this machine's time zone.
-  const text: unknown = typeof at === 'string' ? at : Object(at).toJSON?.();
+  const { toJSON } = asRecord(at);
+  const text: unknown = typeof at !== 'string' && typeof toJSON === 'function' ? toJSON.call(at) : at;
   if (typeof text !== 'string') throw new TypeError('at must be a valid Date, or a time in RFC 3339 notation');
   return { at: text };
 }

@@ -2,6 +2,7 @@
 import { queueNameOf } from '../../database/schema/jobNames.ts';
 import { type Step, stepLimits } from '../../database/schema/stepEntries.ts';
 import { sha256 } from '../../protocol/formats/sha256.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { byteLength } from '../messages/write.ts';
 import { checkWithHints } from '../queues/optionHints.ts';
 import type { JobOptions, PreparedJob } from '../queues/types.ts';
@@ -90,7 +91,7 @@ function childOf({ parent, queue, options }: Children, value: unknown): Prepared
     queueOf(job) === queueNameOf(parent.record)
   )
     throw new TypeError("a child cannot be in its parent's sequence, because each would wait for the other");
-  const message = { ...Object(job.values?.[0]), parent: parent.record, detached: detached ? true : undefined };
+  const message = { ...asRecord(job.values?.[0]), parent: parent.record, detached: detached ? true : undefined };
   // A job that has this id already would never report to this parent, so the write must fail.
   return { ...job, values: [message], ifNew: false, expected: noOffset };
 }

@@ -1,5 +1,6 @@
 /** Finds the mistakes in a handler that would otherwise make its job hang, or lose an event without a word (R172). */
 import type { Step, StepFold } from '../../database/schema/stepEntries.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { traceHere } from '../queues/working/deadlocks.ts';
 
 const frameName = 'functionOfStep';
@@ -14,7 +15,11 @@ export const callStepFunction = /* @__PURE__ */ Object.defineProperty(
 /** A runtime without asynchronous stack traces detects only the calls before the function's first `await`. */
 export const isInStepFunction = (): boolean => `${traceHere().stack}`.includes(frameName);
 
-const eventOf = ({ kind, result }: Step): string | undefined => (kind === 'waitFor' ? Object(result).event : undefined);
+/** Returns the name of the event that has ended a wait. */
+function takenEvent({ kind, result }: Step): string | undefined {
+  const { event } = asRecord(result);
+  return kind === 'waitFor' && typeof event === 'string' ? event : undefined;
+}
 
 /** A wait that the handler has called. It may have yet to be stored. */
 export type OpenWait = Pick<Step, 'name' | 'events'>;
@@ -39,7 +44,7 @@ export function findRenamedWait(
   };
   for (const step of fold.steps.values()) {
     if (!called.has(step.name)) {
-      const events = step.state === 'waiting' ? (step.events ?? []) : [eventOf(step)];
+      const events = step.state === 'waiting' ? (step.events ?? []) : [takenEvent(step)];
       for (const event of events) if (event !== undefined) rivals.set(event, step.name);
     }
     const conflict = names.has(step.name) && conflictOf(step);
@@ -72,7 +77,7 @@ export class LostRaces {
   /** Returns a warning if a loser has taken an event for which the job is about to park. */
   findLostEvent(awaited: readonly Step[]): string | undefined {
     for (const loser of this.#losers) {
-      const event = eventOf(loser) as string;
+      const event = takenEvent(loser) as string;
       const next = awaited.find(({ events }) => events?.includes(event));
       if (!next) continue;
       return `waits in the step ${JSON.stringify(next.name)} for the event ${JSON.stringify(event)}, but the wait ${JSON.stringify(loser.name)} has taken one after it had lost a race. Instead of a race, use one waitFor with several events and a timeout`;

@@ -1,6 +1,7 @@
 /** What a handler with steps gets. Each call says what to store if its step is new, and how to read its outcome. */
 import { queueNameOf } from '../../database/schema/jobNames.ts';
 import { outcomeOfChild, type StepOutcome, stepKeyOf } from '../../database/schema/stepEntries.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { checkOptions } from '../queues/checks.ts';
 import type { RunningJob } from '../queues/types.ts';
 import { ownIdWarning, streamsAfterAttaching } from '../queues/working/attachments.ts';
@@ -77,7 +78,7 @@ export function stepJobOf(job: RunningJob<unknown>, run: StepRun): UntypedJob {
       options: CallAllOptions & { readonly settled?: boolean } = {},
     ) {
       run.begin(name, 'callAll', (stored) => {
-        if (typeof values === 'string' || !(Symbol.iterator in Object(values)))
+        if (typeof values === 'string' || !(Symbol.iterator in asRecord(values)))
           throw new TypeError('callAll takes a list of values');
         for (const write of writesOfCallAll(name, { parent: run, queue, options }, [...values], stored))
           run.store(write);

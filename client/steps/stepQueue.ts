@@ -1,5 +1,6 @@
 /** Implements `stepQueue()`. It is an ordinary queue, whose worker wraps the handler in a `StepRun`. */
 import { streamOf } from '../../database/schema/jobNames.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { sourceOf } from '../copies.ts';
@@ -83,9 +84,9 @@ function getSteps(source: StreamSource, queue: string, id: string, options: Call
       tries: new Attempts('read'),
       call: (tryMs) => ({ path: `/v1/queues/${queue}/steps?${query}&timeout=${tryMs}` }),
       read: async ({ response }) => {
-        const json = Object(await response.json());
+        const json = asRecord(await response.json());
         if (!Array.isArray(json.steps)) throw new InvalidAnswer('a list of steps');
-        return json;
+        return json as JobSteps;
       },
     }),
   );

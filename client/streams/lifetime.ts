@@ -1,5 +1,6 @@
 /** Sets and changes a stream's settings, and deletes streams by prefix. Only the full client has these calls, and sockets do not carry them. */
 
+import { asRecord, isInteger } from '../../protocol/unknown.ts';
 import { hintForSeveral, InvalidAnswer, LogError } from '../common/errors.ts';
 import type { ConfigureOptions, DeleteOptions } from '../types.ts';
 import type { DeletionBody, DeletionStep, StreamChangeBody } from '../wire.ts';
@@ -50,8 +51,9 @@ async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptio
         body: JSON.stringify({ ...fields, from }),
       }),
       read: async ({ response }): Promise<DeletionStep> => {
-        const { streams, next } = Object(await response.json());
-        if (Number.isInteger(streams) && (next === null || next > from)) return { streams, next };
+        const { streams, next } = asRecord(await response.json());
+        if (isInteger(streams) && (next === null || (typeof next === 'string' && next > from)))
+          return { streams, next };
         throw new InvalidAnswer();
       },
     });

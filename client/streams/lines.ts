@@ -1,5 +1,6 @@
 /** The request that all listings share. */
 
+import { asRecord } from '../../protocol/unknown.ts';
 import { InvalidAnswer } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { CallOptions } from '../types.ts';
@@ -21,9 +22,9 @@ export function askLines<T>(
       read: async ({ response }) => {
         const lines = (await response.text()).split('\n');
         const isComplete = lines.pop() === '';
-        const entries = lines.map((line) => Object((options.parse ?? JSON.parse)(line)));
+        const entries = lines.map((line) => asRecord((options.parse ?? JSON.parse)(line)));
         if (isComplete && entries.every((entry) => names.some((name) => typeof entry[name] === 'string')))
-          return entries;
+          return entries as T[];
         throw new InvalidAnswer(`a list of ${names[0]}s`);
       },
     }),

@@ -6,6 +6,8 @@
  * - A pattern of AWS, such as `0 10 * * ? *`, runs every hour, because the first of six fields is the seconds.
  * - An abbreviated zone is ambiguous: `BST` follows the time of Bangladesh, and `EST` has no summer time.
  */
+
+import { asRecord } from '../../protocol/unknown.ts';
 import type { Append, CallOptions, PendingTimer, Schedule } from '../types.ts';
 import type { StreamSource } from './calls.ts';
 import { listings } from './listings.ts';
@@ -45,10 +47,9 @@ export async function warnOfSchedules(
       return (await listed)?.find((timer) => timer.name === name);
     };
     for (const [name, timer] of Object.entries(timers ?? {})) {
-      const schedule: Schedule = Object(timer);
-      if ((schedule.cron ?? schedule.everyMs) === undefined) continue;
+      if (!isSchedule(timer)) continue;
       const subject = title ?? `the schedule ${JSON.stringify(name)} of ${stream}`;
-      await warnOf(source, subject, schedule, () => find(name)).catch(() => {});
+      await warnOf(source, subject, timer, () => find(name)).catch(() => {});
     }
   }
 }
@@ -117,4 +118,9 @@ async function nextRunsOf(cron: string, timezone: string, now: number): Promise<
   const { Cron } = await import('croner');
   const runs = new Cron(cron, { timezone, fixedTimeRule: 'no-wildcard' }).nextRuns(3, new Date(now));
   return ` By its pattern, the next runs are at ${runs.map(textOf).join(', ')}.`;
+}
+
+function isSchedule(timer: unknown): timer is Schedule {
+  const { cron, everyMs } = asRecord(timer);
+  return (cron ?? everyMs) !== undefined;
 }

@@ -1,4 +1,6 @@
 /** Bounds a wait that follows a stream until some worker has done its part. */
+
+import { errorCode } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { whenAborted } from '../runtime/waiting.ts';
@@ -18,7 +20,7 @@ export async function waitUntilFinished<R>(
     const stop = ended?.signal ?? signal;
     return await wait({ ...(stop && { signal: stop }), timeoutMs: Infinity });
   } catch (error) {
-    if (Object(error).code !== 'ABORTED' || signal?.aborted) throw error;
+    if (errorCode(error) !== 'ABORTED' || signal?.aborted) throw error;
     throw new LogError('TIMEOUT', `${stream} has not finished within ${timeoutMs} ms; is a worker running?`, {
       stream,
     });

@@ -1,11 +1,12 @@
 /** Implements `group()`: an operator's calls to a consumer group. Only the full client has them. */
 
+import { asRecord, isInteger } from '../../protocol/unknown.ts';
 import { InvalidAnswer } from '../common/errors.ts';
 import { confirmed, jsonType, keyFor, type StreamSource, write } from '../streams/calls.ts';
 import { envelopeOf } from '../streams/envelope.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions, DeadLetter, Group, LetterChoice } from '../types.ts';
-import type { LetterCount, LetterJson, StreamCount } from '../wire.ts';
+import type { LetterJson } from '../wire.ts';
 import { groupPathOf } from './groupCalls.ts';
 
 /** A name that is present but undefined is a mistake, and must not choose everything. The node refuses it as null. */
@@ -38,8 +39,8 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
         firstTryMs: timeoutMs / 2, // The node may have many letters to read.
         call: (tryMs) => ({ path: `${path}/${action}?timeout=${tryMs}`, headers: jsonType, body: bodyOf(options) }),
         read: async ({ response }) => {
-          const { letters }: LetterCount = Object(await response.json());
-          if (Number.isInteger(letters)) return letters;
+          const { letters } = asRecord(await response.json());
+          if (isInteger(letters)) return letters;
           throw new InvalidAnswer();
         },
       });
@@ -55,8 +56,8 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
       firstTryMs: timeoutMs / 2,
       call: (tryMs) => ({ path: `${path}/retry?timeout=${tryMs}`, headers: jsonType, body: '{"all":true}' }),
       read: async ({ response }) => {
-        const { streams }: StreamCount = Object(await response.json());
-        if (!Number.isInteger(streams)) throw new InvalidAnswer();
+        const { streams } = asRecord(await response.json());
+        if (!isInteger(streams)) throw new InvalidAnswer();
       },
     });
   }

@@ -11,6 +11,7 @@
  * Invariants: one handler runs at a time, and none begins after an interruption. What an interrupted one returns or throws is dropped.
  */
 
+import { errorCode } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
 import { sliceMs } from '../common/limits.ts';
 import { StopWithSignal, within } from '../runtime/waiting.ts';
@@ -122,7 +123,7 @@ export class LeaseRun implements LeaseControl {
     } catch (thrown) {
       const error = readable(thrown);
       // Closing the client makes a handler's own calls fail, and that is not the message's fault.
-      const isFailure = !this.#interruption && !(closing.aborted && Object(error).code === 'CLOSED');
+      const isFailure = !this.#interruption && !(closing.aborted && errorCode(error) === 'CLOSED');
       if (isFailure) settlement.fail(error);
     }
     this.#end();

@@ -1,4 +1,6 @@
 /** Checks a worker's options. JSON would turn some mistakes, such as NaN, into values that the nodes accept. Pure. */
+
+import { hasIdentity } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
 import type { WorkerOptions } from '../types.ts';
 
@@ -80,5 +82,5 @@ const invalid = (message: string): LogError => new LogError('PARAMETER_INVALID',
 function shown(value: unknown): string {
   if (typeof value === 'string') return `the string ${JSON.stringify(value)}`;
   if (typeof value === 'bigint') return `the BigInt ${value}`;
-  return Object(value) === value ? `of the type ${Object.prototype.toString.call(value).slice(8, -1)}` : String(value);
+  return hasIdentity(value) ? `of the type ${Object.prototype.toString.call(value).slice(8, -1)}` : String(value);
 }

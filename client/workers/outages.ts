@@ -1,5 +1,6 @@
 /** Measures how long a worker's call has been failing. */
 
+import { asRecord } from '../../protocol/unknown.ts';
 import type { LogError } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { SocketBroken } from '../connection/sockets.ts';
@@ -10,7 +11,7 @@ const heldMs = 1_000;
 
 function isBrokenConnection(error: LogError): boolean {
   // fetch wraps the error that says what happened.
-  const { code } = Object(Object(error.cause).cause ?? error.cause);
+  const { code } = asRecord(asRecord(error.cause).cause ?? error.cause);
   return error instanceof SocketBroken || code === 'ECONNRESET' || code === 'UND_ERR_SOCKET';
 }
 

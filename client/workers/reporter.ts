@@ -7,6 +7,8 @@
  * option, and the error that ends the worker. The workers of a queue also name each job that has died of crashing its workers, within
  * about ten seconds.
  */
+
+import { errorCode } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import { warnUser } from '../streams/warning.ts';
@@ -54,7 +56,7 @@ export class Reporter {
   /** The error of one of the worker's own calls, in the words that the application knows. */
   reworded(error: LogError): LogError {
     // The worker set explains a clash of names, because it knows all the groups.
-    return (Object(error).code !== 'GROUP_DIFFERS' && this.#plan.reword?.(error)) || error;
+    return (errorCode(error) !== 'GROUP_DIFFERS' && this.#plan.reword?.(error)) || error;
   }
 
   /** Building an error takes long, so none is built unless the application listens. */

@@ -1,4 +1,6 @@
 /** Writes a lease's settlement. If a node refuses the results, it waits for free space, or revises them and tries again. */
+
+import { asRecord } from '../../protocol/unknown.ts';
 import type { LogError } from '../common/errors.ts';
 import { noteTaken } from '../streams/shortcuts.ts';
 import type { Held } from './context.ts';
@@ -19,8 +21,8 @@ export async function writeSettlement(held: Held, starts: Starts | undefined, li
       const reporting = starts?.reportBeyond(settled);
       if (reporting) await reporting;
       const response = await send(held, settled, starts?.msAgo, lingers);
-      if (settlement.reservations.length > 0) noteTaken(settlement.results.returned, Object(response).taken);
-      if (!settlement.failure) settlement.hooks?.written?.(Object(response).offsets);
+      if (settlement.reservations.length > 0) noteTaken(settlement.results.returned, asRecord(response).taken);
+      if (!settlement.failure) settlement.hooks?.written?.(asRecord(response).offsets as readonly string[]);
       return;
     } catch (thrown) {
       const error = held.context.reporter.reworded(thrown as LogError);

@@ -1,5 +1,6 @@
 /** Refuses the parts of XState that a workflow cannot run durably. Pure. */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import { asRecord } from '../../protocol/unknown.ts';
 import { Holes } from './holes.ts';
 import { actionListsOf, invokedBy, isMachine, statesOf } from './matching/parts.ts';
 import type { Classes } from './types.ts';
@@ -50,8 +51,8 @@ export function checkDurable(machine: AnyStateMachine, checked = new Set<AnyStat
   for (const node of statesOf(machine.root)) {
     const where = `the state ${node.id}`;
     for (const action of actionListsOf(node).flatMap(({ items }) => items)) {
-      const resolved = typeof action === 'function' ? action : actions[Object(action).type ?? action];
-      if (Object(resolved).type === 'xstate.emit') throw notDurable(where, 'emit');
+      const resolved = typeof action === 'function' ? action : actions[String(asRecord(action).type ?? action)];
+      if (asRecord(resolved).type === 'xstate.emit') throw notDurable(where, 'emit');
     }
     for (const src of invokedBy(node)) {
       const logic = typeof src === 'string' ? (actors[src] as AnyActorLogic | undefined) : src;

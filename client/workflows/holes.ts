@@ -5,6 +5,7 @@
  * Only the hole's value is taken from that replay. An inline function that `enqueueActions` has made is a hole until it has run.
  */
 
+import { asRecord, hasIdentity } from '../../protocol/unknown.ts';
 import { hashOf } from '../streams/calls.ts';
 import { type Actor, type Hole, type Instance, liveValues } from './instance.ts';
 import { plainTextOf, tokenOf } from './matching/texts.ts';
@@ -13,24 +14,24 @@ import { withSharedLists } from './sharedLists.ts';
 import { type HoleStore, store } from './values.ts';
 
 const isCode = (value: unknown): value is object =>
-  typeof value === 'function' || typeof Object(value).getInitialSnapshot === 'function';
+  typeof value === 'function' || typeof asRecord(value).getInitialSnapshot === 'function';
 
 /** How often each object has become a new hole. Taking a step again makes new objects, so only the program's own are seen twice. */
 const sightings = new WeakMap<object, number>();
 
 /** Whether the object says what its content is, as a Decimal does. */
 const isValue = (value: object): boolean =>
-  typeof Object(value).toJSON === 'function' ||
-  (typeof value.valueOf === 'function' && Object(value.valueOf()) !== value.valueOf());
+  typeof asRecord(value).toJSON === 'function' ||
+  (typeof value.valueOf === 'function' && !hasIdentity(value.valueOf()));
 
 /** Whether it is an object of the program, such as a database client. Its content may change at any time, and is not the instance's. */
 export const isService = (value: unknown): boolean =>
-  (sightings.get(Object(value)) ?? 0) > 1 && !isValue(Object(value));
+  hasIdentity(value) && (sightings.get(value) ?? 0) > 1 && !isValue(value);
 
 export function holeOf(value: unknown): Hole {
   if (isCode(value)) return { what: 'a function', check: tokenOf(value), length: plainTextOf(value).length };
   const what =
-    typeof value === 'symbol' ? 'a symbol' : `an instance of ${Object(value).constructor?.name || 'a class'}`;
+    typeof value === 'symbol' ? 'a symbol' : `an instance of ${asRecord(value).constructor?.name || 'a class'}`;
   return {
     what: what.replace('an instance of Object', 'an object with methods'),
     check: isService(value) ? 0 : checkOf(value),
@@ -44,7 +45,7 @@ function checkOf(value: unknown): number {
     return '$' in this && (key === 'class' || key === 'lost') ? undefined : part;
   }
   try {
-    const isOpaque = Object.keys(value).length === 0 && typeof Object(value).toJSON !== 'function';
+    const isOpaque = Object.keys(value).length === 0 && typeof asRecord(value).toJSON !== 'function';
     return hashOf(
       JSON.stringify(store(isOpaque ? [`${value}`, value.valueOf(), gettersOf(value)] : value), withoutNames),
     );
@@ -81,7 +82,7 @@ export class Holes implements HoleStore {
     const id = `${this.#count}.${this.#next}`;
     this.#values.set(id, value);
     this.#ids.set(value, id);
-    if (Object(value) === value) sightings.set(value as object, (sightings.get(value as object) ?? 0) + 1);
+    if (hasIdentity(value)) sightings.set(value, (sightings.get(value) ?? 0) + 1);
     const advice = isCode(value)
       ? 'give it a name in `setup()`'
       : 'add its class to the option `classes`, or use plain data';

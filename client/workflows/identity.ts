@@ -1,5 +1,6 @@
 /** A context is restored as a copy, so `context.plan === plans.pro` is false after the step that has set it. This finds such code. Pure. */
 import type { AnyStateMachine } from 'xstate';
+import { asRecord } from '../../protocol/unknown.ts';
 import { functionsIn } from './matching/texts.ts';
 import type { Stored } from './values.ts';
 
@@ -15,7 +16,7 @@ function comparedNamesOf(machine: AnyStateMachine): readonly string[] {
   if (known) return known;
   // XState's own functions have no `context`, and neither do most helpers.
   const texts = functionsIn(machine)
-    .filter((code) => !Object(code).type)
+    .filter((code) => !asRecord(code).type)
     .map(String)
     .filter((text) => text.includes('context'));
   const pairs = texts.flatMap((text) =>
@@ -32,8 +33,8 @@ function comparedNamesOf(machine: AnyStateMachine): readonly string[] {
 const isCopy = (stored: Stored): boolean =>
   typeof stored === 'object' &&
   stored !== null &&
-  !/^(hole|actor|same)$/.test(Object(stored).$) &&
-  typeof Object(stored).data !== 'number';
+  !/^(hole|actor|same)$/.test(`${asRecord(stored).$}`) &&
+  typeof asRecord(stored).data !== 'number';
 
 /** Returns a warning if the machine compares an object in this context by its identity. It looks two levels deep. */
 export function identityWarningOf(machine: AnyStateMachine, context: Stored): string | undefined {
@@ -41,11 +42,11 @@ export function identityWarningOf(machine: AnyStateMachine, context: Stored): st
   if (names.length === 0) return undefined;
   const holders = [
     ['context', context],
-    ...Object.entries(Object(context)).map(([key, value]) => [`context.${key}`, value]),
+    ...Object.entries(asRecord(context)).map(([key, value]) => [`context.${key}`, value]),
   ];
   for (const [path, holder] of holders) {
     const name = names.find(
-      (each) => isCopy(holder) && Object.hasOwn(holder as object, each) && isCopy(Object(holder)[each]),
+      (each) => isCopy(holder) && Object.hasOwn(holder as object, each) && isCopy(asRecord(holder)[each]),
     );
     // An object that the context holds twice is still one, and may well be compared with its other occurrence.
     if (name !== undefined && !JSON.stringify(context).includes('"$":"same"'))

@@ -5,6 +5,7 @@
  * or an action. The last two are *tasks*. An effect ends with a message that names it as its `cause`.
  */
 
+import { asRecord } from '../../protocol/unknown.ts';
 import type { Patch } from './patches.ts';
 import type { StateValue } from './types.ts';
 import { isUnstored, type Stored } from './values.ts';
@@ -217,7 +218,7 @@ export function lacksWholeValues({ actors }: Instance): boolean {
   const lacksValue = (effect: Effect): boolean => {
     if (effect.kind === 'timer') return isUnstored(effect.event);
     if (effect.kind === 'actor') return isUnstored(effect.src) || isUnstored(effect.input);
-    return [effect.src, effect.event, effect.params, Object(effect.context).set].some(isUnstored);
+    return [effect.src, effect.event, effect.params, asRecord(effect.context).set].some(isUnstored);
   };
   return actors.some(
     ({ src, context, output, effects }) =>

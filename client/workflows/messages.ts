@@ -4,6 +4,8 @@
  * An event is stored as plain JSON with a `type`, so any program can read and append events. The library's own data is in fields that
  * begin with `$`. A message without a `type` is not an event.
  */
+
+import { asRecord } from '../../protocol/unknown.ts';
 import { isError } from '../runtime/realms.ts';
 import type { Effect, Setbacks } from './instance.ts';
 import { isSeal, sealField } from './migration/oldRecords.ts';
@@ -158,7 +160,7 @@ export function eventOf(message: Message, scope: ValueScope = {}, isJson = false
   if (typed && !isJson) return typed;
   const event = typed ? plainJsonOf(typed, true) : JSON.parse(JSON.stringify(json));
   // Without its types, a task's error is a plain object.
-  const { name, message: text } = Object(event.error);
+  const { name, message: text } = asRecord(event.error);
   const isError = isReserved(event.type) && typeof name === 'string' && typeof text === 'string';
   return isError ? { ...event, error: Object.assign(new Error(text), event.error) } : event;
 }

@@ -1,4 +1,6 @@
 /** The error of an instance that this process cannot continue with its machine. The instance does not fail, but waits for other code. */
+
+import { asRecord } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
 
 const code = 'MACHINE_MISMATCH';
@@ -28,7 +30,7 @@ export interface Doubt<T> {
 }
 
 const choices = new WeakMap<object, readonly string[]>();
-export const choicesOf = (error: unknown): readonly string[] => choices.get(Object(error)) ?? [];
+export const choicesOf = (error: unknown): readonly string[] => choices.get(asRecord(error)) ?? [];
 
 /** Returns the option that an operator has chosen. Until then, it throws, and the instance waits. */
 export function chosen<T>(answers: Answers, { reason, question, options }: Doubt<T>): T {

@@ -1,5 +1,6 @@
 /** An operator's calls: `list`, `describe`, `retry`, `cancel`, `match` and `delete`. They need no XState, so the command can use them too. */
 
+import { errorCode } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
 import { deleteStream, isMissing, lacksRight } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
@@ -279,7 +280,7 @@ export class Operator {
     try {
       for await (const { letter } of this.#group.deadLetters({ ...bounds(), stream })) letters.push(letter);
     } catch (error) {
-      if (!lacksRight(error) && Object(error).code !== 'GROUP_NOT_FOUND') throw error;
+      if (!lacksRight(error) && errorCode(error) !== 'GROUP_NOT_FOUND') throw error;
     }
     return letters;
   }

@@ -6,6 +6,8 @@
  *
  * The patrol begins ten minutes after the worker's start, reads up to 20 instances a second, and stops at 100 that wait.
  */
+
+import { asRecord } from '../../protocol/unknown.ts';
 import { sleep } from '../runtime/waiting.ts';
 import { listings } from '../streams/listings.ts';
 import type { History } from './history.ts';
@@ -34,7 +36,7 @@ export async function patrol(instances: Instances, program: Program, signal: Abo
   const options = { signal, timeoutMs: Infinity };
   const report = (error: unknown): void => {
     if (!signal.aborted && !source.closing.aborted)
-      source.nodes.notice(`workflow ${name}: cannot check for waiting instances: ${Object(error).message}`, error);
+      source.nodes.notice(`workflow ${name}: cannot check for waiting instances: ${asRecord(error).message}`, error);
   };
 
   /** Resolves with whether the instance waits. */

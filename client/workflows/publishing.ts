@@ -3,7 +3,10 @@
  *
  * The structure goes into a kept stream beside the instances' snapshots, and its messages have the `status` `machine`.
  */
+
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
+import { asRecord } from '../../protocol/unknown.ts';
+import { LogError } from '../common/errors.ts';
 import { appendAll, isMissing, isOvertaken, noOffset } from '../streams/calls.ts';
 import type { Instances } from './instances.ts';
 import { invokedBy, statesOf } from './matching/parts.ts';
@@ -14,7 +17,7 @@ import type { StateRecord } from './types.ts';
 /** A guard is a name, an object with a `type`, or an inline function. */
 function guardNameOf(guard: unknown): string | null {
   if (guard === undefined) return null;
-  const name = typeof guard === 'string' ? guard : Object(guard).type;
+  const name = typeof guard === 'string' ? guard : asRecord(guard).type;
   return typeof name === 'string' ? name : '…';
 }
 
@@ -68,8 +71,8 @@ export async function publishStructures(
     } catch (error) {
       if (signal.aborted || source.closing.aborted) return;
       // After a conflict, another worker that started at the same time has published its own.
-      if (isOvertaken(Object(error))) continue;
-      source.nodes.notice(`${stream}: the dashboard cannot draw this machine: ${Object(error).message}`, error);
+      if (error instanceof LogError && isOvertaken(error)) continue;
+      source.nodes.notice(`${stream}: the dashboard cannot draw this machine: ${asRecord(error).message}`, error);
     }
   }
 }

@@ -1,4 +1,6 @@
 /** Reads the history of an instance from a node. */
+
+import { asRecord, errorCode } from '../../protocol/unknown.ts';
 import { maxLast } from '../common/limits.ts';
 import { isMissing, noOffset, type StreamSource } from '../streams/calls.ts';
 import { readAll } from '../streams/reader.ts';
@@ -25,7 +27,7 @@ export async function readHistory(
       await adopt(source, stream, bounds, history, messages);
     return history;
   } catch (error) {
-    if (known && Object(error).code === 'OFFSET_GONE') return readHistory(source, fold, stream, bounds);
+    if (known && errorCode(error) === 'OFFSET_GONE') return readHistory(source, fold, stream, bounds);
     if (isMissing(error)) return new History(fold);
     throw error;
   }
@@ -41,7 +43,7 @@ export const messagesOf = <V = Message>(
 async function catchUp(source: StreamSource, stream: string, bounds: Bounds, history: History): Promise<boolean> {
   const messages = await messagesOf(source, stream, { ...bounds(), after: history.offset });
   const [first] = messages;
-  if (first && mayCreateStream(Object(first.value))) {
+  if (first && mayCreateStream(asRecord(first.value))) {
     const earlier = await messagesOf(source, stream, { ...bounds(), last: 1, before: first.offset });
     if (earlier.length === 0) return false;
   }
@@ -75,8 +77,8 @@ async function readBack(
 
 /** Whether a reader may begin at this message. A record without `after`, a copy and a restored one count only if all before them agree. */
 function isInItsPlace(messages: readonly Envelope<Message>[], index: number): boolean {
-  const message: Message = Object(messages[index]?.value);
-  const { after, skip = 0 } = Object(message.$step);
+  const message: Message = asRecord(messages[index]?.value);
+  const { after, skip = 0 } = message.$step ?? {};
   return isStart(message) || (isAnchor(message) && after !== undefined && messages[index - 1 - skip]?.offset === after);
 }
 

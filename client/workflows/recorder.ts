@@ -8,6 +8,7 @@
  * - It fails a probe for as long as the instance waits (patrol.ts).
  */
 
+import { asRecord } from '../../protocol/unknown.ts';
 import { InstanceFailed } from '../common/handlerErrors.ts';
 import { hashOf } from '../streams/calls.ts';
 import { createExpiring } from '../streams/lifetime.ts';
@@ -47,7 +48,7 @@ export class Recorder {
   async handle(delivery: Delivery<unknown>, lease: LeaseControl): Promise<Append[]> {
     const { log, instances } = this.#workflow;
     const { stream, offset } = delivery;
-    const message: Message = Object(delivery.value);
+    const message: Message = asRecord(delivery.value);
     const { type } = message;
     if (message.$failed && !isEvent(message)) return this.#handleFailure(delivery);
     if (message.$probe && !isEvent(message)) return this.#handleProbe(delivery, lease);
@@ -97,7 +98,7 @@ export class Recorder {
   ): Promise<Append[]> {
     const { log, instances } = this.#workflow;
     const { stream, time, signal } = delivery;
-    const message: Message = Object(delivery.value);
+    const message: Message = asRecord(delivery.value);
     const instance = history.recorded;
     if (!instance || (!isAdopted(instance) && record?.deferredAfter === undefined)) return [];
     const bounds = instances.boundsOf({ signal });

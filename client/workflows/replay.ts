@@ -2,6 +2,8 @@
  * Completes a record that lacks values, with those of a *replay*: the instance as the deployed machine computes it from the same events. The
  * record decides all that it holds. If the replay does not prove a missing value, the instance waits. Pure.
  */
+
+import { asRecord } from '../../protocol/unknown.ts';
 import { holeOf, isService } from './holes.ts';
 import {
   type Actor,
@@ -104,7 +106,7 @@ function withWholeValues(recorded: Instance, replayed: Instance | null): Instanc
 
   const filled = (stored: Stored, computed: Stored): Stored => {
     if (!isUnstored(stored)) return stored;
-    if (Object(stored).check !== undefined && Object(stored).check !== unstoredOf(computed).check)
+    if (asRecord(stored).check !== undefined && asRecord(stored).check !== unstoredOf(computed).check)
       throw differs('led to another value');
     return computed;
   };
@@ -124,7 +126,7 @@ function withWholeValues(recorded: Instance, replayed: Instance | null): Instanc
     const hasContext = !isUnstored(actor.context);
     // An action's context is a patch to its actor's, so the two must come from the same side.
     const keepsPatch = (effect: Effect): boolean =>
-      hasContext && !isUnstored(Object(Reflect.get(effect, 'context')).set);
+      hasContext && !isUnstored(asRecord(Reflect.get(effect, 'context')).set);
     return {
       ...actor,
       src: filled(actor.src, computed.src),

@@ -1,6 +1,7 @@
 /** Implements `open()`: follows an instance from its last record on. */
 
 import type { AnyEventObject, AnyMachineSnapshot } from 'xstate';
+import { asRecord, errorCode } from '../../protocol/unknown.ts';
 import { LogError, withOutcome } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { InContext } from '../runtime/asyncContext.ts';
@@ -127,7 +128,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
       this.#history.add(message);
       const instance = this.#history.current as Instance;
       const viewOf = ({ actors: [root], failure }: Instance): unknown => [root?.state, root?.context, failure?.reason];
-      if (!isEvent(Object(message.value)) && !diff(viewOf(this.#instance), viewOf(instance))) return;
+      if (!isEvent(asRecord(message.value)) && !diff(viewOf(this.#instance), viewOf(instance))) return;
       this.#instance = instance;
       this.#state = this.#snapshotOf(instance);
       for (const subscriber of this.#subscribers) subscriber(this.#state);
@@ -138,9 +139,11 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
 
   #fail(cause: unknown): void {
     if (this.#ended.signal.aborted) return;
-    const { code = 'REDUCE_FAILED', message: reason } = Object(cause);
+    const { message: reason } = asRecord(cause);
     const message = `the replica of ${this.#stream} failed at offset ${this.offset}: ${reason}`;
-    this.#ended.abort(new LogError(code, message, { outcome: 'not_done', stream: this.#stream, cause }));
+    this.#ended.abort(
+      new LogError(errorCode(cause) || 'REDUCE_FAILED', message, { outcome: 'not_done', stream: this.#stream, cause }),
+    );
     this.#instances.source.nodes.notice(message, this.#ended.signal.reason);
   }
 }

@@ -1,6 +1,7 @@
 /** Implements `send()`: an event is appended with its step, if the newest state accepts it. */
 
 import type { AnyEventObject, AnyMachineSnapshot } from 'xstate';
+import { asRecord } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
 import { repeatWindow } from '../common/limits.ts';
 import { differenceOf } from '../state/states.ts';
@@ -44,7 +45,7 @@ export async function send(sending: Sending, history: History): Promise<AnyMachi
       const instance = await instances.update(stream, known, keyed, choose, { race, pushIn });
       return snapshotOf(machineOf(`${instance?.version}`), instance as NonNullable<typeof instance>, classes);
     } catch (error) {
-      const { code, outcome } = Object(error);
+      const { code, outcome } = asRecord(error);
       const isReused = code === 'KEY_REUSED';
       // The state may refuse an event only because an earlier attempt has appended it.
       if (key === undefined || !(isReused || code === 'EVENT_REFUSED' || outcome === undefined)) throw error;
@@ -93,7 +94,7 @@ async function wasSent(
     // There is no telling what a function made then.
     if (!isLast || typeof command === 'function') continue;
     const event = eventOf(messageOf(withoutRecord(command, program), program), program);
-    const events = recent.map(({ value }) => Object(value)).filter(isEvent);
+    const events = recent.map(({ value }) => asRecord(value)).filter(isEvent);
     if (events.every((message) => differenceOf(eventOf(message, program), event))) throw refusal;
   }
   return true;

@@ -4,6 +4,8 @@
  * Pending work describes the list in which it stood, so that it can be found after a deploy (matching/). In memory, the work of one list
  * shares that description, but JSON would repeat it. So a record has each long list once, in `sharedLists`, and the work refers to it.
  */
+
+import { asRecord, hasIdentity } from '../../protocol/unknown.ts';
 import type { Actor, Effect, Instance } from './instance.ts';
 
 /** An instance as its record holds it. */
@@ -40,15 +42,15 @@ export function withSharedLists(instance: Instance): StoredInstance {
   /** Moves a description that has long lists to the field `shared`. */
   const sharing = (holder: Fields, name: string): Fields => {
     const { [name]: description, ...rest } = holder;
-    const isShared = Object.values(Object(description)).some(needsReference);
+    const isShared = Object.values(asRecord(description)).some(needsReference);
     return isShared ? { ...rest, shared: mapFields(description as Fields, referenceTo) } : holder;
   };
   const actors = mapWork(instance.actors, (work) => {
     if (work.kind === 'timer') {
-      const { all, ...after } = Object(work.after);
+      const { all, ...after } = asRecord(work.after);
       return needsReference(all) ? { ...work, after: { ...after, shared: referenceTo(all) } } : work;
     }
-    const src = Object(work.src).among ? sharing(work.src as Fields, 'among') : work.src;
+    const src = asRecord(work.src).among ? sharing(work.src as Fields, 'among') : work.src;
     return { ...sharing(work, 'invoked'), src };
   });
   return places.size === 0 ? instance : { ...instance, actors, sharedLists: [...places.keys()] };
@@ -56,8 +58,9 @@ export function withSharedLists(instance: Instance): StoredInstance {
 
 function hasLongList(work: Work): boolean {
   if ('kind' in work && work.kind === 'timer') return isLong(work.after?.all);
-  const among = typeof work.src === 'string' ? undefined : Object(work.src).among;
-  return isLong(Object(work).invoked?.tokens) || isLong(among?.tokens) || isLong(among?.branches);
+  if ('invoked' in work && isLong(work.invoked?.tokens)) return true;
+  const among = typeof work.src === 'string' ? undefined : asRecord(work.src).among;
+  return hasIdentity(among) && (isLong(asRecord(among).tokens) || isLong(asRecord(among).branches));
 }
 
 // --------------------------------------------------------------------------------------------------------- reading
@@ -66,16 +69,19 @@ function hasLongList(work: Work): boolean {
 export function withOwnLists(stored: StoredInstance): Instance {
   if (!stored.sharedLists) return stored;
   const { sharedLists, ...instance } = stored;
-  const listAt = (value: unknown): unknown => sharedLists[Object(value).list] ?? value;
+  const listAt = (value: unknown): unknown => {
+    const { list } = asRecord(value);
+    return typeof list === 'number' ? (sharedLists[list] ?? value) : value;
+  };
   const actors = mapWork(instance.actors, ({ shared, ...work }) => {
     if (work.kind === 'timer') {
-      const { shared: all, ...after } = Object(work.after);
+      const { shared: all, ...after } = asRecord(work.after);
       return all ? { ...work, after: { ...after, all: listAt(all) } } : work;
     }
-    const { shared: among, ...src } = typeof work.src === 'string' ? ({} as Fields) : Object(work.src);
+    const { shared: among, ...src } = typeof work.src === 'string' ? ({} as Fields) : asRecord(work.src);
     return {
       ...work,
-      ...(among && { src: { ...src, among: mapFields(among, listAt) } }),
+      ...(among ? { src: { ...src, among: mapFields(asRecord(among), listAt) } } : {}),
       ...(shared && work.isInvoked && !work.invoked ? { invoked: mapFields(shared as Fields, listAt) } : {}),
     };
   });

@@ -29,7 +29,7 @@ import { work } from './worker.ts';
 
 /** Call this with the first argument of a promise actor or an action. Outside a workflow, every call gets a new key. */
 export const taskOf = ({ self, signal }: { readonly self: object; readonly signal?: AbortSignal }): Task =>
-  Object(self)[taskKey] ?? {
+  (self as { readonly [taskKey]?: Task })[taskKey] ?? {
     key: randomName(standardRuntime, 3),
     signal: signal ?? new AbortController().signal,
     retries: 0,

@@ -7,6 +7,7 @@
 
 import type { ListedGroup, ListedPosition } from '../../api/groupStatus.ts';
 import { parseOffset } from '../../database/schema/envelopes.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 
 /** A position, counted from the first message that the backup has of its stream. */
 export interface SavedPosition extends Omit<ListedPosition, 'unacknowledged'> {
@@ -27,8 +28,8 @@ export function savedPositionOf({ unacknowledged, ...state }: ListedPosition, co
 const isOffset = (text: unknown): boolean => typeof text === 'string' && parseOffset(text) !== undefined;
 
 function isGroup(fields: unknown): boolean {
-  const { group, streams, paused, letters } = Object(fields);
-  const { finished_to, finished, replaying } = Object(letters);
+  const { group, streams, paused, letters } = asRecord(fields);
+  const { finished_to, finished, replaying } = asRecord(letters);
   const hasLetters = [[finished_to], finished, replaying].every((list) => Array.isArray(list) && list.every(isOffset));
   return typeof group === 'string' && typeof streams === 'string' && typeof paused === 'boolean' && hasLetters;
 }
@@ -38,8 +39,13 @@ export const areGroups = (list: unknown): list is ListedGroup[] => Array.isArray
 /** `groups` has the names of the groups in the header. */
 export function arePositions(list: unknown, groups: ReadonlySet<string>): list is ListedPosition[] {
   const isPosition = (fields: unknown): boolean => {
-    const { group, unacknowledged } = Object(fields);
-    return groups.has(group) && Number.isSafeInteger(unacknowledged) && unacknowledged >= 0;
+    const { group, unacknowledged } = asRecord(fields);
+    return (
+      typeof group === 'string' &&
+      groups.has(group) &&
+      Number.isSafeInteger(unacknowledged) &&
+      Number(unacknowledged) >= 0
+    );
   };
   return Array.isArray(list) && list.every(isPosition);
 }

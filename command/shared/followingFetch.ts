@@ -1,5 +1,6 @@
 /** The `fetch` of a command with `--dir`. The node of a folder can move to another process meanwhile, and then has another address and token. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { errorCode } from '../../protocol/unknown.ts';
 import type { Access } from '../../server/embedded/access.ts';
 import { Loopback } from '../../server/embedded/loopback.ts';
 
@@ -19,7 +20,7 @@ export function followingFetch(first: Access, find: () => Promise<Access | undef
         return await loopback.fetch(`${url}`.replace(first.url, current.url), { ...init, headers });
       } catch (error) {
         // Only a request that no node has seen is safe to repeat here.
-        if (Object(error).code !== 'ECONNREFUSED' || performance.now() > giveUpAt) throw error;
+        if (errorCode(error) !== 'ECONNREFUSED' || performance.now() > giveUpAt) throw error;
         const found = await find();
         if (found?.logId === first.logId) current = found;
       }

@@ -13,6 +13,7 @@ import { objectIn, readStream } from '../../client/raw.ts';
 import { offsetText, parseOffset } from '../../database/schema/envelopes.ts';
 import { covers, deadLettersOf } from '../../database/schema/groupRows.ts';
 import { placeOf, streamOf } from '../../database/schema/jobNames.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
@@ -28,11 +29,11 @@ const isBefore = (a: string, b: string): boolean => a < b;
 
 /** Whether the letter is from one of these streams. If a group reads dead letters, its own letters have those as their values. */
 function isFrom(letter: unknown, names: readonly string[]): boolean {
-  const { stream, value } = Object(letter);
+  const { stream, value } = asRecord(letter);
   if (typeof stream !== 'string') return false;
   // The letter of a job in a sequence names the sequence's stream instead of the job's record.
   const place = placeOf(stream);
-  const { id } = Object(value);
+  const { id } = asRecord(value);
   if (place?.folder === 'sequences' && typeof id === 'string' && names.includes(streamOf(place.queue, id))) return true;
   return names.includes(stream) || (stream.startsWith(deadPrefix) && isFrom(value, names));
 }

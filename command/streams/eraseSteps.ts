@@ -5,6 +5,7 @@ import { childLinkIn } from '../../database/reading/children.ts';
 import { isStepEntry } from '../../database/reading/jobSteps.ts';
 import { placeOf, siblingOf } from '../../database/schema/jobNames.ts';
 import { nameError } from '../../database/schema/limits.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
 import type { Stored } from '../shared/storedLines.ts';
@@ -48,7 +49,7 @@ export async function obstaclesInParent(
   if (parent === undefined) return [];
   const hasData = (message: string): boolean => {
     const { child, outcome } = objectIn(message);
-    return child === record && ('result' in Object(outcome) || 'error' in Object(outcome));
+    return child === record && ('result' in asRecord(outcome) || 'error' in asRecord(outcome));
   };
   if (!(await findIn(siblingOf(parent, 'steps'), calls, signal, hasData))) return [];
   return [

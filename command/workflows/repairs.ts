@@ -1,6 +1,7 @@
 /** Retries, cancels, matches and deletes an instance, and checks that it has happened. */
 import { setTimeout } from 'node:timers/promises';
 import { cancelType, type Instances, type Message, Operator, retryType } from '../../client/workflows/inspection.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { visible } from '../../server/logging/visible.ts';
 import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
@@ -85,7 +86,7 @@ async function leaveToWorker(
   const late = AbortSignal.timeout(target.timeoutMs);
   try {
     for await (const { value } of events.follow({ after, signal: AbortSignal.any([signal, late]) }))
-      if (Object(value).$step) return;
+      if (asRecord(value).$step) return;
   } catch (error) {
     if (!late.aborted || !hasCode(error, 'ABORTED')) throw error;
   }

@@ -5,6 +5,7 @@
  * order. A message that makes no sense where it stands is counted, and otherwise ignored.
  */
 import { sha256 } from '../../protocol/formats/sha256.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { streamOf } from './jobNames.ts';
 
 export const stepLimits = {
@@ -141,14 +142,15 @@ export class StepFold {
 
   /** Takes the next message, parsed, with its time. */
   apply(message: unknown, time = 0): void {
-    const entry = Object(message);
+    const entry = asRecord(message);
     this.count++;
     this.#time = time;
-    if ('event' in entry) this.#applyEvent(entry);
-    else if (typeof entry.step === 'string') this.#applyEnd(entry);
-    else if (typeof entry.wait === 'string') this.#applyWait(entry);
-    else if (typeof entry.call === 'string') this.#applyCall(entry);
-    else if (typeof entry.child === 'string') this.#applyReport(entry);
+    // One member tells the kind of an entry. Each of these methods checks the other members that it uses.
+    if ('event' in entry) this.#applyEvent(message as EventEntry);
+    else if (typeof entry.step === 'string') this.#applyEnd(message as EndEntry);
+    else if (typeof entry.wait === 'string') this.#applyWait(message as WaitEntry);
+    else if (typeof entry.call === 'string') this.#applyCall(message as CallEntry);
+    else if (typeof entry.child === 'string') this.#applyReport(message as ChildEntry);
   }
 
   #applyEnd({ step: name, result, error, ms, after, kind = 'step' }: EndEntry): void {
@@ -216,7 +218,7 @@ export class StepFold {
     if (!found || found.step.isFinal) return;
     const { step, call, child } = found;
     const before = outcomeOfChild(child);
-    const outcome = outcomeIn(Object(reported), call.queue, child.id);
+    const outcome = outcomeIn(asRecord(reported), call.queue, child.id);
     // Only a replay changes an outcome, so discarding a dead child does not.
     if (before && (outcome || !before.error)) return;
     child.reports.push({ number: this.count, outcome });
@@ -252,7 +254,7 @@ function rewind(call: Call, number: number): void {
 }
 
 function outcomeIn(
-  { state, result, error }: ChildEntry['outcome'],
+  { state, result, error }: Readonly<Record<string, unknown>>,
   queue: string,
   id: string,
 ): StepOutcome | undefined {

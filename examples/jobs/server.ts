@@ -1,5 +1,6 @@
 /** The web server. It only adds jobs, so it keeps answering while no worker runs. */
 import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { connect, LogError } from 'distributed-log/client';
 import { queuesOf, signUp } from './app.ts';
 
@@ -34,7 +35,7 @@ const server = createServer(async ({ method, url }, response) => {
   }
 });
 server.listen(Number(process.env.PORT ?? 0), '127.0.0.1', () => {
-  const { port } = Object(server.address());
+  const { port } = server.address() as AddressInfo;
   for (const path of ['users?email=ada@example.com', 'contacts?tenant=acme&name=[1-9]', 'thumbnails?image=cat.png'])
     console.log(`  curl -X POST 'http://127.0.0.1:${port}/${path}'`);
 });

@@ -1,6 +1,7 @@
 /** Runs the jobs of all four queues. Start as many of these processes as you like, and kill them at any time. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { connect } from 'distributed-log/client';
 import { work } from './app.ts';
@@ -17,4 +18,5 @@ const crm = createServer(async (request, response) => {
 await once(crm, 'listening');
 
 const log = connect((process.env.DISTRIBUTED_LOG_URLS ?? 'http://127.0.0.1:8001').split(','));
-await work(log, `http://127.0.0.1:${Object(crm.address()).port}`, (to, text) => console.log(`Mail to ${to}: ${text}`));
+const { port } = crm.address() as AddressInfo;
+await work(log, `http://127.0.0.1:${port}`, (to, text) => console.log(`Mail to ${to}: ${text}`));

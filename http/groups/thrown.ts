@@ -2,6 +2,7 @@
 
 import { maxThrownBytes } from '../../database/reading/jobMessages.ts';
 import { noReason } from '../../database/schema/groupRows.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 
 interface Thrown {
   readonly name: string;
@@ -28,7 +29,7 @@ function cut(value: unknown, length: number, causes: number): Thrown {
       : text.length > length
         ? `${text.slice(0, length).replace(/\p{Cs}$/u, '')}…`
         : text;
-  const { name, message = value, stack, cause } = Object(value) as Record<string, unknown>;
+  const { name, message = value, stack, cause } = asRecord(value);
   return {
     name: textOf(name) ?? 'Error',
     message: textOf(message) ?? noReason,

@@ -19,6 +19,7 @@ import { keyOf, siblingOf } from '../../database/schema/jobNames.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { maxRecentFailures } from '../../database/table/jobs/activity.ts';
 import { objectIn, parsed } from '../../protocol/formats/json.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import type { Queue } from './calls.ts';
 import { lastOf } from './snapshots.ts';
 
@@ -61,9 +62,9 @@ async function failuresInLetters(streams: StreamsFacade, { view, group }: Queue)
 /** Any client may have written the attempt, and an old letter has none. Then `time` and `reason` stand in. */
 function failureOf(id: string, attempt: string, time: number, reason: string = noReason): Failure {
   const { ended_at: endedAt, error } = objectIn(attempt);
-  const { name, message, cause } = Object(error);
+  const { name, message, cause } = asRecord(error);
   // Many errors say little without their cause, such as "fetch failed".
-  const because = textOf(Object(cause).message) ?? '';
+  const because = textOf(asRecord(cause).message) ?? '';
   const text = textOf(message) ?? reason;
   return {
     id,

@@ -6,6 +6,7 @@ import type { JobState } from '../../database/schema/jobMetadata.ts';
 import { prefixOf } from '../../database/schema/jobNames.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { objectIn } from '../../protocol/formats/json.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 
 /** The dead letters after an offset. A listing ends at `upTo`, so that it does not chase jobs that are retried and die again. */
 export interface LetterRange {
@@ -39,7 +40,7 @@ export function parseCursor(listing: Listing, text: string): Cursor {
 
 /** Rights are checked for the filters, so a cursor must not lead outside them. */
 function isCursorOf(listing: Listing, cursor: unknown): cursor is Cursor {
-  const { after, upTo, ...others } = Object(cursor);
+  const { after, upTo, ...others } = asRecord(cursor);
   if (typeof after === 'string') {
     const { began } = others;
     const areTimes = Array.isArray(began) && began.length === 2 && began.every(Number.isSafeInteger);

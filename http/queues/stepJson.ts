@@ -5,6 +5,7 @@ import type { step as stepShape, wait as waitShape } from '../../api/stepShapes.
 import { timeText } from '../../database/schema/envelopes.ts';
 import type { Step, StepFold } from '../../database/schema/stepEntries.ts';
 import { membersIn, membersOf, objectIn } from '../../protocol/formats/json.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { objectJson } from './objectJson.ts';
 
 export type Wait = TypeOf<typeof waitShape>;
@@ -15,7 +16,7 @@ const maxShownWaits = 10;
 export function entryIn(message: Buffer): unknown {
   const entry = objectIn(message);
   const members = membersIn(message);
-  const outcome = { ...Object(entry.outcome), result: membersOf(members?.get('outcome') ?? '{}')?.get('result') };
+  const outcome = { ...asRecord(entry.outcome), result: membersOf(members?.get('outcome') ?? '{}')?.get('result') };
   return { ...entry, result: members?.get('result'), data: members?.get('data'), outcome };
 }
 

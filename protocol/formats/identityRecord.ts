@@ -14,6 +14,7 @@ import { crc32 } from 'node:zlib';
 import { type Epoch, isNodeId, type NodeId } from '../epoch.ts';
 import { invariant } from '../logicalLog.ts';
 import { type Incarnation, maxMembers, maxVoters, type Roster } from '../membership/configuration.ts';
+import { asRecord } from '../unknown.ts';
 import { newestFormat } from './logFormats.ts';
 import type { Place, Unreadable } from './record.ts';
 
@@ -171,14 +172,14 @@ function identityOf(value: unknown): Identity | null {
     ...(fields.isDiskOutdated === true && { isDiskOutdated: true }),
   };
   if (rescue === undefined) return read;
-  const { firstId, nextId, wallTime } = Object(rescue);
+  const { firstId, nextId, wallTime } = asRecord(rescue);
   return isCount(firstId) && isCount(nextId) && isCount(wallTime)
     ? { ...read, rescue: { firstId, nextId, wallTime } }
     : null;
 }
 
 function extentOf(value: unknown): Extent | null {
-  const { segment, offset, fileBytes } = Object(value);
+  const { segment, offset, fileBytes } = asRecord(value);
   return isCount(segment) && isCount(offset) && isCount(fileBytes) ? { segment, offset, fileBytes } : null;
 }
 

@@ -15,6 +15,7 @@
 
 import { type Index, isNodeId, type Lamport, type NodeId } from '../epoch.ts';
 import { firstFormat, floorFormat, newestFormat } from '../formats/logFormats.ts';
+import { asRecord } from '../unknown.ts';
 import {
   Configuration,
   type Incarnation,
@@ -297,7 +298,7 @@ const isCount = (value: unknown, least: number): value is number =>
   Number.isSafeInteger(value) && (value as number) >= least;
 /** Only `POST /v1/restore` makes this request. */
 function skipIn(value: unknown): Change | null {
-  const { first_offset } = Object(value);
+  const { first_offset } = asRecord(value);
   return isCount(first_offset, 1) && first_offset <= maxFirstOffset ? { first_offset } : null;
 }
 function keepIn(value: unknown): Change | null {

@@ -5,6 +5,7 @@
  */
 import { closeSync, constants, fchmodSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { asRecord } from '../../protocol/unknown.ts';
 import { unlinkIfShared } from '../../storage/fileSystem.ts';
 import { giveToFolderOwner } from '../../storage/folderOwner.ts';
 
@@ -70,7 +71,8 @@ function restrict(fd: number): void {
 /** Returns undefined if the file is missing or half written. Throws if it may not be read. */
 export function readAccess(dir: string): Access | Starting | undefined {
   try {
-    return Object(JSON.parse(readFileSync(accessFileIn(dir), 'utf8')));
+    // Only the folder's holder writes this file.
+    return asRecord(JSON.parse(readFileSync(accessFileIn(dir), 'utf8'))) as object as Access | Starting;
   } catch (error) {
     if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;

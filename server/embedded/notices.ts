@@ -1,5 +1,6 @@
 /** Spares a program the notices of its client that only matter across a network. */
 import type { Options } from '../../client/node.ts';
+import { errorCode } from '../../protocol/unknown.ts';
 
 /** An attempt fails with these while the node pauses or moves to another process. If the call fails in the end, it rejects. */
 const passingCodes: readonly unknown[] = [
@@ -17,5 +18,5 @@ const passingCodes: readonly unknown[] = [
 export const withoutRetries =
   (notice: NonNullable<Options['notice']>, url: string): typeof notice =>
   (text, error) => {
-    if (!text.startsWith(`${url}: `) || !passingCodes.includes(Object(error).code)) notice(text, error);
+    if (!text.startsWith(`${url}: `) || !passingCodes.includes(errorCode(error))) notice(text, error);
   };

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { release } from '../../client/copies.ts';
+import { asRecord, errorCode } from '../../protocol/unknown.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { FolderLocked, thisProcess } from '../../storage/lock/lock.ts';
 import { messageOf } from '../messageOf.ts';
@@ -83,11 +84,12 @@ export function obstacleOf(error: unknown, { dir, port }: Place): Obstacle {
   const causes = causesOf(error);
   const locked = causes.find((cause) => cause instanceof FolderLocked);
   if (locked) return { code: 'FOLDER_IN_USE', message: locked.message, patienceMs: locked.isForeign ? 0 : lostRaceMs };
-  if (causes.some((cause) => Object(cause).code === 'EADDRINUSE')) {
+  if (causes.some((cause) => errorCode(cause) === 'EADDRINUSE')) {
     const message = `port ${port} is taken: stop the process that uses it, or choose another \`port\``;
     return { code: 'PORT_IN_USE', message };
   }
-  const reason = 'syscall' in Object(error) ? explainDiskError(error as NodeJS.ErrnoException, dir) : messageOf(error);
+  const reason =
+    'syscall' in asRecord(error) ? explainDiskError(error as NodeJS.ErrnoException, dir) : messageOf(error);
   const message = `the log in ${dir} cannot be opened: ${reason}`;
   if (error instanceof Damaged) return { code: 'NODE_FAILED', message, hint: damageHint(dir) };
   return { code: 'NODE_FAILED', message, ...(error instanceof PartOfCluster && { hint: clusterHint }) };

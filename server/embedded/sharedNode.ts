@@ -32,7 +32,8 @@ export interface Member {
 }
 
 const registryKey = Symbol.for(`distributed-log.openings ${release}`);
-const registry = (): Map<string, SharedNode> => (Object(globalThis)[registryKey] ??= new Map());
+const registry = (): Map<string, SharedNode> =>
+  ((globalThis as { [key: symbol]: Map<string, SharedNode> | undefined })[registryKey] ??= new Map());
 
 /** Creates the folder so that only this user can enter it, and returns the one path that all its names lead to. */
 export function folderAt(dir: string): string {

@@ -1,6 +1,7 @@
 /** The program of an embedded log's worker thread. sharedNode.ts starts it, and embeddedInstance.ts does its work. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Keep } from '../../protocol/membership/changes.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { answerCalls, notify } from '../thread/answerCalls.ts';
 import type { Access } from './access.ts';
 import { EmbeddedInstance } from './embeddedInstance.ts';
@@ -27,8 +28,8 @@ async function setRetention({ url, token }: Access, keep: Keep): Promise<void> {
   const headers = { 'Content-Type': 'application/json', ...(token && { Authorization: `Bearer ${token}` }) };
   const loopback = new Loopback();
   const response = await loopback.fetch(`${url}/cluster`, { method: 'PATCH', headers, body: JSON.stringify({ keep }) });
-  const { error, detail } = Object(await response.json().finally(() => loopback.close()));
-  if (!response.ok) throw new Error(detail ?? error);
+  const { error, detail } = asRecord(await response.json().finally(() => loopback.close()));
+  if (!response.ok) throw new Error(String(detail ?? error));
 }
 
 const calls = {

@@ -10,6 +10,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { asRecord, errorCode } from '../../protocol/unknown.ts';
 import { lockFile, lockFileName, locksOnOpen } from './fileLock.ts';
 import { type FolderLock, type FreeLock, holderOf, introduction, inUse, type LockHolder } from './lock.ts';
 import { viewOf } from './lockView.ts';
@@ -23,7 +24,7 @@ const companionName = '.lock-bsd';
 
 /** The errors of bind(2), link(2) and a locking open(2) on a file system that does not support them. */
 const unsupportedCodes = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EINVAL']);
-const isUnsupported = (error: unknown): boolean => unsupportedCodes.has(Object(error).code);
+const isUnsupported = (error: unknown): boolean => unsupportedCodes.has(errorCode(error));
 
 /** Locks an existing folder until `release` or the end of this process. Rejects with `FolderLocked`. */
 export async function lockFolder(folder: string, mayTake?: MayTake): Promise<FolderLock> {
@@ -36,7 +37,8 @@ export async function lockFolder(folder: string, mayTake?: MayTake): Promise<Fol
   try {
     return await (locksOnOpen() ? lockByBoth : lockBySocket)(full, mayTakeSocket);
   } catch (error) {
-    if (isUnsupported(error) && ['listen', 'link'].includes(Object(error).syscall)) return lockByFile(full, mayTake);
+    const { syscall } = asRecord(error);
+    if (isUnsupported(error) && (syscall === 'listen' || syscall === 'link')) return lockByFile(full, mayTake);
     throw error;
   }
 }

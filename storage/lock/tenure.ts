@@ -29,6 +29,7 @@ import { fstatSync, lstatSync, readdirSync, renameSync, statSync } from 'node:fs
 import { link, mkdir, rename, rm, rmdir, truncate, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identityName, stagedIdentityName } from '../../protocol/formats/fileNames.ts';
+import { errorCode } from '../../protocol/unknown.ts';
 import { type Done, type Fence, unfinishedName, unfinishedPrefix } from '../fence.ts';
 import { syncNames } from '../fileSystem.ts';
 import { giveToFolderOwner } from '../folderOwner.ts';
@@ -258,7 +259,7 @@ export class Tenure implements Fence {
     } catch (error) {
       file?.close();
       // Only the next holder deletes a ticket.
-      if (Object(error).code === 'ENOENT') this.#loss ??= this.#lost('taken');
+      if (errorCode(error) === 'ENOENT') this.#loss ??= this.#lost('taken');
       else if (this.#anchor) this.#loss ??= this.#lost('closed');
       throw error;
     }

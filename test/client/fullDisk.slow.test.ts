@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { createMachine, fromPromise } from 'xstate';
 import { connect, deleteQueue, type Log, PermanentFailure } from '../../client/node.ts';
 import { workflows } from '../../client/xstate.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { memoryDisk } from '../../storage/memoryDisk.ts';
 import { atNodes } from '../support/nodeCalls.ts';
 import { failureOf } from './outcomes.ts';
@@ -21,8 +22,8 @@ const test = (name: string, run: (log: Log<string>, fill: () => Promise<void>) =
         const fill = async (): Promise<void> => {
           const body = JSON.stringify({ appends: [{ stream: 'junk', values: ['x'.repeat(100_000)] }] });
           const request = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body };
-          let answer = { code: undefined };
-          while (!answer.code) answer = Object(await (await fetch(`${node.url}/v1/append`, request)).json());
+          let answer: { readonly code?: unknown } = {};
+          while (!answer.code) answer = asRecord(await (await fetch(`${node.url}/v1/append`, request)).json());
           assert.is(answer.code, 'DISK_FULL');
         };
         await run(log, fill).finally(() => log.close({ timeoutMs: 0 }));

@@ -1,6 +1,7 @@
 /** Proxies that rewrite a node's responses, or delay a request. */
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { errorCode } from '../../protocol/unknown.ts';
 import { withServer } from '../support/loopbackServer.ts';
 
 /** Returns the body to pass on, and may change the headers. */
@@ -41,6 +42,6 @@ export function holdingFirstAppend(before?: (attempt: number) => unknown) {
     await before?.(attempts);
     return fetch(url, init);
   };
-  const deliver = async (): Promise<string> => Object(await (await sendFirst()).json()).code ?? 'committed';
+  const deliver = async (): Promise<string> => errorCode(await (await sendFirst()).json()) || 'committed';
   return { fetch: holding, deliver };
 }

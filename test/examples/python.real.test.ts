@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { asRecord } from '../../protocol/unknown.ts';
 import { everyChild } from '../../tools/harness/realNode.ts';
 import { behindProxy } from '../command/proxy.ts';
 import { type Json, QueueCalls } from '../http/queues/queueCalls.ts';
@@ -111,7 +112,7 @@ async function reportBadEndings(queue: QueueCalls): Promise<void> {
   }
   await queue.add('exit');
   const [attempt] = (await statusWhen(queue, 'exit', ({ state }) => state === 'retrying')).attempts as Json[];
-  assert.match(Object(attempt?.error).stack, /in handle\n.*SystemExit: 3/s);
+  assert.match(`${asRecord(attempt?.error).stack}`, /in handle\n.*SystemExit: 3/s);
   await queue.add('hold', { tenant: 'acme' });
   assert.not((await statusWhen(queue, 'hold', ({ waits_for }) => waits_for === 'limit')).failures);
 }

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
 import { stepQueue } from '../../client/steps/index.ts';
 import { stepKeyOf } from '../../database/schema/stepEntries.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { withLocalNode } from '../command/localNode.ts';
 import { behindProxy } from '../command/proxy.ts';
 import { asUser } from '../command/user.ts';
@@ -62,13 +63,15 @@ withPython("continues the library's job, with the same messages and keys, and le
       await play('steps.py', 'mixed', url);
       await queue.send(id, 'library', 8);
       work();
-      const { added_at } = Object(await (await fetch(`${url}/v1/queues/mixed/job?id=${id}`)).json());
-      const key = stepKeyOf('mixed', id, Date.parse(added_at), name);
+      const { added_at } = asRecord(await (await fetch(`${url}/v1/queues/mixed/job?id=${id}`)).json());
+      const key = stepKeyOf('mixed', id, Date.parse(`${added_at}`), name);
       assert.equal(await job.result(), [key, 7, { event: 'library', data: 8 }]);
 
-      const stored = Object(await (await fetch(`${url}/v1/stream/jobs/mixed/steps/${id}`)).json());
+      const stored = (await (await fetch(`${url}/v1/stream/jobs/mixed/steps/${id}`)).json()) as {
+        readonly ms?: number;
+      }[];
       assert.equal(stored.slice(3, 7), [
-        { step: name, result: key, ms: stored[3].ms },
+        { step: name, result: key, ms: stored[3]!.ms },
         { wait: 'nap', after_ms: 1 },
         { step: 'nap' },
         { call: 'child', queue: 'mixed', jobs: ['child'] },

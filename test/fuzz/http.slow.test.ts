@@ -8,6 +8,7 @@ import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { errors } from '../../api/errors.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { anHttpWorld, type HttpWorld, until } from '../support/httpWorld.ts';
 import { anyDamage, anyText, damaged, holds, wholeText } from './property.ts';
 import { asSent, textOf } from './savedText.ts';
@@ -208,7 +209,7 @@ function parsedOnce(json: string): unknown {
   let count = 0;
   const numbered = JSON.parse(json.replace(/"message"(?=\s*:)/g, () => `"message#${count++}"`));
   for (const each of [numbered].flat())
-    if (Object.keys(Object(each)).filter((name) => name.startsWith('message#')).length > 1) throw new Error('twice');
+    if (Object.keys(asRecord(each)).filter((name) => name.startsWith('message#')).length > 1) throw new Error('twice');
   return JSON.parse(json);
 }
 function messageOf(value: unknown): string {

@@ -25,6 +25,8 @@ const jobNames = 'database/schema/jobNames.ts';
 const jobWording = 'database/schema/jobWording.ts';
 const stepEntries = 'database/schema/stepEntries.ts';
 const sha256 = 'protocol/formats/sha256.ts';
+/** It imports nothing, and every layer may import it. */
+const unknown = 'protocol/unknown.ts';
 const logFormats = 'protocol/formats/logFormats.ts';
 const pure = ['protocol/', 'database/'];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', ...pure];
@@ -37,6 +39,7 @@ const atBothEnds = [
   logFormats,
   stepEntries,
   sha256,
+  unknown,
   'api/covers.ts',
   ...['api/live/newest.ts', 'api/live/packedMessages.ts', 'api/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts', 'diagnosis/cluster/oldFormat.ts'],
@@ -61,6 +64,7 @@ const rules: readonly Rule[] = [
   { of: logFormats, may: [] },
   { of: jobWording, may: [jobNames] },
   { of: sha256, may: [] },
+  { of: unknown, may: [] },
   { of: stepEntries, may: [jobNames, sha256] },
   { of: 'protocol/dedup/keys.ts', may: [...pure, 'node:crypto'] }, // For hashing, never for randomness.
   { of: 'database/decide/streams/schedules.ts', may: [...pure, 'croner'] }, // It is given the time, and sets no timer.
@@ -123,6 +127,7 @@ export function forbiddenImports(file: string, source: string): string[] {
   const rule = rules.find(({ of }) => (of.endsWith('/') ? file.startsWith(of) : file === of));
   if (rule === undefined) return [];
   return importedBy(file, source)
+    .filter((name) => name !== unknown)
     .filter((name) => !rule.may.some((may) => (/[/:]$/.test(may) ? name.startsWith(may) : name === may)))
     .map((name) => `${file} must not import ${name}`);
 }

@@ -8,6 +8,7 @@ import { build } from 'esbuild';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { release } from '../../client/copies.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { built } from '../support/built.ts';
 
 const root = join(import.meta.dirname, '../../');
@@ -39,7 +40,7 @@ const loadedByPath = [
 
 const manifest = JSON.parse(textOf('package.json')) as Readonly<Record<string, unknown>>;
 const pathsIn = (value: unknown): string[] =>
-  typeof value === 'string' ? [join(value)] : Object.values(Object(value)).flatMap(pathsIn);
+  typeof value === 'string' ? [join(value)] : Object.values(asRecord(value)).flatMap(pathsIn);
 /** All files that package.json names. */
 const named = [
   ...new Set(['exports', 'main', 'types', 'typesVersions', 'bin'].flatMap((key) => pathsIn(manifest[key]))),

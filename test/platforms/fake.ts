@@ -26,6 +26,7 @@ import threads from 'node:worker_threads';
 import 'node:http';
 import 'node:os';
 import 'node:tty';
+import { asRecord } from '../../protocol/unknown.ts';
 
 const platform = new URL(import.meta.url).search.slice(1);
 const isWindows = platform === 'win32';
@@ -148,11 +149,11 @@ function socketAt(path: string): string {
 function withSocket(first: unknown): unknown {
   if (Array.isArray(first)) return Object.assign(first, { 0: withSocket(first[0]) });
   if (typeof first === 'string' && Number.isNaN(Number(first))) return socketAt(first);
-  const { path } = Object(first);
+  const { path } = asRecord(first);
   return typeof path === 'string' ? { ...(first as object), path: socketAt(path) } : first;
 }
 replace(net.Server.prototype, 'listen', (real, first, ...rest) =>
-  real(withSocket(Object(first).path && !isWindows ? { ...first, backlog: 128 } : first), ...rest),
+  real(withSocket(asRecord(first).path && !isWindows ? { ...first, backlog: 128 } : first), ...rest),
 );
 replace(net.Socket.prototype, 'connect', (real, first, ...rest) =>
   real(withSocket(first), ...rest).prependListener('error', (error: NodeJS.ErrnoException) => {

@@ -8,6 +8,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { openLog, readConfig, serve } from 'distributed-log'; // The bundle starts much faster than its modules.
+import { asRecord } from '../../protocol/unknown.ts';
 import { untilTrue } from '../support/waiting.ts';
 
 const [role, dir = '', port, peerPort] = process.argv.slice(2);
@@ -36,7 +37,7 @@ async function archive(): Promise<void> {
   const url = `http://127.0.0.1:${port}`;
   await untilTrue(
     'the archive',
-    async () => Object(await (await fetch(`${url}/cluster/archive`)).json()).lag_seconds === 0,
+    async () => asRecord(await (await fetch(`${url}/cluster/archive`)).json()).lag_seconds === 0,
   );
   await node.stop();
   const objects = readdirSync('archive', { recursive: true, encoding: 'utf8' }).map((name) => join('archive', name));

@@ -68,7 +68,7 @@ for (const [what, [method, path, body]] of Object.entries(firstWrites).slice(isS
 Serve('finds the limit on open files without a report, which would look up names in the DNS', async (folder) => {
   const { platform, report } = process;
   const { getReport } = report;
-  const { soft } = Object(report.getReport()).userLimits.open_files;
+  const { soft } = (report.getReport() as { userLimits: { open_files: { soft: number } } }).userLimits.open_files;
   report.getReport = () => assert.unreachable() as never;
   try {
     await (await serve(await configFor(folder), silent)).stop();

@@ -4,6 +4,7 @@ import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { defaultTiming } from '../../protocol/election/timing.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { findFrames, frameHeaderBytes } from '../../protocol/formats/record.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { type CrashDisk, isSummary } from '../support/crashDisk.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, calm, errorOf, serves, three } from '../support/scenes.ts';
@@ -168,7 +169,7 @@ Rot('makes the only voter refuse the writes that its next start would set aside 
   cluster.disk(1).wipe(oldest);
   assert.is(scenario.written(1).kind, 'done');
   scenario.waitFor(() => cluster.node(1).facade.status().damageFound, 15_000, 'nobody notices');
-  const { code, outcome } = Object(cluster.node(1).facade.writeRefusal());
+  const { code, outcome } = asRecord(cluster.node(1).facade.writeRefusal());
   assert.equal([code, outcome], ['DAMAGED', 'not_done']);
 });
 

@@ -26,6 +26,7 @@
 import type { CommitAdvanced } from '../../actors/runtime/events.ts';
 import { majorityOf, type NodeId } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { type Broken, epochWords } from '../support/invariants.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { type Ending, type LogLine, SimulatedCluster } from '../support/simulatedCluster.ts';
@@ -227,7 +228,7 @@ class Run implements FaultContext {
       isOver = true;
     };
     const failed = (error: unknown): void => {
-      if (error !== stopped) cluster.invariants.report('I15', `${Object(error).stack ?? error}`);
+      if (error !== stopped) cluster.invariants.report('I15', `${asRecord(error).stack ?? error}`);
       end();
     };
     const reader = new TwinReader(cluster, this.random.fork('twin'));

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { asRecord } from '../../protocol/unknown.ts';
 import type { TestCluster } from '../../testing/cluster.ts';
 import { freePort } from '../../tools/harness/ports.ts';
 
@@ -72,6 +73,6 @@ export async function faultsOf(
     const isRight = output instanceof RegExp ? output.test(stdout) : stdout === output;
     return isRight ? [] : [`${name} printed:\n${stdout}instead of:\n${output}`];
   } catch (error) {
-    return [`${name}: ${(error as Error).message}${Object(error).stdout ?? ''}`];
+    return [`${name}: ${(error as Error).message}${asRecord(error).stdout ?? ''}`];
   }
 }

@@ -9,6 +9,7 @@ import * as assert from 'uvu/assert';
 import { connect, PermanentFailure, type Queue, RetryLater, type RunningJob } from '../../client/node.ts';
 import { stepQueue } from '../../client/steps/index.ts';
 import * as xstate from '../../client/xstate.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { lastRelease, libraryOf } from '../../tools/harness/releases.ts';
 import { all, failureOf } from '../client/outcomes.ts';
 import { aGate } from '../client/workers/workers.ts';
@@ -418,7 +419,7 @@ export class Application {
       const messages = await forwards(node, 'jobs/thumbnails/*');
       // A lease that no worker has received runs out, and leaves an attempt.
       const records = messages.filter(({ stream }) => !stream.includes('/attempts/'));
-      const stored = records.map(({ stream, value }) => `${stream} ${Object(value).state ?? 'added'}`);
+      const stored = records.map(({ stream, value }) => `${stream} ${asRecord(value).state ?? 'added'}`);
       assert.equal(stored.sort(), expected, `the plain jobs at node ${node.id}`);
     }
   }

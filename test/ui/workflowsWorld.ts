@@ -2,6 +2,7 @@
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { type Log, RetryLater } from '../../client/node.ts';
 import { taskOf, workflows } from '../../client/xstate.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { until } from '../support/waiting.ts';
 
 type Order = { readonly card: string; readonly total: number };
@@ -93,7 +94,7 @@ export async function openShop(log: Log<string>) {
       for (const card of tried) {
         await until(
           'an unpaid order',
-          async () => Object((await orders.describe(id)).state).payment === 'unpaid' || undefined,
+          async () => asRecord((await orders.describe(id)).state).payment === 'unpaid' || undefined,
         );
         await orders.send(id, { type: 'pay', card });
       }

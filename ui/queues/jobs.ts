@@ -10,6 +10,7 @@ import type { getJob } from '../../api/jobs.ts';
 import type { GroupSummary, JobStatus } from '../../client/index.ts';
 import type { GroupJson } from '../../client/wire.ts';
 import { jobsPrefix, queueNameOf, queueNamePattern, streamsOf } from '../../database/schema/jobNames.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 
 export type LimitCause = NonNullable<GroupSummary['waits_for']>;
 /** A line of `GET /v1/groups?stream=`. */
@@ -44,7 +45,7 @@ export function listingsFor(readable: readonly string[]): { readonly prefix: str
 
 /** The id in a sequence's copy of a job. Anyone who may write to the stream can put anything there. */
 export function idOf(message: unknown): string | undefined {
-  const { id } = Object(message);
+  const { id } = asRecord(message);
   return typeof id === 'string' && /^\P{Cs}{1,255}$/u.test(id) ? id : undefined;
 }
 

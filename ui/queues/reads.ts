@@ -1,6 +1,7 @@
 /** The calls that the pages of queues and schedules make. */
 import type { Envelope, StreamReadOptions } from '../../client/index.ts';
 import type { GroupDetailsJson } from '../../client/wire.ts';
+import { errorCode } from '../../protocol/unknown.ts';
 import { may } from '../access.ts';
 import { listAt } from '../api.ts';
 import { log } from '../log.ts';
@@ -18,7 +19,7 @@ export async function statusOf(queue: string, signal: AbortSignal): Promise<Queu
 }
 
 export const meansMissing = (error: unknown): boolean =>
-  /^(STREAM_NOT_FOUND|STREAM_GONE|STREAM_REPLACED|OFFSET_GONE)$/.test(Object(error).code);
+  /^(STREAM_NOT_FOUND|STREAM_GONE|STREAM_REPLACED|OFFSET_GONE)$/.test(errorCode(error));
 
 /** Reads at most `count` messages. A stream that is missing has none. */
 export async function messagesOf(stream: string, count: number, options: StreamReadOptions) {

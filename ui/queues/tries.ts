@@ -1,4 +1,6 @@
 /** Reads the tries of a job. Anyone who may write to the queue can store anything as one, so nothing relies on their form. Pure. */
+
+import { asRecord } from '../../protocol/unknown.ts';
 import type { ShownJob } from './jobs.ts';
 
 export interface Try {
@@ -21,13 +23,13 @@ export function triesOf({ attempts = [], state, worker = '', started_at }: Shown
 }
 
 function endedTry(attempt: unknown): Try[] {
-  const { worker, started_at, ended_at, error } = Object(attempt);
+  const { worker, started_at, ended_at, error } = asRecord(attempt);
   const startedAt = Date.parse(textOf(started_at));
   const endedAt = Math.max(startedAt, Date.parse(textOf(ended_at)));
   if (Number.isNaN(endedAt)) return [];
-  const kind = !error ? 'succeeded' : error.name === 'WorkerCrashed' ? 'crashed' : 'failed';
+  const kind = !error ? 'succeeded' : asRecord(error).name === 'WorkerCrashed' ? 'crashed' : 'failed';
   const traces: string[] = [];
-  for (let each = error; each && traces.length < maxTraces; each = each.cause) traces.push(traceOf(each));
+  for (let each = error; each && traces.length < maxTraces; each = asRecord(each).cause) traces.push(traceOf(each));
   return [{ kind, worker: textOf(worker), startedAt, endedAt, traces }];
 }
 
@@ -40,7 +42,7 @@ export const hasEarlierFailures = (job: ShownJob): boolean =>
 
 /** V8 begins a stack with the error's name and message, but other engines and languages do not. */
 function traceOf(error: unknown): string {
-  const { name, message = error, stack } = Object(error);
+  const { name, message = error, stack } = asRecord(error);
   const title = titleOf(textOf(name), textOf(message));
   return textOf(stack).includes(title) ? textOf(stack) : `${title}\n${textOf(stack)}`.trimEnd();
 }

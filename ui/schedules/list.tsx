@@ -5,6 +5,7 @@
  * jobs, until a worker skips them.
  */
 import { useState } from 'preact/hooks';
+import { errorCode } from '../../protocol/unknown.ts';
 import { may } from '../access.ts';
 import { call } from '../api.ts';
 import { Confirm } from '../confirm.tsx';
@@ -109,7 +110,7 @@ function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly n
       });
       setOutcome({ tone: 'good', text: `✓ ${(owner ? w.runAdded : w.valueAppended)(f.clock(Date.now()))}` });
     } catch (error) {
-      const isOvertaken = Object(error).code === 'OFFSET_CONFLICT';
+      const isOvertaken = errorCode(error) === 'OFFSET_CONFLICT';
       setOutcome({
         tone: 'bad',
         text: isOvertaken ? w.runOvertaken : `${w.notConfirmed} (${(error as Error).message})`,

@@ -2,6 +2,7 @@
 import type { ELK } from 'elkjs/lib/elk-api.js';
 import workerUrl from 'elkjs/lib/elk-worker.min.js';
 import type { ChartView } from '../../actors/observation.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { arranged } from '../actors/arranging.ts';
 import { type Drawing, drawn } from '../actors/drawing.ts';
 
@@ -19,7 +20,7 @@ function engineIn(worker: Worker): Pick<ELK, 'layout'> {
     layout: (graph) =>
       new Promise((resolve, reject) => {
         worker.onmessage = ({ data: { id, data, error } }) => {
-          if (error) reject(new Error(Object(error).message ?? 'ELK has failed'));
+          if (error) reject(new Error(String(asRecord(error).message ?? 'ELK has failed')));
           else if (id === 1) resolve(data);
         };
         worker.postMessage({ id: 1, cmd: 'layout', graph, layoutOptions: {}, options: {} });

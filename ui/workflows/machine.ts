@@ -1,6 +1,7 @@
 /** Turns a published structure into a chart, and finds an instance's states and path in it. Pure. */
 import type { ChartView } from '../../actors/observation.ts';
 import { type Structure, stateTypes } from '../../client/workflows/inspection.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { cut } from '../actors/arranging.ts';
 import { isObject } from '../json.ts';
 import { oneLine } from '../messages/rowWindow.ts';
@@ -18,21 +19,22 @@ const isBelow = (value: unknown, end: number): value is number =>
 
 /** Whoever may write the stream can put anything there, so every field is checked. */
 export function structureIn(value: unknown): Structure | 'malformed' | 'tooLarge' {
-  const { states, transitions } = Object(value);
+  const { states, transitions } = asRecord(value);
   if (!Array.isArray(states) || !Array.isArray(transitions) || states.length === 0) return 'malformed';
   if (states.length > maxStates || transitions.length > maxTransitions) return 'tooLarge';
   const depths: number[] = [];
   for (const [i, state] of states.entries()) {
-    const { key, parent, type, initial, invokes } = Object(state);
+    const { key, parent, type, initial, invokes } = asRecord(state);
     const hasParent = i === 0 ? parent === null : isBelow(parent, i);
-    if (!hasParent || !isText(key) || !stateTypes.includes(type) || typeof initial !== 'boolean') return 'malformed';
+    if (!hasParent || !isText(key) || !stateTypes.some((each) => each === type) || typeof initial !== 'boolean')
+      return 'malformed';
     if (!Array.isArray(invokes) || !invokes.every(isInvoke)) return 'malformed';
-    const depth = (depths[parent] ?? 0) + 1;
+    const depth = (isBelow(parent, i) ? (depths[parent] ?? 0) : 0) + 1;
     if (depth > maxDepth || invokes.length > maxInvokes) return 'tooLarge';
     depths.push(depth);
   }
   const isTransition = (each: unknown): boolean => {
-    const { from, to, event, guard } = Object(each);
+    const { from, to, event, guard } = asRecord(each);
     return (
       isBelow(from, states.length) && isBelow(to, states.length) && isText(event) && (guard === null || isText(guard))
     );
@@ -123,7 +125,7 @@ export function activeIn({ states }: Structure, value: unknown): States | null {
   const active = new Set<number>();
   const add = (at: number, inner: unknown): boolean => {
     active.add(at);
-    const entries = typeof inner === 'string' ? [[inner, {}] as const] : Object.entries(Object(inner));
+    const entries = typeof inner === 'string' ? [[inner, {}] as const] : Object.entries(asRecord(inner));
     return entries.every(([name, rest]) => {
       const child = states.findIndex(({ key, parent }) => parent === at && key === name);
       return child >= 0 && add(child, rest);

@@ -17,6 +17,7 @@ import {
   type Message,
   startType,
 } from '../../client/workflows/inspection.ts';
+import { asRecord, isInteger } from '../../protocol/unknown.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { eventLabel, pathsIn, shortId } from './machine.ts';
 
@@ -57,7 +58,7 @@ function describe(message: Message, before: Instance | null): Pick<Step, 'label'
   const label = textOf(eventLabel(type, (id) => name ?? shortId(id)));
   return {
     label,
-    error: type.startsWith('xstate.error.') ? textOf(Object(message.error).message ?? message.error) : undefined,
+    error: type.startsWith('xstate.error.') ? textOf(asRecord(message.error).message ?? message.error) : undefined,
   };
 }
 
@@ -67,7 +68,7 @@ export function stepsOf(messages: readonly Envelope<unknown>[]): Step[] {
   let steps: Step[] = [];
   let causes: Message[] = [];
   for (const envelope of messages) {
-    const message: Message = Object(envelope.value);
+    const message: Message = asRecord(envelope.value);
     const before = history.recorded;
     if (isStart(message)) {
       steps = [];
@@ -123,7 +124,7 @@ export interface Task {
 export function tasksOf(instance: Instance): Task[] {
   const tasks = instance.actors.flatMap((actor) =>
     actor.effects.filter(isTask).map((task) => {
-      const { retries, crashes, timeouts, error } = Object(task.setbacks);
+      const { retries, crashes, timeouts, error } = asRecord(task.setbacks);
       const isOfRoot = actor.parent === undefined;
       return {
         key: keyOf(instance, task),
@@ -131,7 +132,7 @@ export function tasksOf(instance: Instance): Task[] {
         id: isOfRoot ? task.name : undefined,
         child: isOfRoot ? undefined : nameOf(actor),
         since: task.since,
-        tries: [retries, crashes, timeouts].filter(Number.isInteger).reduce((sum, count) => sum + count, 0),
+        tries: [retries, crashes, timeouts].filter((count) => isInteger(count)).reduce((sum, count) => sum + count, 0),
         error: error === undefined ? undefined : textOf(error),
       };
     }),

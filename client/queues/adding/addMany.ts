@@ -1,4 +1,6 @@
 /** A client's use of the route `add-many` (R95). */
+
+import { asRecord } from '../../../protocol/unknown.ts';
 import { InvalidAnswer } from '../../common/errors.ts';
 import { shortestTryMs } from '../../common/limits.ts';
 import { Attempts } from '../../connection/attempts.ts';
@@ -55,7 +57,7 @@ export class AddMany {
 }
 
 function readVerdicts(body: unknown, count: number): Verdict[] {
-  const { known, left_out: leftOut } = Object(body);
+  const { known, left_out: leftOut } = asRecord(body);
   if (!Array.isArray(known) || !Array.isArray(leftOut)) throw new InvalidAnswer();
   const verdicts = new Array<Verdict>(count).fill('added');
   for (const place of known) verdicts[place] = 'known';

@@ -5,13 +5,14 @@
  * An error names the index of the invalid job, unless an asynchronous schema has refused it. The small client for browsers does
  * without this file, so it checks only types and the schema, and names no index.
  */
+
+import { asRecord } from '../../../protocol/unknown.ts';
 import { LogError } from '../../common/errors.ts';
 import { maxBodyBytes, maxDelayMs, maxNameBytes, maxTenantBytes, worstPriority } from '../../common/limits.ts';
 import { byteLength } from '../../messages/write.ts';
 import { isDate } from '../../runtime/realms.ts';
 import { encodeAppend } from '../../streams/calls.ts';
 import { asJobError, withIndex } from '../failures.ts';
-import type { JobMessage } from '../layout.ts';
 import type { PreparedJob } from '../types.ts';
 import { batchesOf } from './adding.ts';
 import { bytesOf, type OutgoingJob } from './outgoingJob.ts';
@@ -43,7 +44,7 @@ function findFlaw({ stream, also, values, tenant, priority }: PreparedJob): stri
     return `"priority" must be an integer from 1 to ${worstPriority}`;
   if (isSentAsItIs(tenant) && !isTenant(tenant))
     return `"tenant" must be a string of 1 to ${maxTenantBytes} bytes, without control characters`;
-  const { at, after_ms: afterMs } = Object(values?.[0]) as JobMessage;
+  const { at, after_ms: afterMs } = asRecord(values?.[0]);
   if ((isSentAsItIs(afterMs) || typeof afterMs === 'number') && !isBetween(afterMs, 0, maxDelayMs))
     return '"after_ms" must be a number from 0 to ten years';
   if ((isSentAsItIs(at) || isDate(at)) && !mayBeTime(isDate(at) ? at.toJSON() : at))

@@ -2,6 +2,8 @@
  * Keeps the order in which a client adds jobs to one sequence, or replaces one unique key. Concurrent writes may be committed in any
  * order, so such calls wait for each other, whichever session, handle and method they use.
  */
+
+import { asRecord } from '../../../protocol/unknown.ts';
 import type { Nodes } from '../../connection/nodes.ts';
 import { type StreamSource, tracked } from '../../streams/calls.ts';
 import { Turns } from '../../streams/turns.ts';
@@ -15,7 +17,7 @@ export const newOrder = (): Turns => new Turns('an earlier job of the sequence o
 export function orderKeysOf(appends: readonly Append[]): string[] {
   const keys: string[] = [];
   for (const { stream, values, unique, id } of appends as readonly (Append & { readonly id?: string })[]) {
-    const sequence = id && Object(values?.[0]).sequence;
+    const sequence = id && asRecord(values?.[0]).sequence;
     if (sequence) keys.push(`${stream.split('/', 2)} sequence ${sequence}`);
     if (unique?.replace) keys.push(`${stream.split('/', 2)} key ${unique.key}`);
   }

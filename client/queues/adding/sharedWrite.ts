@@ -4,6 +4,8 @@
  * - A job takes another route only once it is certain that this write has not added it.
  * - A caller who aborts cannot take its job out of a write that has been sent, so its outcome is unknown.
  */
+
+import { asRecord, errorCode } from '../../../protocol/unknown.ts';
 import { LogError, withOutcome } from '../../common/errors.ts';
 import { shortestTryMs } from '../../common/limits.ts';
 import { SessionPosition } from '../../connection/sessionPosition.ts';
@@ -108,7 +110,8 @@ export class SharedWrite {
     try {
       await appendAll(source, appends, bounds, dropped);
     } catch (error) {
-      const { code, outcome } = Object(error);
+      const code = errorCode(error);
+      const { outcome } = asRecord(error);
       const mayBeOfOneJob = codesOfOneJob.test(code);
       const hasTime = code !== 'ABORTED' && deadline.leftMs > shortestTryMs;
       if (outcome === 'not_done' && (mayBeOfOneJob || hasTime)) return undefined;

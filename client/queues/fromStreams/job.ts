@@ -3,6 +3,7 @@
  * declared or not ready, and a token for one job cannot declare it. Other code imports only this file of the folder.
  */
 
+import { errorCode } from '../../../protocol/unknown.ts';
 import { isMissing } from '../../streams/calls.ts';
 import { readPages } from '../../streams/reader.ts';
 import type { CallOptions } from '../../types.ts';
@@ -33,7 +34,7 @@ export class JobFromStreams {
         if (outcome) return outcome;
       }
     } catch (error) {
-      throw isMissing(error) || Object(error).code === 'STREAM_REPLACED' ? this.#lookup.notFound() : error;
+      throw isMissing(error) || errorCode(error) === 'STREAM_REPLACED' ? this.#lookup.notFound() : error;
     }
     throw closedBefore(stream);
   }

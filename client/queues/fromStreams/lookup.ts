@@ -1,4 +1,6 @@
 /** What the nodes know about one job: its record, its place in the group, and its dead letters. */
+
+import { asRecord, errorCode } from '../../../protocol/unknown.ts';
 import type { LogError } from '../../common/errors.ts';
 import { isMissing, lacksRight } from '../../streams/calls.ts';
 import { askLines } from '../../streams/lines.ts';
@@ -57,9 +59,9 @@ export class JobLookup {
     const after = group?.position?.acknowledged_to ?? 'first';
     try {
       for await (const { messages } of readPages(source, stream, { ...options, after }, false))
-        return { stream, group, isNext: !messages[0] || Object(messages[0].value).id === this.id };
+        return { stream, group, isNext: !messages[0] || asRecord(messages[0].value).id === this.id };
     } catch (error) {
-      if (!isMissing(error) && Object(error).code !== 'OFFSET_GONE') throw error;
+      if (!isMissing(error) && errorCode(error) !== 'OFFSET_GONE') throw error;
     }
     return { stream, group: undefined, isNext: true };
   }

@@ -1,4 +1,6 @@
 /** Reads a job's record. */
+
+import { errorCode } from '../../../protocol/unknown.ts';
 import { isMissing, type StreamSource } from '../../streams/calls.ts';
 import { readAll } from '../../streams/reader.ts';
 import type { CallOptions, Envelope, StreamReadOptions } from '../../types.ts';
@@ -16,7 +18,7 @@ export interface JobRecord {
 /** Resolves with no messages if the stream is missing, or if retention has removed them. */
 export const messagesOf = (source: StreamSource, stream: string, options: StreamReadOptions) =>
   readAll<unknown>(source, stream, options).catch((error): Envelope<unknown>[] => {
-    if (isMissing(error) || /^(OFFSET_GONE|STREAM_REPLACED)$/.test(Object(error).code)) return [];
+    if (isMissing(error) || /^(OFFSET_GONE|STREAM_REPLACED)$/.test(errorCode(error))) return [];
     throw error;
   });
 

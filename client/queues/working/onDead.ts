@@ -7,6 +7,7 @@
  * death.
  */
 import { deathsGroupOf, folderOf, keyOf } from '../../../database/schema/jobNames.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import type { DeadLetter, Delivery } from '../../types.ts';
 import type { AttemptJson } from '../../wire.ts';
 import type { GroupWork, LeaseControl } from '../../workers/plan.ts';
@@ -31,6 +32,12 @@ interface Letter extends DeadLetter<JobMessage & { readonly replay_of?: string }
   };
 }
 
+/** Anybody may append to a stream of dead letters, and an erased letter names no stream. */
+function isLetterFrom(prefix: string, value: unknown): value is Letter & { readonly stream: string } {
+  const { stream } = asRecord(value);
+  return typeof stream === 'string' && stream.startsWith(prefix);
+}
+
 type Options = QueueWorkerOptions<never, never>;
 
 export function deathsWork(
@@ -40,8 +47,8 @@ export function deathsWork(
 ): GroupWork {
   const { layout, schema } = context;
   const handle = async (message: Delivery<unknown>, lease: LeaseControl): Promise<void> => {
-    const letter: Letter = Object(message.value);
-    const job = letter.stream?.startsWith?.(layout.prefix) && jobIn(letter, letter.stream);
+    const letter = message.value;
+    const job = isLetterFrom(layout.prefix, letter) && jobIn(letter, letter.stream);
     if (!job) return; // It has been erased, or never was a job.
     if (lease.isFirst(message) && message.failures >= maxCalls)
       return lease.warn(

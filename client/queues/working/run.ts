@@ -1,5 +1,6 @@
 /** One call of a handler: what it gets, and what it leaves besides its result. */
 
+import { errorCode } from '../../../protocol/unknown.ts';
 import type { LogError } from '../../common/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { sleep, whenAborted } from '../../runtime/waiting.ts';
@@ -21,7 +22,7 @@ const noHeaders = Object.freeze({});
 
 /** Whether the error says that the job, or its whole queue, is deleted. */
 const isDeletion = (error: unknown): boolean =>
-  ['QUEUE_DELETING', 'JOB_NOT_FOUND', 'STREAM_NOT_FOUND'].includes(Object(error).code);
+  ['QUEUE_DELETING', 'JOB_NOT_FOUND', 'STREAM_NOT_FOUND'].includes(errorCode(error));
 
 export interface JobFacts {
   readonly stored: JobMessage;
@@ -83,7 +84,7 @@ export class Run {
   }
 
   get #hasTimedOut(): boolean {
-    return Object(this.#lease.interruption.reason).code === 'TIMEOUT';
+    return errorCode(this.#lease.interruption.reason) === 'TIMEOUT';
   }
 
   newJob(): RunningJob<never> {

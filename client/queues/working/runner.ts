@@ -1,5 +1,6 @@
 /** Runs the application's handler for a job, with its schema and its callbacks. */
 
+import { asRecord, errorCode } from '../../../protocol/unknown.ts';
 import { PermanentFailure } from '../../common/handlerErrors.ts';
 import type { Delivery } from '../../types.ts';
 import { Completion, type LeaseControl } from '../../workers/plan.ts';
@@ -70,11 +71,11 @@ export class Runner {
 
 /** A handler can throw anything. What has no message becomes an error, so that a callback can rely on one. */
 const asError = (thrown: unknown): Error =>
-  typeof Object(thrown).message === 'string' ? (thrown as Error) : new Error(reasonOf(thrown), { cause: thrown });
+  typeof asRecord(thrown).message === 'string' ? (thrown as Error) : new Error(reasonOf(thrown), { cause: thrown });
 
 const permanentIfInvalid = (validate: () => Promise<unknown>): Promise<unknown> =>
   validate().catch((error) => {
-    throw Object(error).code === 'JOB_INVALID' ? new PermanentFailure(error.message) : error;
+    throw errorCode(error) === 'JOB_INVALID' ? new PermanentFailure(error.message) : error;
   });
 
 /** Another try would only repeat the job's effects. */

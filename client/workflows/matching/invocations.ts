@@ -3,6 +3,7 @@
  * deployed name, to which the outcome must go. Pure.
  */
 import type { AnyStateNode } from 'xstate';
+import { asRecord } from '../../../protocol/unknown.ts';
 import type { Child } from '../instance.ts';
 import { invocationByName } from '../migration/invocations.ts';
 import { type Answers, chosen } from '../mismatch.ts';
@@ -49,7 +50,7 @@ export function deployedInvocations(
       reason: `the machine ${states[0]?.machine.id} no longer invokes the pending ${child.name}, or it cannot be told from others`,
       question: `the pending invocation ${child.name}`,
       options: all
-        .filter((each) => isFree(each) && 'root' in Object(each.logic) === isMachine)
+        .filter((each) => isFree(each) && 'root' in asRecord(each.logic) === isMachine)
         .map((each) => [`it is now ${each.name}`, each]),
     }),
   );

@@ -1,5 +1,6 @@
 /** The parts of a machine's states, as the other files of this folder compare them. Pure. */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { hashOf } from '../../streams/calls.ts';
 import { tokenOf } from './texts.ts';
 
@@ -21,7 +22,8 @@ export const isInlineAction = (action: unknown): action is object =>
 /** What tells an action, a guard or an actor from others: its name, or else its text. */
 export function labelOf(part: unknown): string | number | undefined {
   if (part === undefined || typeof part === 'string') return part;
-  return typeof Object(part).type === 'string' ? Object(part).type : tokenOf(Object(part));
+  const code = asRecord(part);
+  return typeof code.type === 'string' ? code.type : tokenOf(code);
 }
 
 /** What tells an input or the parameters of an action from others. */
@@ -38,7 +40,7 @@ export const targetsOf = ({ target = [] }: AnyTransitionDefinition): string[] =>
 /** An action or a guard with its arguments. Those of XState's own, such as `assign`, count by their keys, which a minifier leaves alone. */
 function callOf(part: unknown): unknown {
   const held = typeof part === 'function' ? Object.values(part).filter((each) => typeof each === 'object') : [];
-  return [labelOf(part), valueLabelOf(Object(part).params), held.map((each) => Object.keys(each ?? {}))];
+  return [labelOf(part), valueLabelOf(asRecord(part).params), held.map((each) => Object.keys(each ?? {}))];
 }
 
 /** A token for what these transitions do. */

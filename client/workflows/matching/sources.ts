@@ -5,6 +5,7 @@
  * has neither, and can be found only by taking that step again (../holes.ts).
  */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import { asRecord, hasIdentity } from '../../../protocol/unknown.ts';
 import { hashOf } from '../../streams/calls.ts';
 import type { ActionTask, InlineSource, Source } from '../instance.ts';
 import { type Answers, chosen, mismatch, noAnswers } from '../mismatch.ts';
@@ -58,7 +59,7 @@ export function logicOf(
   scope: CodeScope = {},
 ): AnyActorLogic {
   const logic = codeOf(machine, 'actors', src, scope);
-  const fits = (code: unknown): boolean => Object(code) === code && isMachine(code as AnyActorLogic) === isOfMachine;
+  const fits = (code: unknown): boolean => hasIdentity(code) && isMachine(code as AnyActorLogic) === isOfMachine;
   if (fits(logic)) return logic as AnyActorLogic;
   const reason = logic
     ? `the pending ${nameOf('actors', src)} is no longer a ${isOfMachine ? 'machine' : 'promise'}`
@@ -70,7 +71,7 @@ export function logicOf(
 
 function codeOf(machine: AnyStateMachine, kind: Kind, src: Source, scope: ValueScope): unknown {
   if (isHole(src)) return restore(src, scope);
-  if (typeof src !== 'string' && typeof Object(src).list !== 'string')
+  if (typeof src !== 'string' && typeof asRecord(src).list !== 'string')
     throw mismatch('the code of a pending task was not recorded');
   const found = typeof src === 'string' ? src : findInline(machine, src as InlineSource);
   return typeof found === 'string' ? machine.implementations[kind][found] : found;
@@ -105,10 +106,10 @@ function optionsFor(
   fits: (code: unknown) => boolean,
 ): (readonly [string, unknown])[] {
   const inlines = inlinesOf(machine).all.filter(({ source }) => isActor(source) === (kind === 'actors'));
-  const near = inlines.filter(({ source }) => source.state === Object(src).state);
+  const near = inlines.filter(({ source }) => source.state === asRecord(src).state);
   const optionOf = ({ source, code }: (typeof inlines)[number]) => [source, code] as const;
   const named = Object.entries(machine.implementations[kind]);
-  const far = inlines.filter(({ source }) => source.state !== Object(src).state);
+  const far = inlines.filter(({ source }) => source.state !== asRecord(src).state);
   return [...near.map(optionOf), ...named, ...far.map(optionOf)]
     .filter(([, code]) => fits(code))
     .map(([source, code]) => [`run the ${nameOf(kind, source)}`, code]);

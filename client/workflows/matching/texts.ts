@@ -1,5 +1,6 @@
 /** Recognises functions by their text, as far as a minifier allows. Pure. */
 import type { AnyStateMachine } from 'xstate';
+import { asRecord, hasIdentity } from '../../../protocol/unknown.ts';
 import { hashOf } from '../../streams/calls.ts';
 
 /** A string, or a name that a minifier may have chosen. Three small letters are more often a word, such as `pay`. */
@@ -7,7 +8,7 @@ const stringOrShortName = /(["'])(?:\\.|(?!\1)[^\\\n])*\1|(?<![\w$]|[^.]\.)(?![a
 
 /** A function's text, a promise actor's function, or a machine's id. */
 export const textOf = (code: unknown): string =>
-  typeof code === 'function' ? `${code}` : `${Object(code).id ?? Object(code).config}`;
+  typeof code === 'function' ? `${code}` : `${asRecord(code).id ?? asRecord(code).config}`;
 
 /** The text without its short names. Those shift whenever a bundle changes, so `a(x)` may be what `b(y)` was. */
 export const plainTextOf = (code: unknown): string =>
@@ -34,9 +35,12 @@ export function functionsIn(machine: AnyStateMachine): readonly unknown[] {
   if (known) return known;
   const seen = new Set<unknown>([machine]);
   for (const value of seen) {
-    const { root, config, implementations } = Object(value);
-    const parts = root && implementations ? [{ ...config, context: textless(config.context) }, implementations] : value;
-    for (const part of Object.values(parts as object)) if (Object(part) === part) seen.add(part);
+    const { root, config, implementations } = asRecord(value);
+    const parts =
+      root && implementations
+        ? [{ ...asRecord(config), context: textless(asRecord(config).context) }, implementations]
+        : value;
+    for (const part of Object.values(parts as object)) if (hasIdentity(part)) seen.add(part);
   }
   const found = [...seen].filter((value) => typeof value === 'function');
   functions.set(machine, found);

@@ -1,4 +1,6 @@
 /** What the group `NAME` needs to start and cancel the effects of an adopted instance (adopted.ts). */
+
+import { asRecord } from '../../../protocol/unknown.ts';
 import type { StreamSource } from '../../streams/calls.ts';
 import type { Delivery } from '../../types.ts';
 import type { Bounds } from '../calls.ts';
@@ -15,10 +17,10 @@ export async function rangeWithoutRecord(
   bounds: Bounds,
 ): Promise<Pick<StepRecord, 'deferredAfter' | 'count'>> {
   const later = await messagesOf(source, stream, { ...bounds(), after: offset });
-  const events = later.filter((each) => each.offset <= recordedAt && isEvent(Object(each.value)));
+  const events = later.filter((each) => each.offset <= recordedAt && isEvent(asRecord(each.value)));
   const isReplaced = events.some((each) => each.value.type === startType);
   const count = (recorded as Instance).count - events.length;
-  return { deferredAfter: isReplaced || !isEvent(Object(value)) ? count : count - 1, count };
+  return { deferredAfter: isReplaced || !isEvent(asRecord(value)) ? count : count - 1, count };
 }
 
 /** The timers that are set for effects which the record has seen end. */

@@ -1,4 +1,6 @@
 /** Reads what the workers of 0.9.0 have left of an instance that has no record yet. */
+
+import { asRecord } from '../../../protocol/unknown.ts';
 import { isMissing, lacksRight, type StreamSource } from '../../streams/calls.ts';
 import { listings } from '../../streams/listings.ts';
 import { readAll } from '../../streams/reader.ts';
@@ -36,7 +38,7 @@ export async function adopt(
   ]);
   const newer = await readAll<Message>(source, stream, { ...bounds(), after: history.offset });
   for (const message of newer) history.add(message);
-  const events = [...messages, ...newer].filter(({ value }) => isEvent(Object(value)));
+  const events = [...messages, ...newer].filter(({ value }) => isEvent(asRecord(value)));
   const tail = events.at(-1)?.offset as string;
   // A restore from a backup changes the offsets. The state of an instance that had finished is still its last.
   const isRestored = state && !events.some(({ offset }) => offset === state.offset);
@@ -44,7 +46,7 @@ export async function adopt(
   const evidence = {
     tail,
     state: isRestored && hasFinished ? { ...state, offset: tail } : state,
-    timers: timers.map(({ value }) => Object(value)),
+    timers: timers.map(({ value }) => asRecord(value)),
   };
   history.fold = adopting(history.fold, evidence);
 }

@@ -5,6 +5,8 @@
  * into these *opaque* objects, and store an empty stand-in whose members throw. Because the stand-in exists, a test such as axios's
  * `if (error.request)` keeps its meaning. Objects are recognised by their public members, so no library has to be imported.
  */
+
+import { asRecord } from '../../../protocol/unknown.ts';
 import { mayHoldCredential, withoutQueries } from './credentials.ts';
 import { define, lossOf, withLoss } from './losses.ts';
 import { classOf, hasMethod, isField, isObject, isPrivate, membersOf, peek } from './shapes.ts';
@@ -99,7 +101,7 @@ export function responseFieldOf(key: string, field: unknown): unknown {
 export function errorFieldOf(error: object, key: string, field: unknown): unknown {
   // Node and undici add the bytes of a response that they cannot parse.
   if (field && (key === 'rawPacket' || (key === 'data' && peek(error, 'name') === 'HTTPParserError')))
-    return withheld(Object(field));
+    return withheld(asRecord(field));
   if (typeof field === 'string') {
     if (key === 'message') return harmlessMessageOf(error, field);
     return /^(url|input|base|request)$/.test(key) && isHttpError(error) ? withoutQueries(field) : field;

@@ -1,5 +1,6 @@
 /** Turns a stored form (forms.ts) back into a value. Pure. */
 import { unflatten } from 'devalue';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { reasonOf } from '../../workers/reasons.ts';
 import { isMismatch, mismatch } from '../mismatch.ts';
 import type { Classes } from '../types.ts';
@@ -51,7 +52,7 @@ export function restore(root: Stored, scope: ValueScope = {}): unknown {
         if (stored.$ === 'hole' && scope.holes) return scope.holes.valueOf(stored.id);
         throw mismatch('a value of the instance is not stored, and has not been computed again');
       case 'same': {
-        const first = stored.path.reduce<Stored>((parent, key) => Object(parent)[key], root) as Tagged | undefined;
+        const first = stored.path.reduce<Stored>((parent, key) => asRecord(parent)[key], root) as Tagged | undefined;
         return values.get(first?.$ === 'extended' ? first.base : first);
       }
       case 'Set': {

@@ -1,4 +1,6 @@
 /** Finds out what an object is and which members it has. It never throws for a getter that does. Pure. */
+
+import { asRecord } from '../../../protocol/unknown.ts';
 import { errorClasses } from './forms.ts';
 
 export interface Shape {
@@ -15,7 +17,7 @@ export const unreadable = Symbol();
 
 export function peek(value: unknown, key: PropertyKey): unknown {
   try {
-    return Object(value)[key];
+    return asRecord(value)[key];
   } catch {
     return unreadable;
   }

@@ -1,5 +1,6 @@
 /** Turns a value into its stored form (forms.ts). Pure. */
 import { stringify } from 'devalue';
+import { asRecord } from '../../../protocol/unknown.ts';
 import type { Classes } from '../types.ts';
 import {
   errorFields,
@@ -141,7 +142,7 @@ class Writer {
 }
 
 function leafOf(value: unknown): Tagged {
-  const type = classOf(Object(value)) === 'Buffer' ? 'Buffer' : 'devalue';
+  const type = classOf(asRecord(value)) === 'Buffer' ? 'Buffer' : 'devalue';
   const own = ArrayBuffer.isView(value) ? windowOf(value, type === 'Buffer') : value;
   return { $: type, data: JSON.parse(stringify(own)) };
 }

@@ -7,6 +7,7 @@
  */
 import { objectIn } from '../../../protocol/formats/json.ts';
 import type { Task } from '../../../protocol/task.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { type ChildLink, childLinkIn, type ReportedState, reportedStateOf } from '../../reading/children.ts';
 import { outcomeStateOf, textOf } from '../../reading/jobMessages.ts';
 import { asJob, type JobRow, type Table } from '../../reading/jobState.ts';
@@ -110,7 +111,7 @@ function* readChildren({ read, sizes }: BackgroundTaskPorts, steps: StreamRow): 
       const { call, queue, jobs, child, outcome } = objectIn(value);
       if (textOf(call) && typeof queue === 'string' && Array.isArray(jobs))
         for (const id of jobs) if (typeof id === 'string') children.set(streamOf(queue, id), 'waiting');
-      if (typeof child === 'string' && children.has(child)) children.set(child, Object(outcome).state);
+      if (typeof child === 'string' && children.has(child)) children.set(child, asRecord(outcome).state);
     }
     after = messages.at(-1)?.offset ?? steps.tail;
   }

@@ -5,9 +5,14 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { StreamsFacade } from '../../../actors/facade.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { endLeases } from '../goneLeases.ts';
 
-type Note = { readonly worker: string } | { readonly isStopping: true };
+/** A line of the file, which has one of these members. */
+interface Note {
+  readonly worker?: unknown;
+  readonly isStopping?: unknown;
+}
 
 const fileIn = (dir: string): string => join(dir, 'host-workers');
 
@@ -26,7 +31,7 @@ function notesIn(dir: string): Note[] {
   try {
     // A last line without a line end is incomplete.
     const lines = readFileSync(fileIn(dir), 'utf8').split('\n').slice(0, -1);
-    return lines.map((line) => Object(JSON.parse(line)));
+    return lines.map((line) => asRecord(JSON.parse(line)));
   } catch {
     return [];
   }

@@ -4,6 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, PermanentFailure, RetryLater } from '../../../client/node.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { testLog } from '../../../testing/index.ts';
 import { json } from '../../command/user.ts';
 import { blockEventLoop, pause, untilTrue } from '../../support/waiting.ts';
@@ -37,7 +38,7 @@ test('hear of each try once, after it is stored', async ({ log, printed }) => {
       handlerMs: 1_000,
       onDone: async ({ id }, result) => note(id, [result, (await queue.job(id).status()).state]),
       onFailed: ({ id, failures }, error, { isLast }) =>
-        note(id, [failures, Object(error).code ?? error.message, isLast]),
+        note(id, [failures, asRecord(error).code ?? error.message, isLast]),
     },
   );
   await queue.addAll(['flaky', 'permanent', 'held', 'slow', 'conflict'], (id) => ({ id }));

@@ -5,6 +5,7 @@ import { declarationLastsMs } from '../../../client/common/limits.ts';
 import { connect, deleteQueue, type Log, PermanentFailure } from '../../../client/node.ts';
 import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
 import { connectIn } from '../../../client/session/full.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import type { TestLog } from '../../../testing/index.ts';
 import { libraryOf } from '../../../tools/harness/releases.ts';
 import { run } from '../../command/running.ts';
@@ -80,7 +81,8 @@ test('a producer that has not seen the deletion declares the queue again after s
     skippedMs = declarationLastsMs;
     await producer.queue('q').add(3);
     await kit.advance(0);
-    assert.is(Object(await (await fetch(`${kit.url}/v1/queues/q`)).json()).counts.waiting, 2);
+    const { counts } = asRecord(await (await fetch(`${kit.url}/v1/queues/q`)).json());
+    assert.is(asRecord(counts).waiting, 2);
   } finally {
     await producer.close();
   }

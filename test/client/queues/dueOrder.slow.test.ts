@@ -1,6 +1,7 @@
 /** Delayed jobs join their sequence in order, whatever their ids are. There are more of them than one batch or one step takes. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { numbers } from '../workers/workers.ts';
 import { queueTests, valuesOf } from './queues.ts';
 
@@ -17,7 +18,7 @@ for (const isRetried of [false, true])
     await queue.addAll(values, (n) => ({ id: `j${values.length - n}`, sequence: 's', at: at(n) }));
     if (isRetried) assert.is(await queue.retry({ state: 'delayed' }), values.length);
     else await log.advance(3 * hourMs);
-    const joined = (await valuesOf(log, 'jobs/q/sequences/s')).map((copy) => Object(copy).value);
+    const joined = (await valuesOf(log, 'jobs/q/sequences/s')).map((copy) => asRecord(copy).value);
     assert.equal(joined, [...values.slice(7), ...values.slice(0, 7)]);
   });
 

@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../../client/node.ts';
 import { failureOfList } from '../../../client/queues/adding/submit.ts';
 import { checkOptions } from '../../../client/queues/checks.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { fakeNodes, says } from '../falseNodes.ts';
 import { failureOf } from '../outcomes.ts';
 import { numbers } from '../workers/workers.ts';
@@ -70,7 +71,7 @@ test('addAll refuses two tenants for one sequence first, unless a job may be lef
 });
 
 Lists('a TypeError after a write says what was added', () => {
-  const error = Object(failureOfList(new TypeError('wrong'), 3, 5));
+  const error = asRecord(failureOfList(new TypeError('wrong'), 3, 5));
   assert.instance(error, TypeError);
   assert.equal([error.message, error.outcome], ['wrong (at least 3 of the 5 jobs have been added)', 'unknown']);
 });

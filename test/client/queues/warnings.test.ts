@@ -1,5 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { clientTests } from '../world.ts';
 
@@ -38,7 +39,9 @@ test(
     };
     assert.equal([await deploy(600), await deploy(900)], [[], []]);
     assert.match((await deploy(700)).join(), /lowered from 900 seconds .* the 2 that have finished .* jobs q --clean/);
-    const listed = (await log.listStreams({ prefix: 'jobs/q/' })).map((job) => Object(job).finish.keep_seconds);
+    const listed = (await log.listStreams({ prefix: 'jobs/q/' })).map(
+      (job) => asRecord(asRecord(job).finish).keep_seconds,
+    );
     assert.equal(listed, [900, 700, 900]);
   },
   { nodes: 1 },

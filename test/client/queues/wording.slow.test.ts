@@ -5,6 +5,7 @@ import type { LogError } from '../../../client/node.ts';
 import { groupLimits } from '../../../database/schema/groupRows.ts';
 import { wordingOf } from '../../../database/schema/jobWording.ts';
 import { streamLimits } from '../../../database/schema/limits.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { tokensFor } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 import { until } from '../../support/waiting.ts';
@@ -31,7 +32,7 @@ function assertSays({ code, message, hint }: Said, expectedCode: string, expecte
 async function refusalOf(url: string, route: string, body: object): Promise<Said> {
   const request = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
   const answer = await fetch(`${url}/v1/queues/${route}`, request);
-  const { code, detail, hint } = Object(await answer.json());
+  const { code, detail, hint } = (await answer.json()) as Record<'code' | 'detail' | 'hint', string>;
   return { code, message: detail, hint };
 }
 
@@ -89,7 +90,7 @@ test(
 test('a worker over HTTP that has lost its job', async ({ log, cluster }) => {
   const { url } = cluster.leader;
   const job = await log.queue('lost').add(1);
-  const { receipt } = Object(await (await fetch(`${url}/v1/queues/lost/claim`, { method: 'POST' })).json());
+  const { receipt } = asRecord(await (await fetch(`${url}/v1/queues/lost/claim`, { method: 'POST' })).json());
   await job.cancel();
   assertSays(await refusalOf(url, 'lost/complete', { receipt }), 'LEASE_LOST', /no longer has the job/);
 });

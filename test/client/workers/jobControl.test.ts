@@ -4,6 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type * as errors from '../../../client/common/handlerErrors.ts';
 import { type Delivery, PermanentFailure, RetryLater } from '../../../client/node.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { all, failureOf } from '../outcomes.ts';
 import { copyTo, workerTests } from './workers.ts';
@@ -32,8 +33,8 @@ test('subclasses with other names count, also those of another copy of the libra
   await log.stream('subclasses').append([0, 1]);
   log.consume<number>('subclasses', { streams: 'subclasses' }, ({ value }) => Promise.reject(thrown[value]));
   await untilTrue('both failures', () => sent('fail').length === 2);
-  const [first, second] = sent('fail').map(({ body }) => Object(body));
-  assert.equal([copy.RetryLater === RetryLater, first.permanent, second.retry_after_ms], [false, true, 3_600_000]);
+  const [first, second] = sent('fail').map(({ body }) => asRecord(body));
+  assert.equal([copy.RetryLater === RetryLater, first?.permanent, second?.retry_after_ms], [false, true, 3_600_000]);
 });
 
 test('RetryLater keeps the earlier results and waits, until retry() ends the wait', async (world) => {
@@ -48,7 +49,7 @@ test('RetryLater keeps the earlier results and waits, until retry() ends the wai
   await untilTrue('the back-off', async () => (await log.describeGroup('busy')).backing_off === 1);
   const { max_backoff_ms, backoffs } = await log.describeGroup('busy');
   assert.equal([max_backoff_ms, backoffs[0]?.error, await values('busyOut')], [5, 'HTTP 429', [1]]);
-  assert.is(Object(sent('fail')[0]?.body).retry_after_ms, 3_600_000);
+  assert.is(asRecord(sent('fail')[0]?.body).retry_after_ms, 3_600_000);
   await log.group('busy').retry({ stream: 'busy' });
   await drained('busy');
   assert.equal(await values('busyOut'), [1, 2]);

@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyActorRef, assign, createMachine, fromPromise, setup } from 'xstate';
 import { workflows } from '../../../client/xstate.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { all } from '../outcomes.ts';
 import { printingTests } from '../workers/printing.ts';
@@ -83,11 +84,11 @@ test("a task's signal aborts before the same worker begins its compensation", as
 
 test('a task can send to its parent, and to a machine with a system id', async ({ log }) => {
   const report = fromPromise(async ({ self, system }) => {
-    (Object(self)._parent as AnyActorRef).send({ type: 'heard', from: 'parent' });
+    (asRecord(self)._parent as AnyActorRef).send({ type: 'heard', from: 'parent' });
     system.get('relay').send({ type: 'pass' });
   });
   const relay = createMachine({
-    on: { pass: { actions: ({ self }) => Object(self)._parent.send({ type: 'heard', from: 'relay' }) } },
+    on: { pass: { actions: ({ self }) => self._parent!.send({ type: 'heard', from: 'relay' }) } },
   });
   const machine = createMachine({
     context: { heard: [] as string[] },

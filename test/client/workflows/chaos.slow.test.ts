@@ -7,6 +7,7 @@ import type { Log } from '../../../client/node.ts';
 import { foldWith } from '../../../client/workflows/fold.ts';
 import { History } from '../../../client/workflows/history.ts';
 import { type Task, taskOf, workflows } from '../../../client/xstate.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { heavy, seeds } from '../../support/seeds.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
@@ -116,7 +117,7 @@ async function checkEvents(log: Log<string>, id: string): Promise<number> {
       late += Number(value.type.startsWith('xstate.done.actor.'));
       continue;
     }
-    const delayMs = before?.state === 'resting' ? restMs : Object(before?.context).timeoutMs;
+    const delayMs = before?.state === 'resting' ? restMs : Number(asRecord(before?.context).timeoutMs);
     if (value.type.startsWith('xstate.after.'))
       assert.ok(Number(time) >= enteredAt + delayMs, `${id} took an earlier visit's timer`);
     enteredAt = Number(time);
@@ -246,7 +247,7 @@ Chaos('a task that keeps crashing its worker fails with TaskCrashed, and those t
                 src: 'task',
                 input: ({ context }) => context.id,
                 onDone: 'over',
-                onError: { target: 'over', actions: assign({ outcome: ({ event }) => Object(event.error).name }) },
+                onError: { target: 'over', actions: assign({ outcome: ({ event }) => (event.error as Error).name }) },
               },
             },
             over: { type: 'final' },

@@ -1,4 +1,5 @@
 /** Draws machines at random. They use all that a workflow can run, and record what they do outside themselves. */
+import type { AnyActorRef } from 'xstate';
 import {
   type AnyEventObject,
   type AnyMachineSnapshot,
@@ -61,7 +62,7 @@ const isMachine = (snapshot: object): snapshot is AnyMachineSnapshot => 'machine
 /** The snapshot of a machine, and those of the child machines that are running. */
 export function machinesIn(snapshot: AnyMachineSnapshot): AnyMachineSnapshot[] {
   const children = Object.values(snapshot.status === 'active' ? snapshot.children : {}).map((child) =>
-    Object(child).getSnapshot(),
+    (child as AnyActorRef).getSnapshot(),
   );
   return [snapshot, ...children.filter((child) => isMachine(child) && child.status === 'active').flatMap(machinesIn)];
 }

@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { Agent, createServer, get, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import axios, { type AxiosRequestConfig } from 'axios';
-import got from 'got';
+import axios, { type AxiosError, type AxiosHeaders, type AxiosRequestConfig } from 'axios';
+import got, { type Response as GotResponse, type HTTPError } from 'got';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, fromPromise, setup } from 'xstate';
@@ -11,6 +11,7 @@ import { Holes, holeOf } from '../../../client/workflows/holes.ts';
 import { messageOf } from '../../../client/workflows/messages.ts';
 import { restore, store, storeExactly } from '../../../client/workflows/values.ts';
 import { workflows } from '../../../client/xstate.ts';
+import { asRecord, errorCode } from '../../../protocol/unknown.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { all, failureOf } from '../outcomes.ts';
 import { clientTests } from '../world.ts';
@@ -57,10 +58,11 @@ async function withApi(use: (api: Api) => Promise<void>): Promise<void> {
 }
 const test = (name: string, run: (api: Api) => Promise<void>): void => Http(name, () => withApi(run));
 
-const outcomeOf = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error) => error);
+const outcomeOf = <Outcome>(promise: Promise<unknown>): Promise<Outcome> =>
+  (promise as Promise<Outcome>).catch((error) => error);
 
 /** What arrives of the value. No secret of it may be stored, wherever it is. */
-function safely(value: unknown) {
+function safely<T>(value: T): T {
   const message = value instanceof Error ? `failed: ${value.message}` : 'failed';
   const wrapped = [
     new Error(message, { cause: value }),
@@ -93,20 +95,22 @@ const post = ({ url, agent }: Api, path: string | number, config: AxiosRequestCo
 
 for (const adapter of ['http', 'fetch'] as const) {
   test(`an error of axios keeps its status and body, with the adapter ${adapter}`, async (api) => {
-    const thrown = await outcomeOf(post(api, 402, { adapter, auth: { username: 'ada', password: secret } }));
+    const thrown = await outcomeOf<AxiosError>(
+      post(api, 402, { adapter, auth: { username: 'ada', password: secret } }),
+    );
     const error = safely(thrown);
-    assert.equal([error.code, error.response.status, error.response.data], ['ERR_BAD_REQUEST', 402, declined]);
+    assert.equal([error.code, error.response!.status, error.response!.data], ['ERR_BAD_REQUEST', 402, declined]);
     assert.ok(axios.isAxiosError(error));
-    assertHeaders(Object(error.response).headers);
-    assert.throws(() => Object(error.config).headers, withheld);
+    assertHeaders(error.response!.headers);
+    assert.throws(() => error.config!.headers, withheld);
     assert.throws(() => error.request.method, withheld);
-    assert.not.match(JSON.stringify(store(Object(thrown).toJSON())), secrets);
+    assert.not.match(JSON.stringify(store(thrown.toJSON())), secrets);
   });
 
   test(`a response of axios keeps its status and body, with the adapter ${adapter}`, async (api) => {
     const response = safely({ ...(await post(api, 200, { adapter })), order: 7 });
     assert.equal([response.status, response.data, response.order], [200, declined, 7]);
-    assert.is(response.headers.get('Retry-After'), '7');
+    assert.is((response.headers as AxiosHeaders).get('Retry-After'), '7');
     assertHeaders(response.headers);
     assert.throws(() => response.config.url, withheld);
     assert.is(safely(await post(api, 200, { adapter, responseType: 'stream' })).status, 200);
@@ -114,7 +118,7 @@ for (const adapter of ['http', 'fetch'] as const) {
 
   test(`an error of axios without a response still has a request, with the adapter ${adapter}`, async (api) => {
     for (const path of ['reset', 'hang']) {
-      const error = safely(await outcomeOf(post(api, path, { adapter, timeout: path === 'hang' ? 1 : 0 })));
+      const error = safely(await outcomeOf<AxiosError>(post(api, path, { adapter, timeout: path === 'hang' ? 1 : 0 })));
       assert.equal([error.response, Boolean(error.request), typeof error.code], [undefined, true, 'string']);
     }
   });
@@ -122,23 +126,24 @@ for (const adapter of ['http', 'fetch'] as const) {
 
 test('an error of axios has neither the password of a proxy nor the bytes of a broken response', async (api) => {
   const proxy = { protocol: 'http', host: '127.0.0.1', port: api.port, auth: { username: 'ada', password: secret } };
-  assert.is(safely(await outcomeOf(post(api, 402, { proxy }))).response.status, 402);
-  assert.match(safely(await outcomeOf(post(api, 'garbage'))).code, /^HPE_/);
+  assert.is(safely(await outcomeOf<AxiosError>(post(api, 402, { proxy }))).response!.status, 402);
+  assert.match(safely(await outcomeOf<AxiosError>(post(api, 'garbage'))).code!, /^HPE_/);
 });
 
 test('the errors and responses of got keep their status and body', async ({ url, agent }) => {
   const options = { headers, json: { card: secret }, agent: { http: agent }, retry: { limit: 0 } };
-  const call = (path: string | number) =>
-    outcomeOf(got.post(url(path, `ada:${secret}@`), { ...options, responseType: 'json' }));
+  const call = <Outcome = HTTPError>(path: string | number) =>
+    outcomeOf<Outcome>(got.post(url(path, `ada:${secret}@`), { ...options, responseType: 'json' }));
   const error = safely(await call(402));
   assert.equal([error.name, error.code], ['HTTPError', 'ERR_NON_2XX_3XX_RESPONSE']);
   assert.equal([error.response.statusCode, error.response.body], [402, declined]);
   assertHeaders(error.response.headers);
   assert.throws(() => error.options.headers, withheld);
 
-  const response = safely(await call(200));
+  const response = safely(await call<GotResponse>(200));
   assert.equal([response.statusCode, response.ok, response.body], [200, true, declined]);
-  for (const key of ['url', 'requestUrl', 'rawHeaders', 'socket']) assert.throws(() => response[key], withheld);
+  for (const key of ['url', 'requestUrl', 'rawHeaders', 'socket'])
+    assert.throws(() => asRecord(response)[key], withheld);
   assert.is(safely(await call('reset')).code, 'ECONNRESET');
 });
 
@@ -148,7 +153,7 @@ test('a response of fetch keeps its status and headers, and its unread body thro
   assert.equal([response.headers.get('Retry-After'), response.headers.get('etag')], ['7', null]);
   assert.throws(() => response.headers.get('Set-Cookie'), withheld);
   assert.throws(() => response.json(), withheld);
-  assert.throws(() => response.body.getReader(), withheld);
+  assert.throws(() => response.body!.getReader(), withheld);
   assert.throws(() => response.url, withheld);
 });
 
@@ -158,8 +163,8 @@ test('the requests, headers and errors of fetch have no credentials', async ({ u
   const { 'x-own': _, ...known } = headers;
   assert.is(safely(new Headers({ ...known, accept: 'text/plain' })).get('accept'), 'text/plain');
 
-  const error = safely(await outcomeOf(fetch(url('reset'), { headers })));
-  assert.equal([error instanceof TypeError, error.cause.code], [true, 'UND_ERR_SOCKET']);
+  const error = safely(await outcomeOf<Error>(fetch(url('reset'), { headers })));
+  assert.equal([error instanceof TypeError, errorCode(error.cause)], [true, 'UND_ERR_SOCKET']);
   for (const bad of [url(200, `ada:${secret}@`), `/orders?token=${secret}`, url('garbage')])
     assert.instance(safely(await outcomeOf(fetch(bad))), TypeError);
 });
@@ -247,7 +252,7 @@ clientTests(Http)('no token reaches the log of a workflow that keeps errors and 
             src: 'axios',
             input: 402,
             onError: {
-              guard: ({ event }) => Object(event.error).response.status === 402,
+              guard: ({ event }) => (event.error as AxiosError).response!.status === 402,
               target: 'reporting',
               actions: keep as never,
             },
@@ -260,7 +265,7 @@ clientTests(Http)('no token reaches the log of a workflow that keeps errors and 
     orders.work();
     await orders.start('7', undefined);
     const { code, cause } = await failureOf(orders.result('7'));
-    assert.equal([code, Object(cause).response.statusCode], ['WORKFLOW_FAILED', 500]);
+    assert.equal([code, (cause as HTTPError).response.statusCode], ['WORKFLOW_FAILED', 500]);
 
     await untilTrue('the dead letter', async () => (await log.listGroups()).some(({ dead }) => dead === 1));
     const streams = await log.listStreams();

@@ -6,6 +6,7 @@ import { isTask } from '../../../client/workflows/instance.ts';
 import { matchType } from '../../../client/workflows/messages.ts';
 import { choicesOf } from '../../../client/workflows/mismatch.ts';
 import { checkContinues } from '../../../client/workflows/snapshots.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { PureInstance } from './pureInstance.ts';
 
 const Matching = suite('workflows: matching pending work');
@@ -30,7 +31,7 @@ function choicesFor({ machine, current }: PureInstance): readonly string[] | und
   try {
     return void checkContinues(machine, current, undefined);
   } catch (error) {
-    assert.is(Object(error).code, 'MACHINE_MISMATCH');
+    assert.is(asRecord(error).code, 'MACHINE_MISMATCH');
     return choicesOf(error);
   }
 }

@@ -8,6 +8,7 @@ import { connectIn } from '../../../client/session/full.ts';
 import type { Message } from '../../../client/workflows/messages.ts';
 import { patrolAfterMs } from '../../../client/workflows/patrol.ts';
 import { workflows } from '../../../client/xstate.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { until, untilTrue } from '../../support/waiting.ts';
 import { all } from '../outcomes.ts';
 import { printingTests } from '../workers/printing.ts';
@@ -44,7 +45,7 @@ test('their group keeps failing a message of theirs, until an operator has chose
     await until('the second note', () => noteOn('c'));
     assert.is((await messagesOf('a')).length, 2);
     await after.match('b', choices![0]!);
-    await untilTrue('the charge', async () => Object((await after.describe('b')).state).open === 'paid');
+    await untilTrue('the charge', async () => asRecord((await after.describe('b')).state).open === 'paid');
     await after.cancel('b');
   } finally {
     await deployed.close();

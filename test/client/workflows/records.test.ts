@@ -16,6 +16,7 @@ import {
 import { isOver } from '../../../client/workflows/instance.ts';
 import { cancelType, type Message, retryType } from '../../../client/workflows/messages.ts';
 import { withRecord, writtenAs } from '../../../client/workflows/records.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { failureOf } from '../outcomes.ts';
 import { PureInstance } from './pureInstance.ts';
 
@@ -122,7 +123,7 @@ Records('every reader sees the value that the task was given, and instances shar
   for (const instance of [new PureInstance(machine), new PureInstance(machine)]) {
     assert.equal(
       [instance.snapshot.context],
-      instance.effects.map((task) => Object(task).input),
+      instance.effects.map((task) => asRecord(task).input),
     );
     assert.is(instance.snapshot.context.items.length, 1);
   }
@@ -138,7 +139,7 @@ Records('a delay may be computed from the dates that a task returned, and must b
       states: { a: { invoke: { src: 'dates', onDone: 'b' } }, b: { after: { span: 'a' } } },
     });
   assert.is(
-    Object((await new PureInstance(machineWith(new Date(0), new Date(3_600_000))).end()).effects[0]).delayMs,
+    asRecord((await new PureInstance(machineWith(new Date(0), new Date(3_600_000))).end()).effects[0]).delayMs,
     3_600_000,
   );
   for (const to of ['noon', undefined])

@@ -2,11 +2,13 @@
  * XState is the reference for workflows. A generated machine takes the same steps in `createActor` and in a workflow, and both must agree
  * after each. Many machines run in the pure fold, which also gets late and repeated events. Fewer run on a node.
  */
+
 import { deepStrictEqual } from 'node:assert';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { AnyActorRef } from 'xstate';
 import {
   type AnyEventObject,
   type AnyMachineSnapshot,
@@ -98,7 +100,7 @@ async function compare(number: number, start: Start): Promise<string> {
       const machines = machinesIn(snapshot);
       if (outside.isConfused) return 'confused';
       const children = machines.flatMap((each) => Object.values(each.status === 'active' ? each.children : {}));
-      const running = children.flatMap((child): string[] => Object(child).getSnapshot().input ?? []);
+      const running = children.flatMap((child): string[] => (child as AnyActorRef).getSnapshot().input ?? []);
       await subject.expect(viewOf(snapshot, outside, dueAt()), running);
       if (stepsLeft === 0 || status === 'error' || countOf(outside) > maxActions) return status;
 

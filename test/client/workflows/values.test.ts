@@ -12,6 +12,7 @@ import { Holes } from '../../../client/workflows/holes.ts';
 import { eventOf, messageOf } from '../../../client/workflows/messages.ts';
 import { diff, patched } from '../../../client/workflows/patches.ts';
 import { hasHole, isHole, restore, store, storeExactly } from '../../../client/workflows/values.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { seed } from '../../fuzz/property.ts';
 import { arrived, exactly, viaJson } from './storedValues.ts';
 
@@ -56,7 +57,10 @@ Values('keep the name, fields and cause of an error, but not the socket that it 
     request,
   });
   const error = arrived(thrown);
-  assert.equal([error.message, error.name, error.at, error.cause.cause], ['no', 'Declined', new Date(7), 5n]);
+  assert.equal(
+    [error.message, error.name, error.at, (error.cause as Error).cause],
+    ['no', 'Declined', new Date(7), 5n],
+  );
   assert.throws(() => error.request.token, /does not store "token"/);
   assert.instance(error.cause, RangeError);
   assert.not.match(JSON.stringify(messageOf({ type: 'x', thrown })), 'secret');
@@ -69,7 +73,7 @@ Values('say so when the application uses what an instance of a class has lost', 
       return this.cents / 100;
     }
   }
-  for (const money of [arrived(new Money()), Object(restore(exactly(arrived(new Money()))))]) {
+  for (const money of [arrived(new Money()), restore(exactly(arrived(new Money()))) as Money]) {
     assert.is(money.cents, 5);
     assert.throws(() => money.euros, /only the own data of a Money, so "euros" is gone/);
   }
@@ -86,9 +90,9 @@ Values('have a hole in a context for each part that would change, and the rest i
   const classes = [new Decimal(1), ImmutableMap(), new Rows(), new (class extends Error {})(), new WeakMap()];
   for (const value of [...classes, { run() {} }, Symbol(), Promise.resolve(), unreadable, hidden]) {
     const scope = { holes: new Holes() };
-    const stored = Object(storeExactly({ value, count: 1 }, scope, 'context'));
+    const stored = asRecord(storeExactly({ value, count: 1 }, scope, 'context'));
     assert.equal([isHole(stored.value), stored.count], [true, 1]);
-    assert.is(Object(restore(stored, scope)).value, value);
+    assert.is(asRecord(restore(stored, scope)).value, value);
     assert.throws(() => restore(stored), /is not stored/);
   }
 });
@@ -97,7 +101,7 @@ Values('keep their class if it is in `classes`', () => {
   const classes = { Decimal: { type: Decimal, save: String, load: (text: string) => new Decimal(text) } };
   const price = new Decimal('0.1');
   const stored = viaJson(storeExactly({ price, again: price }, { classes, holes: new Holes() }, 'context'));
-  const context = Object(restore(stored, { classes }));
+  const context = restore(stored, { classes }) as Record<'price' | 'again', Decimal>;
   assert.equal([hasHole(stored), `${context.price.plus('0.2')}`], [false, '0.3']);
   assert.is(context.again, context.price);
   assert.throws(() => restore(stored), /the class Decimal, which this process lacks/);
@@ -108,7 +112,8 @@ Values('keep their class if it is in `classes`', () => {
 });
 
 Values('are the string of a Decimal that is not in `classes`, which compares and adds as the Decimal does', () => {
-  const price = Object(new Decimal('1200.5'));
+  // JavaScript lets an application compare and add a Decimal as if it were a number.
+  const price = new Decimal('1200.5') as Decimal & number;
   const text = restore(store(price)) as typeof price;
   assert.equal([text, text > 1_000, text + 1], ['1200.5', price > 1_000, price + 1]);
   assert.throws(() => text.plus(1), /not a function/);
@@ -130,7 +135,7 @@ Values('throw when they are converted without their own conversion', () => {
     { cents: 2_000, valueOf: () => 2_000 },
     { cents: 2_000, [Symbol.toPrimitive]: () => 2_000 },
   ];
-  for (const money of [new Money(), new WithJson(), ...own].map(arrived)) {
+  for (const money of [new Money(), new WithJson(), ...own].map(arrived) as (Money & number)[]) {
     assert.is(money.cents, 2_000);
     assert.throws(() => money > 1_000, /"valueOf" is gone/);
   }
@@ -150,14 +155,14 @@ Values('throw for a field or a getter that their toJSON leaves out', () => {
   }
   const user = arrived(new User());
   assert.equal({ ...user }, { name: 'Ada' });
-  for (const key of ['password', 'isAdmin']) assert.throws(() => user[key], /is gone/);
+  for (const key of ['password', 'isAdmin']) assert.throws(() => asRecord(user)[key], /is gone/);
 });
 
 Values('keep the issues of a ZodError', () => {
   for (const { error } of [z.object({ n: z.number() }).safeParse({}), z3.object({ n: z3.number() }).safeParse({})]) {
-    const { name, message, issues } = arrived(error);
+    const { name, message, issues } = arrived(error!);
     assert.equal([name, message, issues], ['ZodError', error?.message, error?.issues]);
-    assert.throws(() => arrived(error).flatten, /"flatten" is gone/);
+    assert.throws(() => arrived(error!).flatten, /"flatten" is gone/);
   }
 });
 
@@ -175,7 +180,7 @@ Values('keep the primitive getters of an error, and throw for the others', () =>
   }
   const error = arrived(new Declined('no'));
   assert.equal([error instanceof TypeError, error.isFinal], [true, true]);
-  for (const key of ['client', 'broken']) assert.throws(() => error[key], /is gone/);
+  for (const key of ['client', 'broken']) assert.throws(() => asRecord(error)[key], /is gone/);
   const { name, message, code } = arrived(new DOMException('too late', 'TimeoutError'));
   assert.equal([name, message, code], ['TimeoutError', 'too late', 23]);
 });
@@ -195,8 +200,8 @@ Values('are stored although a getter throws', () => {
 
 Values('keep the named fields and the gaps of an array', () => {
   const match = /(?<id>\d+)/.exec('order 7 of a secret');
-  const copy = arrived(match);
-  assert.equal([[...copy], copy.index, copy.groups.id], [['7', '7'], 6, '7']);
+  const copy = arrived(match!);
+  assert.equal([[...copy], copy.index, copy.groups!.id], [['7', '7'], 6, '7']);
   assert.throws(() => copy.input, /"input" is gone/);
   deepStrictEqual(restore(exactly(match)), match);
 
@@ -211,7 +216,9 @@ Values('keep the named fields and the gaps of an array', () => {
 Values('keep the hidden count of a list of rows, but not its connection', () => {
   class Result extends Array {}
   const hidden = { count: { value: 1 }, state: { value: { secret: 5 } } };
-  const rows = arrived(Object.defineProperties(Result.of({ id: 7 }), hidden));
+  const rows = arrived(
+    Object.defineProperties(Result.of({ id: 7 }), hidden) as { id: number }[] & Record<keyof typeof hidden, unknown>,
+  );
   assert.equal([rows.map(({ id }: { id: number }) => id), rows.count], [[7], 1]);
   assert.throws(() => rows.state, /"state" is gone/);
 });
@@ -256,7 +263,7 @@ Values('may come from another realm', () => {
 
 Values('throw when a promise is awaited, or a WeakMap is asked', async () => {
   const { promise, weak } = arrived({ promise: Promise.resolve(1), weak: new WeakMap() });
-  assert.match(await Promise.resolve(promise).catch(String), '"then" is gone');
+  assert.match(await Promise.resolve(promise).then(String, String), '"then" is gone');
   assert.throws(() => weak.has(weak), /"has" is gone/);
 });
 
@@ -300,7 +307,7 @@ Values('a long array that was read keeps the fields, gaps and losses that it has
   deepStrictEqual(restore(exactly(named)), named);
   delete named[3];
   deepStrictEqual(restore(exactly(named)), named);
-  assert.throws(() => arrived(Object.defineProperty(long(), 'columns', { value: {} })).columns, /is gone/);
+  assert.throws(() => asRecord(arrived(Object.defineProperty(long(), 'columns', { value: {} }))).columns, /is gone/);
 });
 
 Values.run();

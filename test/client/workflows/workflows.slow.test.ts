@@ -17,6 +17,7 @@ import {
 import { type Log, RetryLater } from '../../../client/node.ts';
 import type { Message } from '../../../client/workflows/messages.ts';
 import { workflows } from '../../../client/xstate.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { until, untilTrue } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { clientTests } from '../world.ts';
@@ -166,7 +167,7 @@ test('records each state, and lets the records expire even if all events came in
   await until('the machine', async () => (await namesBelow(log, 'snapshots/quick/$'))[0]);
   await pool.stop();
   const states: unknown[] = [];
-  for await (const { value } of log.stream('snapshots/quick/a').read()) states.push(Object(value).state);
+  for await (const { value } of log.stream('snapshots/quick/a').read()) states.push(asRecord(value).state);
   assert.equal(states, ['open', 'over']);
   await cluster.advance(80_000);
   assert.equal(await namesBelow(log, 'snapshots/quick/'), ['snapshots/quick/$machine/v1']);

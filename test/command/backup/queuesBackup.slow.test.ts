@@ -2,6 +2,7 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { lastRelease, libraryOf } from '../../../tools/harness/releases.ts';
 import { QueueCalls } from '../../http/queues/queueCalls.ts';
 import { addWaitingJobs, readyOrder, runAll } from '../../http/queues/waitingJobs.ts';
@@ -25,7 +26,9 @@ const queueOf = ({ node }: User): QueueCalls => new QueueCalls(node.cluster.lead
 /** The end of a back-off is converted between two clocks, so it can move a little. */
 const withoutBackoffs = (picture: readonly object[]): object[] =>
   picture.map((job) =>
-    Object(job).state === 'retrying' ? { ...job, until: Date.parse(Object(job).until) > Date.now() + 9 * hourMs } : job,
+    asRecord(job).state === 'retrying'
+      ? { ...job, until: Date.parse(`${asRecord(job).until}`) > Date.now() + 9 * hourMs }
+      : job,
   );
 
 Backup(

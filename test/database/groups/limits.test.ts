@@ -7,6 +7,7 @@ import type { Position } from '../../../database/schema/groupRows.ts';
 import type { Routing } from '../../../database/schema/rows.ts';
 import { Checkpoint } from '../../../database/table/checkpoint.ts';
 import { StreamTable } from '../../../database/table/table.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { append, putGroup, remove, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 import { miscountsOf } from '../../support/tableAudit.ts';
 
@@ -41,7 +42,7 @@ class World extends StreamWorld {
   claimAll(): string {
     const names: string[] = [];
     while (this.write(toGroup({ kind: 'claim', group: this.group.row.id, worker: 'w', max: 100 })) === 'done')
-      names.push(this.table.get((Object(this.last).position as Position).stream)!.name.slice('jobs/'.length));
+      names.push(this.table.get((asRecord(this.last).position as Position).stream)!.name.slice('jobs/'.length));
     assert.equal(miscountsOf(this.table), []);
     return names.join(' ');
   }

@@ -4,6 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { outcomeOfChild, type Step, StepFold, stepKeyOf } from '../../../database/schema/stepEntries.ts';
 import { sha256 } from '../../../protocol/formats/sha256.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 
 const Fold = suite('the fold of steps');
 
@@ -51,7 +52,7 @@ Fold('gives an event to the oldest open wait for it, or keeps it for the next', 
 Fold('lets the order of the stream decide between an event and its timeout', () => {
   const wait = { wait: 'a', events: ['x'], after_ms: 500 };
   const inTime = stepIn(foldOf(wait, { event: 'x' }, { step: 'a' }), 'a');
-  assert.equal([inTime.until, inTime.order, Object(inTime.result).event], [1_500, 2, 'x']);
+  assert.equal([inTime.until, inTime.order, asRecord(inTime.result).event], [1_500, 2, 'x']);
   const late = foldOf(wait, { step: 'a' }, { event: 'x' }, { wait: 'b', events: ['x'] });
   assert.equal([stepIn(late, 'a').result, stepIn(late, 'b').state], [undefined, 'done']);
 });

@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { firingOf } from '../../../database/decide/streams/decide.ts';
 import { cronError, nextTimeOf } from '../../../database/decide/streams/schedules.ts';
 import type { Schedule, Timer } from '../../../database/schema/timers.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { append, json, StreamWorld } from '../../support/streamWorld.ts';
 
 const Schedules = suite('schedules');
@@ -66,7 +67,7 @@ class ScheduleWorld extends StreamWorld {
   fireAt(now: number): unknown[] {
     this.now = now;
     this.own(firingOf(this.table, this.timer, this.moment));
-    return [Object(this.last).due, this.timer.dueAt];
+    return [asRecord(this.last).due, this.timer.dueAt];
   }
 }
 

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { type HttpWorld, httpSuite, RawClient, until } from '../../support/httpWorld.ts';
 import { slow } from '../../support/seeds.ts';
 import { pause } from '../../support/waiting.ts';
@@ -54,7 +55,7 @@ AdmissionControl(
   async (world) => {
     const [first] = await busy(world, 1);
     world.http.server.prependListener('request', ({ socket }: IncomingMessage) => {
-      Object(socket)._handle.readStop = undefined;
+      Object.assign(asRecord(asRecord(socket)._handle), { readStop: undefined });
     });
     const client = new RawClient(world.port).say(read);
     await until(() => answers(client) === 1, 'the read is answered');

@@ -1,6 +1,7 @@
 /** What a group says about the streams that wait. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { clusterTests } from '../../support/nodeCalls.ts';
 import { append, get, post, put } from '../jobCalls.ts';
 
@@ -11,8 +12,8 @@ test("a position names the limit of its own tenant or group, and the group lists
   node,
 ]) => {
   const waitOf = async (stream: string) => {
-    const { waits_for, waits_until } = Object((await get(node, `groups?stream=${stream}`))[0]?.position);
-    return [waits_for, waits_until && Math.round((Date.parse(waits_until) - Date.now()) / 3_600_000)];
+    const { waits_for, waits_until } = asRecord((await get(node, `groups?stream=${stream}`))[0]?.position);
+    return [waits_for, waits_until && Math.round((Date.parse(`${waits_until}`) - Date.now()) / 3_600_000)];
   };
   await put(node, 'groups/g', { streams: 's/*', tenant_limit: { concurrency: 1 } });
   await append(node, ...['a', 'a', 'b'].map((tenant, i) => ({ stream: `s/${i}`, values: [i], tenant })));

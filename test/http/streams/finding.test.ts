@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { connect, type Log, type StreamReadOptions } from '../../../client/node.ts';
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { prefixMessagesBefore } from '../../../http/streams/scrollback.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { callAt, errorOf, trimAll } from '../../support/nodeCalls.ts';
 import { slow } from '../../support/seeds.ts';
 import { largeWrites, withTestCluster } from '../../support/testCluster.ts';
@@ -84,7 +85,7 @@ Finding('reading a prefix backwards ends at a trim with an error', () =>
     await append(node, { stream: 'a/1', values: ['new'] });
     const { json, headers } = await callAt(node, '/v1/stream/a/*?last=5');
     assert.equal(
-      Object.values(json).map((message) => Object(message).value),
+      Object.values(json).map((message) => asRecord(message).value),
       ['new'],
     );
     const older = await callAt(node, `/v1/stream/a/*?last=5&before=${headers['stream-previous-offset']}`);

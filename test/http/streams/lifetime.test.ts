@@ -1,6 +1,7 @@
 /** Times to live, changes of settings, truncation and deletion by prefix, over HTTP. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { atNodes, callAt, clusterTests, errorOf, type Listening, trimAll } from '../../support/nodeCalls.ts';
 import { append, get, post, put, Wall } from '../jobCalls.ts';
 
@@ -130,7 +131,7 @@ test('a stream of any type can be finished, which its listing and the position o
   const shown = async () => {
     const [row] = await get(node, 'streams?prefix=end/');
     const [group] = await get(node, 'groups?stream=end/1');
-    return [row?.finished_to, row?.finish, Object(group?.position).acknowledged_to, group?.lag];
+    return [row?.finished_to, row?.finish, asRecord(group?.position).acknowledged_to, group?.lag];
   };
   assert.equal(await shown(), [undefined, undefined, undefined, 1]);
   const finish = { keep_seconds: 600, keep_streams: 10 };

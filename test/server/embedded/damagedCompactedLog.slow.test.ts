@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { segmentName, segmentsAmong } from '../../../actors/store/segments/segmentFiles.ts';
 import { decodeSegmentHeader } from '../../../protocol/formats/record.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { accessFileIn } from '../../../server/embedded/access.ts';
 import { all, failureOf } from '../../client/outcomes.ts';
 import { run } from '../../command/running.ts';
@@ -21,7 +22,7 @@ test('is left alone until a rescue has said which streams lose messages', async 
   const compacted = () =>
     filesOfLog().find(
       ({ segment, bytes }) =>
-        Object(decodeSegmentHeader(bytes, segment)).compacted && bytes.includes('the first order'),
+        asRecord(decodeSegmentHeader(bytes, segment)).compacted && bytes.includes('the first order'),
     );
   const log = await open();
   for (let i = 0; i < 8; i++) {

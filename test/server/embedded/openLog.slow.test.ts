@@ -19,6 +19,7 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import * as assert from 'uvu/assert';
 import { connect, json } from '../../../client/node.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { type Access, accessFileIn } from '../../../server/embedded/access.ts';
 import { openLog } from '../../../server/index.ts';
 import { freePort } from '../../../tools/harness/ports.ts';
@@ -104,7 +105,7 @@ heavy(test)('another thread shares the node, and takes it over when the first cl
 
 test('`port` opens the API and the dashboard, and `retention` sets the limits', async ({ open, parent }) => {
   const port = await freePort();
-  const keepNow = async () => Object(await (await fetch(`http://127.0.0.1:${port}/cluster`)).json()).keep;
+  const keepNow = async () => asRecord(await (await fetch(`http://127.0.0.1:${port}/cluster`)).json()).keep;
   const log = await open({ port, retention: { days: 7, gb: 0.5 } });
   const outside = connect(`http://127.0.0.1:${port}`);
   await outside.append('a').finally(() => outside.close());

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { Log } from '../../../client/node.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { untilTrue } from '../../support/waiting.ts';
 
 export const sharerScript = join(import.meta.dirname, 'sharer.ts');
@@ -20,7 +21,7 @@ export async function checkJobs(log: Log, output: string): Promise<number> {
   );
   const jobs: string[] = [];
   const results: string[] = [];
-  for await (const job of queue.jobs()) jobs.push(`${job.value} ${Object(job.status).result}`);
+  for await (const job of queue.jobs()) jobs.push(`${job.value} ${asRecord(job.status).result}`);
   for await (const { value } of log.stream('results').read()) results.push(`${value}`);
   assert.equal(results.sort(), jobs.sort());
   const values = new Set(jobs.map((job) => job.split(' ')[0]));

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import type { Log } from '../../../client/node.ts';
 import { clientFor } from '../../../command/shared/clientFor.ts';
 import { runInFolder } from '../../../command/shared/folderTarget.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import { SharedNode } from '../../../server/embedded/sharedNode.ts';
 import { freePort } from '../../../tools/harness/ports.ts';
 import { failureOf } from '../../client/outcomes.ts';
@@ -44,7 +45,7 @@ test('a death ends only the leases of that process, though all workers have one 
     [...notes.keys()],
   );
   assert.equal([await fateOf(log, 'owners'), await fateOf(log, 'guests')], [['waiting', 'named'], ['running']]);
-  assert.is(Object(await queue.job('guests').status()).worker, 'named');
+  assert.is(asRecord(await queue.job('guests').status()).worker, 'named');
 
   // A signal is no crash, whether or not the process has the node by now.
   await guest.end('SIGTERM');

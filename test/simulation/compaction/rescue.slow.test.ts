@@ -10,6 +10,7 @@ import { streamWritesOf } from '../../../database/table/committed.ts';
 import { encodeBatch } from '../../../protocol/formats/batch.ts';
 import { unfinishedRewriteName } from '../../../protocol/formats/fileNames.ts';
 import { encodeFrameHeader, frameBytes, frameHeaderBytes } from '../../../protocol/formats/record.ts';
+import { asRecord } from '../../../protocol/unknown.ts';
 import type { CrashDisk } from '../../support/crashDisk.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { heavy, isSoak, seeds } from '../../support/seeds.ts';
@@ -192,7 +193,7 @@ Rescue('refuses and changes nothing without a complete checkpoint, or without ro
   ] as const) {
     const contents = (): unknown => each.names.map((name) => [name, each.content(name).toString('hex')]);
     const before = contents();
-    assert.match(Object(story.rescue(each)).reason, reason);
+    assert.match(`${asRecord(story.rescue(each)).reason}`, reason);
     assert.equal(contents(), before);
   }
 });

@@ -1,4 +1,6 @@
 /** What a run of the library's simulation is given, and how it comes to its result. */
+
+import { asRecord } from '../../../protocol/unknown.ts';
 import type { Broken } from '../../support/invariants.ts';
 import type { AppProcess, Machine } from './machine.ts';
 import type { LibraryFaultName, Plan } from './plan.ts';
@@ -40,7 +42,7 @@ export async function resultOf(
   const { cluster } = nodes;
   let hasEnded = false;
   const failed = (error: unknown): void => {
-    journal.report('L14', `${Object(error).stack ?? error}`);
+    journal.report('L14', `${asRecord(error).stack ?? error}`);
     hasEnded = true;
   };
   machine.start((observer) => play(observer).then(() => (hasEnded = true), failed));

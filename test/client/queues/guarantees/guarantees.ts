@@ -13,7 +13,7 @@ interface Guarantee {
 }
 
 const job = (name: string, options: NewJob['options'] = {}): NewJob => ({ value: { name }, options });
-const nameOf = ({ value }: { readonly value: unknown }): string => Object(value).name;
+const nameOf = ({ value }: { readonly value: unknown }): string => (value as { readonly name: string }).name;
 
 /** Runs all jobs, and resolves with their names in the order of their runs. */
 async function runAll(site: Site, queue: string): Promise<string[]> {

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { type JobOptions, PermanentFailure, type Queue, type Session } from '../../../../client/node.ts';
 import { type StepJob, stepQueue } from '../../../../client/steps/index.ts';
+import { asRecord } from '../../../../protocol/unknown.ts';
 import { untilTrue } from '../../../support/waiting.ts';
 import { type Handlers, PythonSite } from './pythonSite.ts';
 import { Site } from './site.ts';
@@ -216,7 +217,7 @@ export const paths = {
   async 'POST /add-many'({ user }, name, jobs) {
     const bodies = jobs.map((job, i) => bodyOf({ ...job, options: { id: `${i}`, ...job.options } }));
     const answer = await user.node.json('POST', `/v1/queues/${name}/add-many`, `{"jobs":[${bodies}]}`);
-    assert.equal(Object(answer).left_out, []);
+    assert.equal(asRecord(answer).left_out, []);
   },
   'the command': oneByOne(({ user }, name, { value, options }) =>
     user.succeeds(['jobs', name, '--add', JSON.stringify(value), ...flagsOf(options)]),

@@ -1,4 +1,6 @@
 /** Runs a program once, with the real library against three healthy nodes, in virtual time. */
+
+import { asRecord } from '../../../../protocol/unknown.ts';
 import { SeededRandom } from '../../../support/seededRandom.ts';
 import { healthyLink } from '../faults.ts';
 import { Machine } from '../machine.ts';
@@ -164,7 +166,7 @@ export async function runProgram(program: Program): Promise<Outcome> {
   const execution = new Execution(program);
   const { seen, uses, errors, nodes, journal } = execution;
   const isOver = (): boolean => execution.isOver || errors.length > 0;
-  const failed = (error: unknown): unknown => errors.push(`${Object(error).stack ?? error}`);
+  const failed = (error: unknown): unknown => errors.push(`${asRecord(error).stack ?? error}`);
   execution.start();
   await runSteps(nodes.cluster.clock, isOver, failed);
   contexts.disable(); // An enabled storage slows down all promises.

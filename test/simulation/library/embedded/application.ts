@@ -4,6 +4,7 @@
  */
 import { LogError } from '../../../../client/common/errors.ts';
 import type { Append, Log } from '../../../../client/types.ts';
+import { asRecord } from '../../../../protocol/unknown.ts';
 import { all } from '../../../client/outcomes.ts';
 import type { AppProcess } from '../machine.ts';
 import type { Journal } from '../promises.ts';
@@ -125,7 +126,8 @@ export class Application {
       .fetch(url)
       .then((response) => response.json())
       .catch(() => {});
-    this.#checkNames(Object(group).leases ?? []);
+    const { leases } = asRecord(group);
+    if (Array.isArray(leases)) this.#checkNames(leases);
   }
 
   #checkNames(shown: readonly { readonly worker: string }[]): void {

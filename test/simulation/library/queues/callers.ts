@@ -1,6 +1,7 @@
 /** Cancels jobs and asks about them. Each answer must have been true in the model at some time during its call (L21, L33). */
 import { isDeepStrictEqual } from 'node:util';
 import { LogError } from '../../../../client/common/errors.ts';
+import { errorCode } from '../../../../protocol/unknown.ts';
 import { type AppProcess, ampleMs } from '../machine.ts';
 import type { PromiseId } from '../promises.ts';
 import type { View } from './model/job.ts';
@@ -52,7 +53,7 @@ export class Callers {
       const words = `result() says ${JSON.stringify(result)}`;
       this.#compare(words, id, at, (view) => isDeepStrictEqual(view?.status, { state: 'done', result }));
     } catch (error) {
-      if (!/^JOB_/.test(Object(error).code)) throw error;
+      if (!/^JOB_/.test(errorCode(error))) throw error;
       this.#compareError(process, 'result()', id, at, error as LogError);
     }
   }

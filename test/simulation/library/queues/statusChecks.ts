@@ -1,6 +1,7 @@
 /** Compares the status of a job with the model (L33). */
 import { isDeepStrictEqual } from 'node:util';
 import type { DetailedJobStatus, JobAttempt, JobStatus } from '../../../../client/types.ts';
+import { asRecord } from '../../../../protocol/unknown.ts';
 import { isUnfinished, type View } from './model/job.ts';
 import type { QueueWorld } from './world.ts';
 
@@ -16,7 +17,7 @@ export function isExact(
     return false;
   if (answer.state === 'waiting' && answer.waitsFor === 'worker' && board.hasBeenFull(view.job.tenant, since))
     return false;
-  if (answer.state === 'running' && answer.progress !== undefined && Object(answer.progress).n !== view.job.key)
+  if (answer.state === 'running' && answer.progress !== undefined && asRecord(answer.progress).n !== view.job.key)
     return false;
   return hasStatus(answer, view) && hasAttempts(answer.attempts, view);
 }

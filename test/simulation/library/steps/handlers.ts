@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { PermanentFailure } from '../../../../client/common/handlerErrors.ts';
 import { type RunningStep, StepFailed, type StepJob, stepQueue } from '../../../../client/steps/index.ts';
+import { asRecord } from '../../../../protocol/unknown.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';
 import type { Lease } from '../leases.ts';
 import type { AppProcess } from '../machine.ts';
@@ -80,7 +81,7 @@ export class Handlers {
       for (const { name, program } of blocksOf(this.programs, calls.value, version))
         await interpreter.run(program, name);
     } catch (error) {
-      if (!(error instanceof StepFailed)) this.journal.report('L14', `${job.path} got ${Object(error).stack}`);
+      if (!(error instanceof StepFailed)) this.journal.report('L14', `${job.path} got ${asRecord(error).stack}`);
       run.hasThrown = true;
       throw error;
     }
