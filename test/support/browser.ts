@@ -10,21 +10,12 @@
 import { spawnSync } from 'node:child_process';
 import { AxeBuilder } from '@axe-core/playwright';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { launchArguments } from '../../tools/harness/chromium.ts';
 import { built } from './built.ts';
 import { needs } from './needs.ts';
 import { until } from './waiting.ts';
 
 built();
-
-const launchArguments = [
-  '--no-sandbox',
-  '--disable-gpu',
-  '--disable-quic',
-  '--no-first-run',
-  '--disable-background-networking',
-  '--disable-component-update',
-  '--disable-sync',
-];
 
 /** This timeout only detects hangs. It is generous because the machine may be busy. */
 const patienceMs = 60_000;
@@ -44,17 +35,17 @@ function firstInstalled(commands: readonly string[]): string {
 let idle: { readonly browser: Browser; readonly end: NodeJS.Timeout } | undefined;
 const idleMs = 250;
 
-async function aBrowser(commands: readonly string[]): Promise<Browser> {
+async function aBrowser(): Promise<Browser> {
   const kept = idle;
   idle = undefined;
   clearTimeout(kept?.end);
   if (kept?.browser.isConnected()) return kept.browser;
-  return chromium.launch({ executablePath: firstInstalled(commands), args: launchArguments, timeout: patienceMs });
+  return chromium.launch({ executablePath: firstInstalled(preferred), args: launchArguments, timeout: patienceMs });
 }
 
 /** Runs `body` with a browser. The browser is always closed: shortly afterwards, or immediately if `body` throws. */
-export async function inBrowser(body: (browser: Browser) => Promise<void>, commands = preferred): Promise<void> {
-  const browser = await aBrowser(commands);
+export async function inBrowser(body: (browser: Browser) => Promise<void>): Promise<void> {
+  const browser = await aBrowser();
   try {
     await body(browser);
   } catch (error) {

@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { NodeClient, wholeLog } from '../../command/localCluster/nodeClient.ts';
 import { NodeProcess as LaunchedNode, type ProcessEnd as NodeEnd } from '../../command/localCluster/nodeProcess.ts';
 import type { PlannedNode } from '../../command/localCluster/plan.ts';
-import { until } from '../../test/support/waiting.ts';
 import { nodeScript } from './releases.ts';
+import { until } from './waiting.ts';
 
 export type { NodeEnd };
 

@@ -1,5 +1,5 @@
 /** Helpers for scenarios that only apply to this log: access to its cluster, waiting for acknowledgements, and verdicts. */
-import type { RealCluster } from '../../../test/support/realCluster.ts';
+import type { ProcessCluster } from '../../harness/cluster.ts';
 import type { OwnRunning } from '../systems/ours.ts';
 import type { System, WritePath } from '../systems/systems.ts';
 import type { Aim, Verdict } from './book.ts';
@@ -7,7 +7,7 @@ import type { LoadStats } from './engine.ts';
 import type { LoadProcess } from './load.ts';
 import { pause, type Stage } from './stage.ts';
 
-export const clusterOf = ({ running }: Stage): RealCluster => (running as OwnRunning).cluster;
+export const clusterOf = ({ running }: Stage): ProcessCluster => (running as OwnRunning).cluster;
 export const wayCalled = ({ ways }: System, name: string): WritePath => {
   const found = ways.find((way) => way.name === name);
   if (!found) throw new Error(`unknown write path: ${name}`);
@@ -15,7 +15,7 @@ export const wayCalled = ({ ways }: System, name: string): WritePath => {
 };
 
 /** The sum of the elections that the running nodes have seen. */
-export async function elections({ nodes }: RealCluster): Promise<number> {
+export async function elections({ nodes }: ProcessCluster): Promise<number> {
   let sum = 0;
   for (const node of nodes.filter(({ running }) => running)) sum += Number((await node.metrics()).leader_elections);
   return sum;

@@ -1,11 +1,13 @@
 /** Opens the dashboard in a real browser on a node with a long log and many streams, and measures how soon each page shows its first view. */
 import type { Browser } from 'playwright-core';
+import { launchArguments } from '../../harness/chromium.ts';
 import { median } from '../engine/book.ts';
 import { LoadProcess } from '../engine/load.ts';
 import { clusterOf, untilAcknowledged, VerdictBuilder } from '../engine/own.ts';
 import { pause, type Stage, textBytes, times, words } from '../engine/stage.ts';
 import { cpuMs } from '../engine/usage.ts';
 import { ours, startOurs } from '../systems/ours.ts';
+import { commandPath } from '../systems/peers/servers.ts';
 import { forEach, request } from '../systems/streamCalls.ts';
 import { bodyOf } from '../systems/streamWays.ts';
 import { type Endpoint, textOf } from '../systems/systems.ts';
@@ -91,8 +93,9 @@ async function visit(browser: Browser, port: number, pid: number, { hash, shows 
 
 async function run(stage: Stage): Promise<void> {
   const { system, wanted, book, say } = stage;
-  const { hasBrowser, inBrowser } = await import('../../../test/support/browser.ts');
-  if (!hasBrowser()) throw new Error('chromium is not installed (apt-get install chromium)');
+  // People use the whole browser, not its faster headless shell.
+  const executablePath = commandPath('chromium');
+  if (executablePath === undefined) throw new Error('chromium is not installed (apt-get install chromium)');
   const streams = Math.max(100, wanted.streams ?? 100_000);
   await createStreams((await stage.running.endpoints()).leader, streams);
   const count = await fill(stage);
@@ -117,7 +120,9 @@ async function run(stage: Stage): Promise<void> {
       );
     }
   };
-  await inBrowser(measure, ['chromium']); // People use the whole browser, not its faster headless shell.
+  const { chromium } = await import('playwright-core');
+  const browser = await chromium.launch({ executablePath, args: launchArguments });
+  await measure(browser).finally(() => browser.close());
   book.verdicts.push(judge.verdict('first-views', system.name));
 }
 

@@ -2,7 +2,7 @@
  * Offers twice the leader's capacity for a while, and then measures how soon its latency recovers. This applies only to this log,
  * because it reads the nodes' metrics.
  */
-import type { RealCluster } from '../../../test/support/realCluster.ts';
+import type { ProcessCluster } from '../../harness/cluster.ts';
 import type { Row } from '../engine/book.ts';
 import type { LoadStats } from '../engine/engine.ts';
 import { LoadProcess } from '../engine/load.ts';
@@ -14,7 +14,7 @@ import type { Load } from '../systems/systems.ts';
 
 const percent = (part: number): string => `${Math.round(part * 100)} %`;
 
-const residents = (cluster: RealCluster): number[] =>
+const residents = (cluster: ProcessCluster): number[] =>
   cluster.nodes.filter(({ running }) => running).map(({ process }) => residentMiB(process?.pid ?? 0));
 
 /** The share of its normal throughput that the leader must keep. */

@@ -1,6 +1,6 @@
 /** The scenarios that are comparisons. Each one only chooses the sides and the rows; compare.ts runs them all in the same way. */
 
-import type { ClusterOptions } from '../../../test/support/realCluster.ts';
+import type { ClusterOptions } from '../../harness/cluster.ts';
 import { rowMaker } from '../engine/book.ts';
 import type { BenchOptions } from '../engine/commandLine.ts';
 import { type Comparison, type Contest, record, type Side } from '../engine/compare.ts';

@@ -8,7 +8,7 @@
  */
 import { connect, type Log } from '../../../client/node.ts';
 import { publishedLinks, type Region, regions, rttMs } from '../../../scripts/wan/regions.ts';
-import type { RealCluster } from '../../../test/support/realCluster.ts';
+import type { ProcessCluster } from '../../harness/cluster.ts';
 import { median, rowMaker } from '../engine/book.ts';
 import { clusterOf } from '../engine/own.ts';
 import { pause, type Stage, times, words } from '../engine/stage.ts';
@@ -38,7 +38,7 @@ const clusterLedFrom = (leader: Region): System => ({
 });
 
 interface Place extends Stage {
-  readonly cluster: RealCluster;
+  readonly cluster: ProcessCluster;
   readonly leader: Region;
 }
 const placeOf = (stage: Stage): Place => ({

@@ -1,14 +1,11 @@
 /** This log, configured as in production: three nodes, fsync on, and logging to a file at level info. */
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
-import {
-  type ClusterOptions,
-  call,
-  productionDefaults,
-  RealCluster,
-  type RealNode,
-  until,
-} from '../../../test/support/realCluster.ts';
+import { httpCall } from '../../../command/localCluster/httpCall.ts';
+import type { ClusterOptions } from '../../harness/cluster.ts';
+import { ProcessCluster, productionDefaults } from '../../harness/cluster.ts';
+import type { RealNode } from '../../harness/realNode.ts';
+import { until } from '../../harness/waiting.ts';
 import { said } from '../engine/machine.ts';
 import { comparedRelease } from '../scenarios/badDays/libraries.ts';
 import { conditional, toStreams } from './streamWays.ts';
@@ -91,7 +88,7 @@ function stream(at: Endpoint, path: string, accept: string, take: (chunk: Buffer
 }
 
 async function tail(at: Endpoint, got: (n: number) => void): Promise<{ close(): void }> {
-  const { json } = await call(at.port, '/', { body: '{"message":"the tail begins here"}' });
+  const { json } = await httpCall(`http://${at.host}:${at.port}`, '/', { body: '{"message":"the tail begins here"}' });
   const find = numbersIn(got);
   const connection = await new Promise<ReturnType<typeof connect>>((resolve, reject) => {
     const made = stream(at, `/messages?after=${json.id}`, 'text/event-stream', (chunk) => {
@@ -129,7 +126,7 @@ const hasStarted = async (node: RealNode): Promise<true | undefined> =>
 
 /** Exposes the cluster for scenarios that only apply to this log. */
 export interface OwnRunning extends Running {
-  readonly cluster: RealCluster;
+  readonly cluster: ProcessCluster;
 }
 
 /** `best` is the node that leads when all nodes are up. It defaults to the highest id. */
@@ -137,10 +134,10 @@ export async function startOurs(
   folder: string,
   options: ClusterOptions = {},
   best?: number,
-  prepare?: (cluster: RealCluster) => void,
+  prepare?: (cluster: ProcessCluster) => void,
 ): Promise<OwnRunning> {
   const env = { ...productionDefaults, ...options.env };
-  const cluster = await RealCluster.plan({ ...options, env, parent: folder });
+  const cluster = await ProcessCluster.plan({ ...options, env, parent: folder });
   prepare?.(cluster);
   let crashes = 0;
   const inOrder = async (): Promise<void> => {

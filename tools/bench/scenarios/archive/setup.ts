@@ -1,8 +1,10 @@
 /** A cluster with an archive on an S3 server of its own, and the calls that the parts of the scenario share. */
 import { get } from 'node:http';
-import { type ClusterOptions, type RealNode, until, untilTrue } from '../../../../test/support/realCluster.ts';
 import { BucketView } from '../../../harness/bucketView.ts';
+import type { ClusterOptions } from '../../../harness/cluster.ts';
+import type { RealNode } from '../../../harness/realNode.ts';
 import { type Seaweed, startSeaweed } from '../../../harness/seaweed.ts';
+import { until, untilTrue } from '../../../harness/waiting.ts';
 import { type Row, rowMaker } from '../../engine/book.ts';
 import { LoadProcess } from '../../engine/load.ts';
 import type { Stage } from '../../engine/stage.ts';

@@ -5,7 +5,7 @@
  * is not counted, in which the previous turn's uploads end and its own begin.
  */
 import { archiveSizes } from '../../../../protocol/archive/sizes.ts';
-import type { RealNode } from '../../../../test/support/realCluster.ts';
+import type { RealNode } from '../../../harness/realNode.ts';
 import { median } from '../../engine/book.ts';
 import { LoadProcess } from '../../engine/load.ts';
 import type { VerdictBuilder } from '../../engine/own.ts';

@@ -1,6 +1,6 @@
 /** The clusters and the loads of the scenario `compaction`. They use the library, with default settings. */
 import { connect, type Log, type Queue } from '../../../../client/node.ts';
-import { untilTrue } from '../../../../test/support/waiting.ts';
+import { untilTrue } from '../../../harness/waiting.ts';
 import { type Bench, pause, times } from '../../engine/stage.ts';
 import { allocatedIn } from '../../engine/usage.ts';
 import { type OwnRunning, startOurs } from '../../systems/ours.ts';

@@ -7,7 +7,7 @@
  *
  * A node's longest pause is measured during listings, the creation of a group, a checkpoint and a trim.
  */
-import { until } from '../../../../test/support/realCluster.ts';
+import { until } from '../../../harness/waiting.ts';
 import { median, type Row } from '../../engine/book.ts';
 import { elections, VerdictBuilder } from '../../engine/own.ts';
 import { inTurns, pause, type Stage, times, words } from '../../engine/stage.ts';

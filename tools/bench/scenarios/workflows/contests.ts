@@ -10,7 +10,7 @@
  * Restate has three nodes, three partitions and `default-replication = 2`, and each task is a `ctx.run`. It is called both through its
  * official client and through `node:http`, and the faster one counts. DBOS runs a workflow in the process that starts it, without a queue.
  */
-import { until } from '../../../../test/support/realCluster.ts';
+import { until } from '../../../harness/waiting.ts';
 import { type Row, rowMaker } from '../../engine/book.ts';
 import { type Application, forkApplication } from '../../engine/children.ts';
 import {

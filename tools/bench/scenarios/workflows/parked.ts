@@ -8,7 +8,7 @@
  */
 import { connect } from '../../../../client/node.ts';
 import { stepQueue } from '../../../../client/steps/index.ts';
-import { until } from '../../../../test/support/waiting.ts';
+import { until } from '../../../harness/waiting.ts';
 import { rowMaker } from '../../engine/book.ts';
 import { type Cluster, type Comparison, record } from '../../engine/compare.ts';
 import { VerdictBuilder } from '../../engine/own.ts';

@@ -8,7 +8,7 @@
 import { assign, fromPromise, setup } from 'xstate';
 import { connect } from '../../../../client/node.ts';
 import { type Workflows, workflows } from '../../../../client/xstate.ts';
-import { until, untilTrue } from '../../../../test/support/waiting.ts';
+import { until, untilTrue } from '../../../harness/waiting.ts';
 import { rowMaker } from '../../engine/book.ts';
 import { type Cluster, type Comparison, recordWithRatios } from '../../engine/compare.ts';
 import { type Bench, inTurns, words } from '../../engine/stage.ts';

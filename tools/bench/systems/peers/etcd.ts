@@ -5,7 +5,7 @@
  * https://github.com/etcd-io/etcd/blob/release-3.4/etcdserver/etcdserverpb/rpc.proto
  */
 import { join } from 'node:path';
-import { freePort } from '../../../../test/support/realCluster.ts';
+import { freePort } from '../../../harness/ports.ts';
 import { accountsPrefix, newAccount } from '../streamWays.ts';
 import {
   type Client,

@@ -9,7 +9,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { freePort } from '../../../../test/support/realCluster.ts';
+import { freePort } from '../../../harness/ports.ts';
 import {
   type Client,
   type ClientCallbacks,

@@ -2,7 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { chownSync, closeSync, existsSync, openSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { freePort } from '../../../../test/support/realCluster.ts';
+import { freePort } from '../../../harness/ports.ts';
 import { endChild, tracked } from '../../engine/children.ts';
 import type { Running, System } from '../systems.ts';
 import { commandPath, missing, untilDone, versionOf } from './servers.ts';

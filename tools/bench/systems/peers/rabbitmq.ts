@@ -11,7 +11,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type ChannelModel, type ConfirmChannel, connect } from 'amqplib';
-import { freePort } from '../../../../test/support/realCluster.ts';
+import { freePort } from '../../../harness/ports.ts';
 import { endChild, tracked } from '../../engine/children.ts';
 import {
   type Client,

@@ -9,7 +9,7 @@
 import { realpathSync } from 'node:fs';
 import { connect } from 'node:net';
 import { basename, join } from 'node:path';
-import { freePort } from '../../../../test/support/realCluster.ts';
+import { freePort } from '../../../harness/ports.ts';
 import {
   type Client,
   type ClientCallbacks,

@@ -6,7 +6,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort } from '../../../../test/support/realCluster.ts';
+import { freePort } from '../../../harness/ports.ts';
 import { pause } from '../../engine/stage.ts';
 import type { Running, System } from '../systems.ts';
 import { commandPath, type PeerNode, type PeerStatus, runPeer } from './servers.ts';

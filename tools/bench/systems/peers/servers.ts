@@ -7,7 +7,8 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { accessSync, constants, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pause, until } from '../../../../test/support/realCluster.ts';
+import { pause } from '../../../../command/localCluster/waiting.ts';
+import { until } from '../../../harness/waiting.ts';
 import { endChild, tracked } from '../../engine/children.ts';
 import type { Endpoint, Running, WritePath } from '../systems.ts';
 

@@ -1,6 +1,6 @@
 /** One measurement of one system, with the queues, workers and proxies that it opens. */
 import { Cable } from '../../../../../scripts/wan/cable.ts';
-import { freePort } from '../../../../../test/support/realCluster.ts';
+import { freePort } from '../../../../harness/ports.ts';
 import type { BenchOptions } from '../../../engine/commandLine.ts';
 import type { Cluster } from '../../../engine/compare.ts';
 import { pause, settleMs, times, wantsRow } from '../../../engine/stage.ts';
