@@ -132,23 +132,23 @@ Figures('every sample is kept, along with the minimum and maximum', () => {
   assert.is(book.measured().rows.length, 1);
   assert.throws(() => book.add(row('a'), 'ours', Number.NaN));
 });
-Figures('histogram percentiles are accurate to within a bucket', () => {
+Figures('histogram percentiles are accurate to three digits, and at least a microsecond', () => {
   const histogram = new Histogram();
   assert.is(histogram.percentiles().p99, 0);
   for (let ms = 1; ms <= 1000; ms++) histogram.add(ms);
   const { count, p50, p95, p99, max } = histogram.percentiles();
   assert.is(count, 1000);
-  assert.is(max, 1000);
   for (const [found, right] of [
     [p50, 500],
     [p95, 950],
     [p99, 990],
+    [max, 1000],
   ] as const)
-    assert.ok(Math.abs(found / right - 1) < 0.03, `${found} for ${right}`);
+    assert.ok(Math.abs(found / right - 1) < 0.001, `${found} for ${right}`);
   histogram.clear();
   histogram.add(0);
   assert.is(histogram.percentiles().count, 1);
-  assert.is(histogram.percentiles().max, 0);
+  assert.is(histogram.percentiles().max, 0.001);
 });
 Figures('numbers are formatted with only their meaningful digits', () => {
   assert.is(figureWords(123_456.7, 'messages/s'), '123,457');

@@ -1,8 +1,5 @@
-/** A latency histogram in milliseconds, with buckets about two percent wide. It fits millions of samples in one small array. */
-const stepsPerDoubling = 32;
-const leastMs = 0.001;
-/** Enough buckets for latencies of a few minutes. */
-const steps = stepsPerDoubling * 28;
+/** Latencies in milliseconds. Node's histogram holds only positive integers, so they are recorded as microseconds. */
+import { createHistogram } from 'node:perf_hooks';
 
 export interface Percentiles {
   readonly count: number;
@@ -13,34 +10,19 @@ export interface Percentiles {
 }
 
 export class Histogram {
-  readonly #counts = new Uint32Array(steps);
-  #count = 0;
-  #max = 0;
+  readonly #micros = createHistogram();
 
   add(ms: number): void {
-    const step = Math.floor(Math.log2(Math.max(ms, leastMs) / leastMs) * stepsPerDoubling);
-    this.#counts[Math.min(step, steps - 1)]!++;
-    this.#count++;
-    if (ms > this.#max) this.#max = ms;
+    this.#micros.record(Math.max(1, Math.round(ms * 1000)));
   }
 
   clear(): void {
-    this.#counts.fill(0);
-    this.#count = 0;
-    this.#max = 0;
+    this.#micros.reset();
   }
 
   percentiles(): Percentiles {
-    return { count: this.#count, p50: this.#at(0.5), p95: this.#at(0.95), p99: this.#at(0.99), max: this.#max };
-  }
-
-  /** The midpoint of the bucket that contains this quantile, capped at the largest sample. */
-  #at(part: number): number {
-    let left = part * this.#count;
-    for (let step = 0; step < steps; step++) {
-      left -= this.#counts[step]!;
-      if (left <= 0 && this.#count > 0) return Math.min(this.#max, leastMs * 2 ** ((step + 0.5) / stepsPerDoubling));
-    }
-    return 0;
+    const { count, max } = this.#micros;
+    const msAt = (percent: number): number => this.#micros.percentile(percent) / 1000;
+    return { count, p50: msAt(50), p95: msAt(95), p99: msAt(99), max: max / 1000 };
   }
 }
