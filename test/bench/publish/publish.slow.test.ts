@@ -17,7 +17,6 @@ import {
 } from '../../../tools/bench/publish/saved.ts';
 
 const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8');
-const details = 'tools/bench/README.md';
 const saved = JSON.parse(read(savedFile)) as Saved;
 
 /** The version of a method belongs to its own scenario, so the others must not inherit it. */
@@ -59,7 +58,7 @@ Pages('show a value without its limit, and a check that did not hold, and treat 
   judge.look(false, 'some writes failed');
   const result = { systems: [], figures: [], failures: [], verdicts: [judge.verdict('stream-table', 'ours')] };
   const missed = changed('stream-table', findingsOf(result as unknown as BenchResult));
-  const page = pagesOf(missed, read)[details]!;
+  const page = pagesOf(missed, read)['docs/speed.md']!;
   assert.match(page, '| a million streams: extra start time | 3,000 ms |\n');
   assert.match(page, '- `stream-table` **failed** a check: some writes failed');
   assert.not.match(page, 'too slow');
@@ -68,7 +67,7 @@ Pages('show a value without its limit, and a check that did not hold, and treat 
 
 Pages('name a failed scenario, and treat a missing figure as a failure', () => {
   const failed = changed('stream-table', { failures: ['the disk is full'] });
-  const page = pagesOf(failed, read)[details]!;
+  const page = pagesOf(failed, read)['docs/speed.md']!;
   assert.match(page, '- `stream-table` **failed**: the disk is full');
   assert.match(page, 'extra start time | not measured |');
   assert.equal(faultsOf('stream-table', failed), ['the disk is full']);
@@ -104,7 +103,7 @@ Pages('compare workflows with Restate, and the wake of a long instance with that
     'workflows-wake send': { long: [30, 0, 0], short: [20, 0, 0] },
     'workflows-wake send ratio': { short: [1.5, 0, 0] },
   } as const;
-  assert.match(pagesOf(changed('workflows-wake', { figures }), read)[details]!, '| 30 ms | 20 ms | 1.50 |');
+  assert.match(pagesOf(changed('workflows-wake', { figures }), read)['docs/speed.md']!, '| 30 ms | 20 ms | 1.50 |');
 });
 
 Pages('show workflows with slow tasks, and DBOS only if it took part', () => {
@@ -113,7 +112,7 @@ Pages('show workflows with slow tasks, and DBOS only if it took part', () => {
     'workflows slow cpu ratio': { '0.11.0': [0.6, 0, 0] },
   } as const;
   const pages = pagesOf(changed('workflows', { figures, versions: { '0.11.0': '0.11.0' } }), read);
-  assert.match(pages[details]!, '| the same: CPU time for a workflow | 12 ms |\n');
+  assert.match(pages['docs/speed.md']!, '| the same: CPU time for a workflow | 12 ms |\n');
   assert.not.match(pages['docs/speed.md']!, 'DBOS, one Postgres');
 });
 
@@ -131,9 +130,13 @@ Pages('have no column for an earlier release', () => {
   for (const [file, text] of Object.entries(pagesOf(saved, read))) assert.not.match(text, /^\|.*\b0\.\d+\.\d+/m, file);
 });
 
-Pages('keep docs/speed.md within 2,000 words', () => {
-  const count = read('docs/speed.md').trim().split(/\s+/).length;
-  assert.ok(count <= 2_000, `it has ${count} words: move details to ${details}, and methods to their source files`);
+Pages('keep the main results within 2,000 words', () => {
+  const [main = ''] = read('docs/speed.md').split('\n## Further results\n');
+  const count = main.trim().split(/\s+/).length;
+  assert.ok(
+    count <= 2_000,
+    `they have ${count} words: move details to the further results, and methods to their source files`,
+  );
 });
 
 Pages('show the same rows in both READMEs, with a result for each one that was measured', () => {
@@ -168,9 +171,9 @@ Pages('let the paired ratio decide a row, which is a tie if the medians contradi
 
 Pages('name the commit and the date under each table', () => {
   const result = changed('tls', { commit: 'abc123', began: '2030-05-06T07:08:09Z' });
-  const page = pagesOf(result, read)[details]!;
+  const page = pagesOf(result, read)['docs/speed.md']!;
   assert.match(page, '*Measured on 2030-05-06 at commit abc123.*\n<!-- /speed:tls -->');
-  for (const [, name, text] of (page + read('docs/speed.md')).matchAll(/<!-- speed:(\S+) -->(.*?)<!--/gs))
+  for (const [, name, text] of page.matchAll(/<!-- speed:(\S+) -->(.*?)<!--/gs))
     if (text!.includes('| --- |')) assert.match(text!, /Measured on \S+ at commit \w+/, name);
 });
 
@@ -185,7 +188,7 @@ Pages("show the queue's CPU time beside that of its rivals", () => {
     'queue bill 100 ratio': { '0.11.0': [1.5, 0, 0], rabbitmq: [1.2, 0, 0] },
     'queue bill 100 cpu': { ours: [200, 0, 0], '0.11.0': [300, 0, 0], rabbitmq: [400, 0, 0], bullmq: [100, 0, 0] },
   } as const;
-  const page = pagesOf(changed('queue', { figures, versions: { '0.11.0': '0.11.0' } }), read)[details]!;
+  const page = pagesOf(changed('queue', { figures, versions: { '0.11.0': '0.11.0' } }), read)['docs/speed.md']!;
   assert.match(page, '| drain, concurrency 100 | 200 µs | 400 µs | 100 µs |\n');
 });
 
@@ -195,7 +198,7 @@ Pages('show the rows, sides and sizes that a scenario with many jobs ran with, a
     versions: { ours: 'abc', '0.11.0': '0.11.0', bullmq: '8' },
     figures: { 'jobs-retry cpu 500': { ours: [50, 0, 0], '0.11.0': [70, 0, 0], bullmq: [100, 0, 0] } },
   } as const;
-  const page = pagesOf(changed('jobs-retry', findings), read)[details]!;
+  const page = pagesOf(changed('jobs-retry', findings), read)['docs/speed.md']!;
   const lines = [
     '| `jobs-retry` | this log, 500 jobs | BullMQ, 500 jobs |',
     '| --- | --- | --- |',
@@ -228,7 +231,7 @@ Pages('say which figures are older than their method, and excuse only those for 
 
 Pages('name the scenarios that ran on another machine', () => {
   const machine = { ...saved.machine, cores: 64, cpu: 'Other' };
-  assert.match(pagesOf(changed('tls', { machine }), read)[details]!, 'For `tls`, it had 64 cores (Other), ');
+  assert.match(pagesOf(changed('tls', { machine }), read)['docs/speed.md']!, 'For `tls`, it had 64 cores (Other), ');
   const page = pagesOf(changed('failover', { machine }), read)['docs/speed.md']!;
   assert.match(page, 'For `failover`, it had 64 cores (Other), ');
 });
@@ -237,7 +240,7 @@ Pages('mark a time of a bad day that had not ended at its limit', () => {
   const row = 'bad-days poison total 10';
   const findings = { figures: { [row]: { ours: [800, 0, 0], bullmq: [960, 0, 0] } } } as const;
   const page = pagesOf(changed('bad-days', { ...findings, loads: { [`${row}, bullmq`]: 'at least' } }), read);
-  assert.match(page[details]!, '| not measured | 800 s | not measured | ≥ 960 s |');
+  assert.match(page['docs/speed.md']!, '| not measured | 800 s | not measured | ≥ 960 s |');
   assert.match(page['docs/speed.md']!, 'done or dead | 800 s | ≥ 960 s |');
 });
 

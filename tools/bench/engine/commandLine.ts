@@ -72,7 +72,7 @@ export const usage = ({ systems }: Choice): string =>
                 [--jobs N] [--sizes a,b] [--rows a,b] [--dir FOLDER] [--out FOLDER]
 npm run bench -- --list      lists the scenarios, and the rows that --rows can select
 npm run bench -- --publish   measures all published figures in at most 110 minutes, saves them in docs/speed.json, and rewrites
-                             the tables of docs/speed.md, tools/bench/README.md and the READMEs. With --only it replaces just
+                             the tables of docs/speed.md and the READMEs. With --only it replaces just
                              those scenarios, and accepts other systems, rows and sizes, which the page then names.
                              With --quick it makes a trial run. A check that does not hold does not change its exit code.
 npm run bench -- --pages     rewrites those tables from docs/speed.json, without measuring

@@ -14,7 +14,7 @@ const badDayUnits: Readonly<Record<string, string>> = { '': 'count', '×': '', '
 
 const nameOf = (side: string): string => (systemNames as Record<string, string>)[side] ?? side;
 
-/** The rows of each bad day that docs/speed.md shows: those in which the systems differ. */
+/** The rows of each bad day that the main results show: those in which the systems differ. */
 const briefBadDayRows: Readonly<Record<string, readonly string[]>> = {
   poison: ['dead', 'healthy', 'total'],
   'one-kill': ['recovery'],
@@ -88,7 +88,7 @@ export const withManyJobs = (sheet: Sheet): string =>
     })
     .join('\n\n') || unpublished;
 
-/** The rows that docs/speed.md shows, by scenario and id. N stands for the largest number of jobs that was measured. */
+/** The rows that the main results show, by scenario and id. N stands for the largest number of jobs that was measured. */
 const briefRows: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'jobs-results': { alone: 'drain N jobs', awaited: 'the same, with every result awaited' },
   'jobs-deaths': { done: 'N jobs succeed, 50 ms away', dead: 'N jobs die, 50 ms away' },

@@ -27,7 +27,7 @@ const barsOf = (saved: Saved) => ({
 });
 
 export function chartOf(saved: Saved): string {
-  const when = 'docs/speed.md and tools/bench/README.md give the commit, the date and the versions of each figure.';
+  const when = 'docs/speed.md gives the commit, the date and the versions of each figure.';
   const heading = isTrial(saved)
     ? 'A quick trial run on a busy machine: do not rely on it'
     : 'Three nodes on one machine';

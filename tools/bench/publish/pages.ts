@@ -4,7 +4,7 @@ import { allSteps, outdatedIn, steps } from './plan.ts';
 import { figureOf, publishedRows } from './rows.ts';
 import type { Saved } from './saved.ts';
 import { Sheet } from './sheet.ts';
-import { detailParts, speedParts, summary } from './tables.ts';
+import { furtherParts, mainParts, summary } from './tables.ts';
 
 function filled(file: string, page: string, parts: Readonly<Record<string, string>>): string {
   return Object.entries(parts).reduce((text, [name, part]) => {
@@ -18,8 +18,7 @@ function filled(file: string, page: string, parts: Readonly<Record<string, strin
 /** Returns the new contents of each file. `read` returns the present ones. */
 export function pagesOf(saved: Saved, read: (file: string) => string): Readonly<Record<string, string>> {
   const parts = {
-    'docs/speed.md': speedParts(new Sheet(saved)),
-    'tools/bench/README.md': detailParts(new Sheet(saved)),
+    'docs/speed.md': { ...mainParts(new Sheet(saved)), ...furtherParts(new Sheet(saved)) },
     'README.md': { table: summary(new Sheet(saved, 'en'), 'en') },
     'README.es.md': { table: summary(new Sheet(saved, 'es'), 'es') },
   };
@@ -39,8 +38,8 @@ const zerosIn = (saved: Saved, scenario: string): string[] =>
 /** The failures, and the figures that the pages need but the result lacks. An optional scenario may be absent as a whole. */
 export function faultsIn(saved: Saved): readonly { readonly scenario: string; readonly words: string }[] {
   const sheet = new Sheet(saved);
-  speedParts(sheet);
-  detailParts(sheet);
+  mainParts(sheet);
+  furtherParts(sheet);
   return allSteps.flatMap((step) => {
     const { scenario } = step;
     const found = saved.scenarios[scenario];

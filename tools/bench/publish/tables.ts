@@ -1,7 +1,7 @@
 /**
  * Turns a saved result into the Markdown that stands between the markers of the pages.
  *
- * docs/speed.md has one figure for each operation that an application relies on, and tools/bench/README.md has all the others. No page
+ * docs/speed.md begins with one figure for each operation that an application relies on, and ends with all the others. No page
  * has a column for an earlier release. Those figures are for whoever changes the code, and stay in docs/speed.json.
  */
 import { regions } from '../../../scripts/wan/regions.ts';
@@ -119,7 +119,7 @@ function selectScenarios({ machine, scenarios }: Saved, names: readonly string[]
   return { machine: main, scenarios: Object.fromEntries(entries) };
 }
 
-/** Names the machines and the failures of `saved`, which holds the scenarios of one page. */
+/** Names the machines and the failures of `saved`, which holds the scenarios of the main results or of all. */
 function setting(sheet: Sheet, saved: Saved): string {
   const oneLine = (text: string): string => text.split('\n')[0]!.replace(/\/\S+\/\S+/g, '…');
   const troubles = Object.entries(saved.scenarios).flatMap(([name, { failures, missed }]) => [
@@ -393,8 +393,8 @@ const speedScenarios = [
   ...['workflows', 'failover', 'application'],
 ];
 
-/** The parts of docs/speed.md, by the name of their markers. */
-export function speedParts(sheet: Sheet): Readonly<Record<string, string>> {
+/** The main results in docs/speed.md, by the name of their markers. */
+export function mainParts(sheet: Sheet): Readonly<Record<string, string>> {
   const { scenarios } = sheet.saved;
   const from = (name: string, text: string): string => captioned(sheet, [name], text);
   return {
@@ -412,15 +412,15 @@ export function speedParts(sheet: Sheet): Readonly<Record<string, string>> {
   };
 }
 
-/** The parts of tools/bench/README.md, by the name of their markers. */
-export function detailParts(sheet: Sheet): Readonly<Record<string, string>> {
+/** The further results in docs/speed.md, by the name of their markers. */
+export function furtherParts(sheet: Sheet): Readonly<Record<string, string>> {
   const from = (names: string | readonly string[], text: string): string => captioned(sheet, [names].flat(), text);
   return {
-    setting: setting(sheet, sheet.saved),
+    'further-setting': setting(sheet, sheet.saved),
     'queue-cpu': from('queue', queueCpu(sheet)),
-    ordinary: from('ordinary', ordinaryOnOtherNodes(sheet)),
-    ...(sheet.saved.scenarios['bad-days'] && { 'bad-days': from('bad-days', onBadDays(sheet, 'full')) }),
-    'many-jobs': withManyJobs(sheet),
+    'further-ordinary': from('ordinary', ordinaryOnOtherNodes(sheet)),
+    ...(sheet.saved.scenarios['bad-days'] && { 'further-bad-days': from('bad-days', onBadDays(sheet, 'full')) }),
+    'further-many-jobs': withManyJobs(sheet),
     conditions: from(conditionScenarios, conditions(sheet)),
     steady: ifPublished(sheet, 'application-steady', steadyRows),
     parked: sheet.saved.scenarios['steps-parked'] ? from('steps-parked', parked(sheet)) : unpublished,
