@@ -8,7 +8,13 @@ import * as assert from 'uvu/assert';
 import { importsAcrossSeam, importsOutOfOrder, leaksOfSecrets } from './imports/database.ts';
 import { forbiddenWords } from './imports/globals.ts';
 import { upwardHttpImports } from './imports/http.ts';
-import { forbiddenImports, importsOfInternals, importsThatRun, strayModules } from './imports/layers.ts';
+import {
+  forbiddenImports,
+  importsOfInternals,
+  importsOfTests,
+  importsThatRun,
+  strayModules,
+} from './imports/layers.ts';
 import { circlesIn, importsOf, sourcesIn } from './imports/scanner.ts';
 
 const folders = [
@@ -49,6 +55,19 @@ Arrows('follow the layering', () => {
     sources.flatMap(({ file, text }) => [...forbiddenImports(file, text), ...importsThatRun(file, text)]),
     [],
   );
+});
+
+Arrows('never lead into test/', () => {
+  assert.equal(
+    sources.flatMap(({ file, text }) => importsOfTests(file, text)),
+    [],
+  );
+  const waiting = 'test/support/waiting.ts';
+  assertFinds(importsOfTests, [
+    ['tools/bench/x.ts', "import type { T } from '../../test/support/waiting.ts';", [waiting]],
+    ['tools/harness/x.ts', "const { until } = await import('../../test/support/waiting.ts');", [waiting]],
+    ['scripts/test/x.ts', "import '../../test/support/waiting.ts';\nimport '../test/tiers.ts';", [waiting]],
+  ]);
 });
 
 // The compiler checks this too, except in the code for browsers.

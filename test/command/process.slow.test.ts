@@ -6,10 +6,11 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { GroupStatus } from '../../client/node.ts';
+import { installedCommand } from '../../tools/harness/command.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { largeSegments } from './localNode.ts';
 import { behindProxy } from './proxy.ts';
-import { installedCommand, installedRestoreExample, Running } from './running.ts';
+import { installedRestoreExample, Running } from './running.ts';
 import { asUser, type User, userSuite } from './user.ts';
 
 const Signals = userSuite('signals and pipes');

@@ -1,12 +1,10 @@
 /** Runs commands, as functions or as processes. They can reach only the cluster that the test gives them. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
 import { runCommand } from '../../command/main.ts';
-import { built } from '../support/built.ts';
+import { installedCommand } from '../../tools/harness/command.ts';
 import { until } from '../support/waiting.ts';
 
 export interface Ran {
@@ -76,22 +74,6 @@ export function run(urls: readonly string[], words: readonly string[], options: 
   const call = new Call(urls, words, options);
   call.stdin.end(options.input ?? '');
   return call.ended;
-}
-
-let installed: string | undefined;
-
-/** The path of scripts/command.mjs in a folder like an installed package. */
-export function installedCommand(): string {
-  if (installed === undefined) {
-    const root = join(import.meta.dirname, '../../');
-    const folder = mkdtempSync(join(tmpdir(), 'dlog-command-'));
-    process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-    for (const name of ['package.json', 'scripts/command.mjs', 'scripts/nodeVersion.mjs', 'docs/restore.mjs'])
-      cpSync(join(root, name), join(folder, name));
-    symlinkSync(built(), join(folder, 'dist'), 'junction');
-    installed = join(folder, 'scripts/command.mjs');
-  }
-  return installed;
 }
 
 export const installedRestoreExample = (): string => join(installedCommand(), '../../docs/restore.mjs');

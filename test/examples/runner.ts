@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { isFree } from '../../command/localCluster/ports.ts';
+import { built } from '../../tools/harness/built.ts';
 import { freePort, holdPort } from '../../tools/harness/ports.ts';
-import { built } from '../support/built.ts';
 import { run, type ScriptProcess } from '../support/clusterScript.ts';
 
 built();

@@ -154,3 +154,10 @@ export function importsThatRun(file: string, source: string): string[] {
     .filter((name) => /^(?:protocol|database|actors|diagnosis|api|http)\//.test(name) && !atBothEnds.includes(name))
     .map((name) => `${file} must import only types of ${name}`);
 }
+
+/** Only tests may import tests. What tools and scripts share with them is in `tools/harness/`. */
+export function importsOfTests(file: string, source: string): string[] {
+  return importedBy(file, source)
+    .filter((name) => name.startsWith('test/'))
+    .map((name) => `${file} must not import ${name}`);
+}

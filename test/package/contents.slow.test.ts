@@ -9,7 +9,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { release } from '../../client/copies.ts';
 import { asRecord } from '../../protocol/unknown.ts';
-import { built } from '../support/built.ts';
+import { built } from '../../tools/harness/built.ts';
 
 const root = join(import.meta.dirname, '../../');
 built();

@@ -4,8 +4,8 @@ import { cpSync, existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { built } from '../../tools/harness/built.ts';
 import { freePort } from '../../tools/harness/ports.ts';
-import { built } from '../support/built.ts';
 
 export const root = join(import.meta.dirname, '../../');
 /** Restores a user's defaults. npm passes this project's .npmrc settings to everything it runs, including this test. */

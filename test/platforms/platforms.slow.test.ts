@@ -15,8 +15,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { built } from '../../tools/harness/built.ts';
 import { freePort } from '../../tools/harness/ports.ts';
-import { built } from '../support/built.ts';
 import { captureOutput, type ScriptProcess } from '../support/clusterScript.ts';
 import { isSoak } from '../support/seeds.ts';
 

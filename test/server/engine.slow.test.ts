@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as assert from 'uvu/assert';
 import { flagsFor } from '../../server/node/engine.ts';
+import { built } from '../../tools/harness/built.ts';
 import { freePort } from '../../tools/harness/ports.ts';
 import { importsOf, sourcesIn } from '../imports/scanner.ts';
-import { built } from '../support/built.ts';
 import { worldSuite } from '../support/worldSuite.ts';
 
 const Engine = worldSuite((test: (folder: string) => Promise<void>) => () => {

@@ -10,8 +10,8 @@
 import { spawnSync } from 'node:child_process';
 import { AxeBuilder } from '@axe-core/playwright';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { built } from '../../tools/harness/built.ts';
 import { launchArguments } from '../../tools/harness/chromium.ts';
-import { built } from './built.ts';
 import { needs } from './needs.ts';
 import { until } from './waiting.ts';
 

@@ -18,7 +18,7 @@ import {
 import type { SpaceAdvice } from '../../diagnosis/cluster/space/spaceView.ts';
 import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
-import { built } from './built.ts';
+import { built } from '../../tools/harness/built.ts';
 import { exampleIncidents } from './incidents.ts';
 
 export const builtPage = (): string => built('ui');

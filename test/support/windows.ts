@@ -18,7 +18,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { built } from './built.ts';
+import { built } from '../../tools/harness/built.ts';
 import { until } from './waiting.ts';
 
 /** The oldest Node version that the project supports. Newer ones need a newer Windows than wine provides. */

@@ -17,14 +17,11 @@ export const lastRelease = readdirSync(folder)
 /** The newest release that lacks the floor format. Its node and its `openLog` are kept, for the tests of how it is refused. */
 export const refusedRelease = '0.12.0';
 
-/** Stands for the current build as separate modules, which a preloaded script can patch and a profile can tell apart. */
-export const unbundled = 'unbundled';
-
 /** The script of the given release, or of the current build if none is given. */
 export function nodeScript(release?: string): string {
-  if (release !== undefined && release !== unbundled) return `${folder}${release}.mjs`;
+  if (release !== undefined) return `${folder}${release}.mjs`;
   // The bundle starts sooner, and is what users run. But it is known to be current only if an npm script has just built it.
-  const isBundled = release === undefined && process.env.DLOG_BUILT !== undefined;
+  const isBundled = process.env.DLOG_BUILT !== undefined;
   return join(root, isBundled ? 'dist/scripts/serve.js' : 'scripts/serve.ts');
 }
 

@@ -10,7 +10,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
 import type { Connect } from '../../../client/session/connect.ts';
-import { built } from '../../support/built.ts';
+import { built } from '../../../tools/harness/built.ts';
 import { inWorld } from '../../support/httpWorld.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 

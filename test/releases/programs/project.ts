@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSyn
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { root } from '../../../scripts/test/testRun.ts';
-import { built } from '../../support/built.ts';
+import { built } from '../../../tools/harness/built.ts';
 import type { Files } from './collect.ts';
 
 const run = promisify(execFile);

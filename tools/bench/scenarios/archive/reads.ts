@@ -3,11 +3,12 @@
  * chunks, although a reader gets more than that as JSON. Two more figures show what limits them: the same read from the node's
  * disk, and a download that is synced to a file.
  */
+import { execFile } from 'node:child_process';
 import { closeSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { AwsV4Signer } from 'aws4fetch';
-import { runProcess as run } from '../../../../test/command/running.ts';
-import { urlsOf } from '../../../../test/support/operator.ts';
+import { installedCommand } from '../../../harness/command.ts';
 import { median } from '../../engine/book.ts';
 import type { VerdictBuilder } from '../../engine/own.ts';
 import { inTurns, type Stage, textBytes, words } from '../../engine/stage.ts';
@@ -44,9 +45,11 @@ async function downloadToFile(running: Archived, path: string): Promise<number> 
 }
 
 async function restore({ url, server, cluster }: Archived, folder: string): Promise<undefined> {
-  const env = { ...server.env, NODE_ID: '1' };
-  const { code, err } = await run(urlsOf(cluster.nodes), ['archive', 'restore', url, folder], { env });
-  if (code !== 0) throw new Error(`the restore failed: ${err}`);
+  // The command must not find the developer's own cluster or token.
+  const { API_TOKEN: _, API_TOKEN_FILE: __, NODE_EXTRA_CA_CERTS: ___, ...inherited } = process.env;
+  const urls = cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`);
+  const env = { ...inherited, ...server.env, NODE_ID: '1', DISTRIBUTED_LOG_URLS: urls.join() };
+  await promisify(execFile)(process.execPath, [installedCommand(), 'archive', 'restore', url, folder], { env });
 }
 
 /** A step returns how many bytes it has moved, or nothing if that was the whole log. */
