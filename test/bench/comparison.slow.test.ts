@@ -1,5 +1,9 @@
 /** Runs the comparison on bare servers, and checks the names of the scenarios. It does not judge the numbers. */
+
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -10,7 +14,8 @@ import { ownTick } from '../../tools/bench/engine/stage.ts';
 import { allSteps } from '../../tools/bench/publish/plan.ts';
 import { scenarios } from '../../tools/bench/scenarios/index.ts';
 import { readBack, single } from '../../tools/bench/scenarios/plainLog.ts';
-import { systemOf } from '../../tools/bench/systems/registry.ts';
+import { ours } from '../../tools/bench/systems/ours.ts';
+import type { System } from '../../tools/bench/systems/systems.ts';
 import { row, wanted } from './aResult.ts';
 
 const Comparison = suite('bench: comparison');
@@ -24,16 +29,33 @@ async function compared(sides: readonly Side[], contests: readonly Contest[]) {
   );
   return { ...book.measured(), said: said.join('\n') };
 }
-const tcp = systemOf('tcp');
-const echo = (name: string, system = tcp): Side => ({ name, system, way: 'echo' });
+
+/** Stands in for this log: a server in this process that acknowledges every write and stores nothing. */
+const bare: System = {
+  ...ours,
+  start: async () => {
+    const server = createServer((request, response) => request.resume().on('end', () => response.end('{"id":1}')));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    return {
+      version: 'bare',
+      settings: {},
+      folders: [],
+      endpoints: async () => ({ leader: { host: '127.0.0.1', port }, others: [] }),
+      processes: () => [],
+      stop: async () => server.close().closeAllConnections(),
+    };
+  },
+};
+const bareSide = (name: string, system = bare): Side => ({ name, system, way: 'http' });
 
 Comparison('gives each side a sample for each turn, and goes on after a side or a contest has failed', async () => {
   const fail = () => Promise.reject(new Error('broken'));
   const sides = [
-    echo('a'),
-    echo('b', { ...tcp, start: fail }),
-    echo('c', { ...tcp, missing: () => 'not installed' }),
-    echo('d'),
+    bareSide('a'),
+    bareSide('b', { ...bare, start: fail }),
+    bareSide('c', { ...bare, missing: () => 'not installed' }),
+    bareSide('d'),
   ];
   const { figures, failures, said } = await compared(sides, [{ words: 'first', run: fail }, single(1)]);
   assert.equal(
@@ -58,7 +80,7 @@ Comparison('fails a side that has stored less than it acknowledged', async () =>
       while (clusters[0]!.writes.acknowledged === 0) await single(1).run(bench, clusters);
     },
   };
-  const { failures } = await compared([{ ...echo('a'), count: async () => 0 }], [untilAcknowledged, readBack]);
+  const { failures } = await compared([{ ...bareSide('a'), count: async () => 0 }], [untilAcknowledged, readBack]);
   assert.match(failures[0]?.words ?? '', /^reading back: a: [\d,]+ acknowledged, 0 stored$/);
 });
 
@@ -75,7 +97,7 @@ Comparison(
       },
     };
     const aims = judging(['same', 'worse', 'absent'], ['a', 'b'], keepsPace('low'));
-    const { verdicts } = await compared([{ ...echo('a'), skipsWarmUp: true }], [counting, aims]);
+    const { verdicts } = await compared([{ ...bareSide('a'), skipsWarmUp: true }], [counting, aims]);
     assert.equal(
       verdicts.map(({ held }) => held),
       [true, false],

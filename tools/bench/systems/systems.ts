@@ -1,6 +1,5 @@
 /**
- * The common interface for everything that `npm run bench` measures: this log, the peer systems, and the bare servers that mark
- * the limits.
+ * The common interface for everything that `npm run bench` measures: this log and its rivals.
  *
  * A System is started in the benchmark's own process. Its `ways`, `tail` and `readAll` run in the load generator's process, which
  * only gets the system's name and endpoints, so they cannot use any state from `start`.
