@@ -388,7 +388,7 @@ export function createNode(options: NodeOptions): Node {
     about: { release: '', address: '' },
     ...options,
     voters: [...options.voters].sort((a, b) => a - b),
-    ports: { ...options.ports, disk: timedDisk.port, log: record.history },
+    ports: { ...options.ports, disk: timedDisk.port, log: record.log },
     record,
     agreedClock,
     diskTimes: timedDisk,

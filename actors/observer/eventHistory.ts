@@ -1,8 +1,9 @@
 /**
- * The node's event history, for the dashboard. It wraps the logger and keeps the lines about elections, leaders and faults.
- * That way an actor reports each event once, and needs no extra event to have it displayed.
+ * The node's newest events about elections, leaders and faults, for the dashboard. They come from its log lines (actors/logTap.ts).
+ * It always records, and keeps the newest `maxNodeEvents` events.
  *
- * It always records, and keeps the newest `maxNodeEvents` events. Every line is passed on to the logger unchanged.
+ * Each event has its Lamport time and its text, and travels to the peers in the node's view. The incident history
+ * (diagnosis/incidents/incidentHistory.ts) keeps neither: it stores the figures of other events on disk, for a week.
  */
 
 import type { Epoch, Lamport, NodeId } from '../../protocol/epoch.ts';
@@ -13,7 +14,7 @@ import {
   type NodeEventName,
   type TraceEvent,
 } from '../observation.ts';
-import type { LogFields, LogLines, WallClock } from '../ports.ts';
+import type { LogFields, WallClock } from '../ports.ts';
 
 /** The maximum length of an event's text, in characters. Some messages include a stack trace. */
 const maxWords = 300;
@@ -72,9 +73,8 @@ const electionIn = ({ promisedBy, lost, why, leaderlessMs }: LogFields): Electio
     leaderlessMs: leaderlessMs ?? null,
   }) as ElectionView;
 
-export class EventHistory implements LogLines {
+export class EventHistory {
   readonly #self: NodeId;
-  readonly #lines: LogLines;
   readonly #wallClock: WallClock;
   readonly #standing: () => Standing;
   readonly #onEvent: (view: EventView, group: Group) => void;
@@ -90,13 +90,12 @@ export class EventHistory implements LogLines {
 
   constructor(
     self: NodeId,
-    ports: { readonly log: LogLines; readonly wallClock: WallClock },
+    wallClock: WallClock,
     standing: () => Standing,
     onEvent: (view: EventView, group: Group) => void,
   ) {
     this.#self = self;
-    this.#lines = ports.log;
-    this.#wallClock = ports.wallClock;
+    this.#wallClock = wallClock;
     this.#standing = standing;
     this.#onEvent = onEvent;
   }
@@ -113,12 +112,9 @@ export class EventHistory implements LogLines {
     const fresh = Math.min(this.#events.length, this.#total - count);
     return this.#events.slice(this.#events.length - fresh);
   }
-  get wantsDebug(): boolean {
-    return this.#lines.wantsDebug ?? false;
-  }
 
-  write(level: 'debug' | 'info' | 'warn' | 'error', event: string, message: string, fields?: LogFields): void {
-    this.#lines.write(level, event, message, fields);
+  /** Records a log line, if it is about one of the events that the history keeps. */
+  note(event: string, message: string, fields?: LogFields): void {
     const entry = eventKinds.get(event);
     if (!entry || !this.#isNews(event, message, fields)) return;
     const isOwn = event === 'leader_elected' && fields?.leader === this.#self;

@@ -1,12 +1,15 @@
 /** The monitoring data of one boot of a node. It is created before the actors, which write to it directly, without events. */
 
 import type { NodeId } from '../../protocol/epoch.ts';
-import type { Ports } from '../ports.ts';
+import { LogTap } from '../logTap.ts';
+import type { LogLines, Ports } from '../ports.ts';
 import { ActorCounts } from './actorCounts.ts';
 import { EventHistory, type Standing } from './eventHistory.ts';
 import { Trace } from './trace.ts';
 
 export interface NodeRecord {
+  /** The logger for the node's actors. It also feeds the history. */
+  readonly log: LogLines;
   readonly history: EventHistory;
   readonly trace: Trace;
   readonly counts: ActorCounts;
@@ -14,8 +17,9 @@ export interface NodeRecord {
 
 export function makeRecord(self: NodeId, ports: Ports, standing: () => Standing): NodeRecord {
   const trace = new Trace(self, ports.wallClock);
-  const history = new EventHistory(self, ports, standing, (view, group) => {
+  const history = new EventHistory(self, ports.wallClock, standing, (view, group) => {
     if (trace.isOn) trace.noteEvent(view, group);
   });
-  return { history, trace, counts: new ActorCounts(ports.wallClock) };
+  const log = new LogTap(ports.log, (event, message, fields) => history.note(event, message, fields));
+  return { log, history, trace, counts: new ActorCounts(ports.wallClock) };
 }

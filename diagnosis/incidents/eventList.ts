@@ -3,7 +3,7 @@
  * describe the current state (such as who leads) never expire.
  */
 import { settingOf } from './changes.ts';
-import type { UntimedEvent } from './logTap.ts';
+import type { UntimedEvent } from './logEvents.ts';
 import { keptMs } from './slices.ts';
 import type { PastEvent } from './view.ts';
 

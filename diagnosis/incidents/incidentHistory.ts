@@ -13,6 +13,7 @@
  * up to 10 seconds too early.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { LogTap } from '../../actors/logTap.ts';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
 import { clockToleranceMs } from '../../protocol/election/agreedTime.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
@@ -21,7 +22,7 @@ import { delayIn, usualIn } from './delays.ts';
 import { EventList } from './eventList.ts';
 import { HistoryClock, type TimeSources } from './historyClock.ts';
 import { type Entry, entriesIn, headerOf, lineOf, moved } from './historyFormat.ts';
-import { eventOfLogLine, LogTap, type UntimedEvent } from './logTap.ts';
+import { eventOfLogLine, type UntimedEvent } from './logEvents.ts';
 import { aged, isQuiet, type KeptSlice, keptMs, shownOf } from './slices.ts';
 import { added, noTally, waitsOf } from './tally.ts';
 import type { Absence, Calls, Delay, NodePast, Waits } from './view.ts';
@@ -136,7 +137,7 @@ export class IncidentHistory {
 
   /** Wraps the node's logger, so that the history sees every log line. */
   listening(lines: LogLines): LogLines {
-    return new LogTap(lines, (event, fields) => this.#heard(event, fields));
+    return new LogTap(lines, (event, _message, fields) => this.#heard(event, fields));
   }
 
   /** Call this once a second. */

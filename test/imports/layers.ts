@@ -79,7 +79,7 @@ const rules: readonly Rule[] = [
   { of: 'transport/', may: ['transport/', 'actors/ports.ts', ...pure, 'node:', 'ws'] },
   { of: 'storage/archive/s3.ts', may: ['storage/archive/', 'aws4fetch'] },
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', ...pure, 'node:'] },
-  { of: 'diagnosis/', may: ['diagnosis/', ...edge, 'node:timers/promises', 'node:zlib'] },
+  { of: 'diagnosis/', may: ['diagnosis/', ...edge, 'actors/logTap.ts', 'node:timers/promises', 'node:zlib'] },
   // The declarations do no I/O and know no handler, so that the clients can take their types from them.
   { of: 'api/parsing/', may: [...belowToolkit, 'node:buffer'] },
   { of: 'api/schema/', may: ['api/schema/', ...belowToolkit] },

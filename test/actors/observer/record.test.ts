@@ -11,10 +11,10 @@ const Recording = suite('observer: record');
 
 Recording('passes every log line on and keeps the newest 100 events, even without viewers', () => {
   const world = new ObserverWorld();
-  const { history } = world.record;
-  history.write('info', 'leader_elected', 'node 1 leads in epoch 9', { leader: 1, epoch: 9 });
-  history.write('info', 'leader_elected', 'node 2 leads in epoch 10', { leader: 2, epoch: 10 });
-  history.write('info', 'message_created', 'message 1');
+  const { history, log } = world.record;
+  log.write('info', 'leader_elected', 'node 1 leads in epoch 9', { leader: 1, epoch: 9 });
+  log.write('info', 'leader_elected', 'node 2 leads in epoch 10', { leader: 2, epoch: 10 });
+  log.write('info', 'message_created', 'message 1');
   assert.equal(
     history.events.map(({ event, words, lamport, epoch }) => [event, words, lamport, epoch]),
     [
@@ -28,9 +28,9 @@ Recording('passes every log line on and keeps the newest 100 events, even withou
     'of its election the leader tells',
   );
   const election = { promisedBy: [1, 3], lost: 2, why: 'closed', leaderlessMs: 212 } as const;
-  history.write('info', 'leader_elected', 'node 1 leads in epoch 11', { leader: 1, epoch: 11, ...election });
+  log.write('info', 'leader_elected', 'node 1 leads in epoch 11', { leader: 1, epoch: 11, ...election });
   assert.equal(history.events.at(-1)?.election, election);
-  for (let i = 0; i < 150; i++) history.write('warn', 'leader_lost', `${i}`);
+  for (let i = 0; i < 150; i++) log.write('warn', 'leader_lost', `${i}`);
   assert.is(history.events.length, 100);
   assert.is(history.events.at(-1)?.words, '149');
   assert.is(world.log.lines.length, 154);
@@ -41,8 +41,8 @@ Recording('passes every log line on and keeps the newest 100 events, even withou
 
 Recording('sends the full history to a new viewer and every five seconds, and otherwise only recent events', () => {
   const world = new ObserverWorld();
-  const { history } = world.record;
-  const lost = (words: string): void => history.write('warn', 'leader_lost', words);
+  const { log } = world.record;
+  const lost = (words: string): void => log.write('warn', 'leader_lost', words);
   const told = (): readonly string[] => world.own.story.map(({ words }) => words);
   lost('a');
   world.want();
@@ -67,13 +67,13 @@ Recording('sends the full history to a new viewer and every five seconds, and ot
 
 Recording('records a disconnection once, however often the peer is redialled, and keeps the reason', () => {
   const { record } = new ObserverWorld();
-  const { history } = record;
-  const away = (reason: string) => history.write('info', 'peer_disconnected', `peer 2: ${reason}`, { peer: 2, reason });
+  const { history, log } = record;
+  const away = (reason: string) => log.write('info', 'peer_disconnected', `peer 2: ${reason}`, { peer: 2, reason });
   away('ECONNREFUSED');
-  history.write('info', 'peer_connected', 'peer 2 is connected', { peer: 2 });
+  log.write('info', 'peer_connected', 'peer 2 is connected', { peer: 2 });
   away('reset');
   for (let i = 0; i < 5; i++) {
-    history.write('warn', 'peer_refused', 'peer 2 was refused: disk', { peer: 2, reason: 'another disk' });
+    log.write('warn', 'peer_refused', 'peer 2 was refused: disk', { peer: 2, reason: 'another disk' });
     away('ECONNREFUSED');
   }
   assert.equal(
@@ -81,12 +81,12 @@ Recording('records a disconnection once, however often the peer is redialled, an
     ['connected', 'cut', 'refused'],
   );
   assert.is(history.errors.get(2), 'ECONNREFUSED');
-  history.write('info', 'peer_connected', 'peer 2 is connected', { peer: 2 });
+  log.write('info', 'peer_connected', 'peer 2 is connected', { peer: 2 });
   assert.is(history.errors.get(2), 'reset', 'what was in the way is forgotten, why it broke is not');
-  history.write('warn', 'peer_refused', 'peer 3 was refused', { peer: 3, reason: 'not now' });
+  log.write('warn', 'peer_refused', 'peer 3 was refused', { peer: 3, reason: 'not now' });
   assert.is(history.errors.get(3), 'not now');
-  history.write('info', 'peer_connected', 'peer 3 is connected', { peer: 3 });
-  history.write('info', 'peer_renewed', 'peer 3: the cluster was formed', {
+  log.write('info', 'peer_connected', 'peer 3 is connected', { peer: 3 });
+  log.write('info', 'peer_renewed', 'peer 3: the cluster was formed', {
     peer: 3,
     reason: 'the cluster was formed',
   });
@@ -178,11 +178,11 @@ Recording('gives a frame the same name at both ends of the trace', () => {
 
 Recording('samples message frames by their send time, but keeps every election frame and fault', () => {
   const { record } = new ObserverWorld();
-  const { trace, history } = record;
+  const { trace, log } = record;
   trace.want(10);
   for (let lamport = 1; lamport <= 100; lamport++) trace.received(2, append(null), lamport, 1000 + lamport);
   for (let lamport = 101; lamport <= 150; lamport++) trace.sent(2, { kind: 'probe', nonce: 1 }, lamport);
-  history.write('warn', 'leader_lost', 'no leader');
+  log.write('warn', 'leader_lost', 'no leader');
   trace.sent(2, { kind: 'view', bytes: Buffer.alloc(0) }, 150);
   const { events, dropped, oneOf } = trace.take();
   assert.is(oneOf, 10);

@@ -209,7 +209,7 @@ Views('shortens the lists in a view until it fits, and reports what it dropped',
   world.want(everything);
   const hostile = Array.from({ length: 50 }, () => '\u0000'.repeat(200));
   world.commit(aBatch(nothingBefore, e(1, 1), [aWrite({ contents: hostile })]));
-  for (let i = 0; i < 120; i++) world.record.history.write('warn', 'leader_lost', '\u0001'.repeat(300));
+  for (let i = 0; i < 120; i++) world.record.log.write('warn', 'leader_lost', '\u0001'.repeat(300));
   for (let lamport = 1; lamport <= 150; lamport++) world.record.trace.sent(2, { kind: 'probe', nonce: 1 }, lamport);
   world.run(150);
   const { view, bytes } = fitted(world.own);

@@ -6,7 +6,7 @@ import { ChangeLines } from '../../../actors/observer/changeLines.ts';
 import type { ArchiveProgress } from '../../../actors/status.ts';
 import type { HealthProblem } from '../../../diagnosis/cluster/healthProblem.ts';
 import { changesIn } from '../../../diagnosis/incidents/changes.ts';
-import { eventOfLogLine } from '../../../diagnosis/incidents/logTap.ts';
+import { eventOfLogLine } from '../../../diagnosis/incidents/logEvents.ts';
 import type { NodePast, PastEvent } from '../../../diagnosis/incidents/view.ts';
 import { sentence } from '../../../diagnosis/incidents/words.ts';
 import { Configuration } from '../../../protocol/membership/configuration.ts';

@@ -1,8 +1,5 @@
-/**
- * Extracts incident events from the node's log lines, so that an actor reports a fact once and needs no extra event for the
- * history. Every line is passed on unchanged.
- */
-import type { LogFields, LogLines } from '../../actors/ports.ts';
+/** Turns the node's log lines into the events of the incident history. Pure. */
+import type { LogFields } from '../../actors/ports.ts';
 import type { Cause } from '../../protocol/election/fitness.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { sicknessOf } from '../cluster/sickness.ts';
@@ -102,22 +99,4 @@ function callOf({ what, outcome: said, revision, changed }: LogFields): UntimedE
   const outcome = `${said}`.startsWith('OUTCOME_UNKNOWN') ? 'unknown' : said;
   if (changed === false || (outcome !== 'done' && outcome !== 'begun' && outcome !== 'unknown')) return null;
   return { kind: 'admin_call', call: `${what}`, outcome, ...(typeof revision === 'number' && { revision }) };
-}
-
-export class LogTap implements LogLines {
-  readonly #lines: LogLines;
-  readonly #heard: (event: string, fields?: LogFields) => void;
-
-  constructor(lines: LogLines, heard: (event: string, fields?: LogFields) => void) {
-    this.#lines = lines;
-    this.#heard = heard;
-  }
-  get wantsDebug(): boolean {
-    return this.#lines.wantsDebug ?? false;
-  }
-  write(...line: Parameters<LogLines['write']>): void {
-    this.#lines.write(...line);
-    const [, event, , fields] = line;
-    this.#heard(event, fields);
-  }
 }
