@@ -5,8 +5,17 @@ import type { Epoch, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { DiskSpace } from '../protocol/formats/frames.ts';
 import type { HorizonHold } from '../protocol/membership/compactionState.ts';
 
-export type Role =
-  'starting' | 'follower' | 'probing' | 'candidate' | 'adopting' | 'establishing' | 'leading' | 'draining';
+export const roles = [
+  'starting',
+  'follower',
+  'probing',
+  'candidate',
+  'adopting',
+  'establishing',
+  'leading',
+  'draining',
+] as const;
+export type Role = (typeof roles)[number];
 
 export interface PeerStatus {
   readonly id: NodeId;

@@ -1,4 +1,5 @@
 /** The calls that report a node's own status. */
+import { roles } from '../actors/status.ts';
 import type { Recovery } from '../diagnosis/cluster/fitnessProblems.ts';
 import { type HealthProblem, problemCodes } from '../diagnosis/cluster/healthProblem.ts';
 import { sicknesses } from '../diagnosis/cluster/sickness.ts';
@@ -70,16 +71,7 @@ const healthy = shape.object('This node is serving and knows the leader.', {
 const unhealthy = shape.object('Why this node is not healthy.', {
   status: shape.constant('', 'unhealthy'),
   reason: shape.oneOf('', ['no_leader', 'no_id', 'certificate']),
-  role: shape.oneOf("This node's current role.", [
-    'starting',
-    'follower',
-    'probing',
-    'candidate',
-    'adopting',
-    'establishing',
-    'leading',
-    'draining',
-  ]),
+  role: shape.oneOf("This node's current role.", roles),
   trouble: shape.optional(
     shape.oneOf('Why it cannot vote.', ['TWO_PROCESSES', 'IDENTITY_LOST', 'NOT_A_VOTER', 'CONFIG_MISMATCH', 'DAMAGED']),
   ),

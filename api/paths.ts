@@ -12,6 +12,8 @@ interface RequestLine {
   readonly url?: string | undefined;
 }
 
+export const withoutQuery = (url: string): string => (url.includes('?') ? url.slice(0, url.indexOf('?')) : url);
+
 const noTexts = {};
 
 /** It handles paths with at most one parameter. */

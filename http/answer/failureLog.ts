@@ -4,15 +4,16 @@
  * Warnings are limited to `maxWarningsPerSecond`. Without a leader every write fails, and one line per write would bury the
  * cause. The next warning reports how many were suppressed.
  */
+
 import type { LogLines } from '../../actors/ports.ts';
+import { withoutQuery } from '../../api/paths.ts';
 import type { Exchange } from '../exchange.ts';
 
 export const maxWarningsPerSecond = 20;
 
 /** The path without the query, which may be private, like headers and bodies. */
 export function pathOf({ req }: Exchange): string {
-  const [path = ''] = (req.url ?? '').split('?', 1);
-  return path.slice(0, 200);
+  return withoutQuery(req.url ?? '').slice(0, 200);
 }
 
 export class FailureLog {

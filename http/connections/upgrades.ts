@@ -10,11 +10,13 @@
  * Node would pass *every* request with an Upgrade header to an 'upgrade' listener, even one with a body. It decides by reading
  * the request's `upgrade` property after the headers, so we filter in that getter, which works on every version of Node.
  */
+
 import { IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Context } from 'koa';
 import { type Server as AnyWebSocketServer, WebSocket, WebSocketServer } from 'ws';
 import { calls } from '../../api/calls.ts';
+import { withoutQuery } from '../../api/paths.ts';
 import type { Grant } from '../../api/rights.ts';
 import { answerDue } from './pendingResponses.ts';
 
@@ -64,12 +66,10 @@ export class ClientRequest extends IncomingMessage {
     if (!this.asksForUpgrade) return false;
     if (this.method === 'CONNECT') return true; // Node closes these connections.
     if (this.opens === undefined)
-      this.opens = isHandshake(this) ? (webSocketPaths.get(pathOf(this.url)) ?? null) : null;
+      this.opens = isHandshake(this) ? (webSocketPaths.get(withoutQuery(this.url ?? '')) ?? null) : null;
     return this.opens !== null;
   }
 }
-
-const pathOf = (url = ''): string => url.split('?', 1)[0] as string;
 
 /** Whether this is a valid opening handshake (RFC 6455 §4.2.1) on a connection with no pending response. */
 function isHandshake({ method, headers, socket }: IncomingMessage): boolean {

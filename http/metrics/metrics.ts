@@ -1,6 +1,6 @@
 /** `GET /metrics`, as the JSON of the original plan or as text for Prometheus, and `POST /metrics/reset` for tests. */
 import type { MetricsReading } from '../../actors/facade.ts';
-import type { ClusterStatus, NodeStatus, Role } from '../../actors/status.ts';
+import { type ClusterStatus, type NodeStatus, roles } from '../../actors/status.ts';
 import type { AnswerOf } from '../../api/call.ts';
 import * as chaosApi from '../../api/chaos.ts';
 import { HttpError } from '../../api/errors.ts';
@@ -98,16 +98,6 @@ const perPeer = (
   help,
   samples,
 });
-const roles: readonly Role[] = [
-  'starting',
-  'follower',
-  'probing',
-  'candidate',
-  'adopting',
-  'establishing',
-  'leading',
-  'draining',
-];
 
 /** Learners do not count towards a majority. Until the cluster has formed, every node in PEERS counts as a voter. */
 function voterFamilies({ nodes, firstId, rescue }: ClusterStatus, { nodeId, voters, peers }: NodeStatus): Family[] {
