@@ -99,6 +99,14 @@ export function Chart({ drawing, name, active, current = [...active.keys()], tak
   const { width, height } = drawing;
   const root = drawing.states.find(({ state }) => state.parent === null)?.state.id;
   const inner = drawing.states.filter(({ isOuter }) => !isOuter);
+  const renderState = (drawn: DrawnState) => (
+    <State
+      key={drawn.state.id}
+      drawn={drawn}
+      isCurrent={current.includes(drawn.state.id)}
+      mark={marks?.get(drawn.state.id)}
+    />
+  );
   return (
     <svg
       class="chart"
@@ -107,16 +115,7 @@ export function Chart({ drawing, name, active, current = [...active.keys()], tak
       viewBox={`-4 -4 ${width + 8} ${height + 16}`}
       style={{ '--width': `${width + 8}px`, '--height': `${height + 16}px` }}
     >
-      {drawing.states
-        .filter(({ isOuter }) => isOuter)
-        .map((drawn) => (
-          <State
-            key={drawn.state.id}
-            drawn={drawn}
-            isCurrent={current.includes(drawn.state.id)}
-            mark={marks?.get(drawn.state.id)}
-          />
-        ))}
+      {drawing.states.filter(({ isOuter }) => isOuter).map(renderState)}
       {drawing.arrows.map((arrow) => (
         <Arrow
           key={arrow.key}
@@ -125,14 +124,7 @@ export function Chart({ drawing, name, active, current = [...active.keys()], tak
           isTaken={taken?.has(arrow.key) ?? false}
         />
       ))}
-      {inner.map((drawn) => (
-        <State
-          key={drawn.state.id}
-          drawn={drawn}
-          isCurrent={current.includes(drawn.state.id)}
-          mark={marks?.get(drawn.state.id)}
-        />
-      ))}
+      {inner.map(renderState)}
       {drawing.arrows.map((arrow) => (
         <Label key={arrow.key} arrow={arrow} />
       ))}

@@ -11,16 +11,20 @@ export const Arrow = ({ kind }: { readonly kind: string }) => (
   </svg>
 );
 
+export const ActiveState = () => (
+  <svg class="chart" width="24" height="14" aria-hidden="true">
+    <g class="state active">
+      <rect x="2" y="2" width="20" height="10" rx="4" />
+    </g>
+  </svg>
+);
+
 export function Legend() {
   const w = wordsOf(actorWords);
   return (
     <ul class="legend">
       <li>
-        <svg class="chart" width="24" height="14" aria-hidden="true">
-          <g class="state active">
-            <rect x="2" y="2" width="20" height="10" rx="4" />
-          </g>
-        </svg>
+        <ActiveState />
         {w.isHere}
       </li>
       <li>

@@ -7,7 +7,7 @@ import { oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { Count, Table } from '../table.tsx';
 import { Action, actionCount, type Target } from './actions.tsx';
-import { Progress, StreamLink, words } from './parts.tsx';
+import { PageButton, Progress, StreamLink, words } from './parts.tsx';
 
 export const pageRows = 20;
 
@@ -33,11 +33,7 @@ export function Letters(summary: GroupSummary) {
   const chosen = contains
     ? { about: w.shownLetters(letters.length), targets: letters.map(({ letter }) => ({ letter })) }
     : { about: w.allLetters(group) };
-  const turn = (label: string, to: readonly string[] | false) => (
-    <button type="button" class="small" disabled={!to} onClick={() => to && setPlace({ contains, ends: to })}>
-      {label}
-    </button>
-  );
+  const turnTo = (to: readonly string[]): void => setPlace({ contains, ends: to });
   return (
     <section class="panel" aria-label={w.dead}>
       <div class="panel-head">
@@ -57,8 +53,8 @@ export function Letters(summary: GroupSummary) {
       {letters.length > 0 && <LetterTable {...target} letters={letters} />}
       <div class="panel-head paging">
         <span>
-          {turn(w.older, ends.length > 0 && ends.slice(0, -1))} {w.page(ends.length + 1)}{' '}
-          {turn(w.newer, !!hasMore && [...ends, hasMore])}
+          <PageButton label={w.older} to={ends.length > 0 && ends.slice(0, -1)} onTurn={turnTo} />{' '}
+          {w.page(ends.length + 1)} <PageButton label={w.newer} to={!!hasMore && [...ends, hasMore]} onTurn={turnTo} />
         </span>
         {letters.length > 0 && (
           <span>

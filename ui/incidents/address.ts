@@ -11,6 +11,7 @@
 
 import type { Outage } from '../../diagnosis/incidents/view.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
+import { decodeAddress } from '../messages/address.ts';
 
 export const minuteMs = 60_000;
 /** Nodes keep their history for this long. */
@@ -39,21 +40,13 @@ const timeIn = (text = ''): number | null => {
 };
 
 export function placeIn(text: string): Place {
-  const parts = decoded(text).split('/');
+  // Some programs encode `:` as `%3A` when they pass on a link.
+  const parts = decodeAddress(text).split('/');
   const [, count, unit = ''] = /^(\d{1,5})([smhd])$/.exec(parts[0] ?? '') ?? [];
   if (count !== undefined) return { asked: { lastMs: bounded(Number(count) * (units[unit] ?? 0)) }, chosen: null };
   const [from, to] = [timeIn(parts[0]), timeIn(parts[1])];
   if (from === null || to === null) return { asked: { lastMs: lastByDefaultMs }, chosen: null };
   return { asked: spanOf(Math.min(from, to), Math.max(from, to)), chosen: chosenIn(parts[2]) };
-}
-
-/** Some programs encode `:` as `%3A` when they pass on a link. */
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }
 
 function chosenIn(text = ''): Chosen | null {

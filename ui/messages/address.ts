@@ -23,13 +23,14 @@ export function linkTo(stream: string | null, id?: number): string {
 export function placeIn(place: string): { readonly stream: string | null; readonly id: number | null } {
   const [, path, offset = ''] = /^stream\/([^?]+)(?:\?offset=(.*))?/.exec(place) ?? [];
   if (path === undefined) return { stream: null, id: idIn(place) };
-  return { stream: decoded(path), id: idIn(offset) };
+  return { stream: decodeAddress(path), id: idIn(offset) };
 }
 
 /** The text of `#messages/find/TEXT`. */
-export const soughtIn = (place: string): string => decoded(/^find\/([^?]*)/.exec(place)?.[1] ?? '');
+export const soughtIn = (place: string): string => decodeAddress(/^find\/([^?]*)/.exec(place)?.[1] ?? '');
 
-export function decoded(text: string): string {
+/** Decodes the percent escapes in a part of the URL fragment. */
+export function decodeAddress(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

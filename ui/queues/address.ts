@@ -1,24 +1,17 @@
 /** The addresses below `#queues/`: `QUEUE`, `QUEUE?state=dead&tenant=acme` and `QUEUE/ID`. Pure. */
 import { type JobState, jobStates } from '../../database/schema/jobNames.ts';
 import { queueLink } from '../consumers/kinds.ts';
+import { decodeAddress } from '../messages/address.ts';
 
 export const listLink = (queue: string, state: JobState, tenant = ''): string =>
   `${queueLink(queue)}?${new URLSearchParams({ state, ...(tenant && { tenant }) })}`;
 
 export function placeIn(place: string): { readonly queue: string; readonly id: string } {
   const [, queue = '', id = ''] = /^([^/?]*)(?:\/(.*))?/s.exec(place) ?? [];
-  return { queue: decoded(queue), id: decoded(id) };
+  return { queue: decodeAddress(queue), id: decodeAddress(id) };
 }
 
 export function filterIn(place: string): { readonly state: JobState | undefined; readonly tenant: string } {
   const query = new URLSearchParams(place.replace(/^[^?]*/, ''));
   return { state: jobStates.find((each) => each === query.get('state')), tenant: query.get('tenant') ?? '' };
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text; // It was typed by hand, with a bare percent sign.
-  }
 }

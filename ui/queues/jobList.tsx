@@ -9,7 +9,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { GroupSummary, JobCounts, JobState } from '../../client/index.ts';
 import { jobStates } from '../../database/schema/jobNames.ts';
 import { may } from '../access.ts';
-import { Progress } from '../consumers/parts.tsx';
+import { PageButton, Progress } from '../consumers/parts.tsx';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { usePaced } from '../usePaced.ts';
@@ -180,17 +180,8 @@ function List({ queue, state, tenant }: ListProps) {
         <div class="panel-head paging">
           <span class="note">{state === 'dead' ? w.byDeath : w.byId}</span>
           <span class="job-buttons">
-            <button type="button" class="small" disabled={!from} onClick={() => setCursors(cursors.slice(0, -1))}>
-              {w.previous}
-            </button>
-            <button
-              type="button"
-              class="small"
-              disabled={!next || next === from}
-              onClick={() => setCursors([...cursors, `${next}`])}
-            >
-              {w.next}
-            </button>
+            <PageButton label={w.previous} to={!!from && cursors.slice(0, -1)} onTurn={setCursors} />
+            <PageButton label={w.next} to={!!next && next !== from && [...cursors, `${next}`]} onTurn={setCursors} />
           </span>
         </div>
       )}

@@ -10,7 +10,7 @@ import { may } from '../access.ts';
 import { call } from '../api.ts';
 import { Confirm } from '../confirm.tsx';
 import { queueLink } from '../consumers/kinds.ts';
-import { Progress } from '../consumers/parts.tsx';
+import { PageButton, Progress } from '../consumers/parts.tsx';
 import { linkTo } from '../messages/address.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
@@ -47,11 +47,6 @@ export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
   const schedules = read.value.slice(0, pageRows);
   if (schedules.length === 0 && ends.length === 0 && !read.error) return prefix ? null : <HowToStart />;
   const last = read.value.length > pageRows && schedules.at(-1);
-  const turn = (label: string, to: readonly Schedule[] | false | undefined) => (
-    <button type="button" class="small" disabled={!to} onClick={() => to && setEnds(to)}>
-      {label}
-    </button>
-  );
   return (
     <section class="panel schedules" aria-label={w.schedules}>
       <h3>{w.schedules}</h3>
@@ -64,8 +59,8 @@ export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
       <p class="note">{w.localTimes(Intl.DateTimeFormat().resolvedOptions().timeZone)}</p>
       {(last || ends.length > 0) && (
         <div class="panel-head paging">
-          {turn(w.previous, ends.length > 0 && ends.slice(0, -1))}
-          {turn(w.next, last && last !== ends.at(-1) && [...ends, last])}
+          <PageButton label={w.previous} to={ends.length > 0 && ends.slice(0, -1)} onTurn={setEnds} />
+          <PageButton label={w.next} to={last && last !== ends.at(-1) && [...ends, last]} onTurn={setEnds} />
         </div>
       )}
     </section>

@@ -5,7 +5,7 @@
  * next advances, because until then it knows nothing of what the others did in the meantime.
  */
 import type { NodeId } from '../../protocol/epoch.ts';
-import { endOfLife, type Known, lastHeard, type Moment, nothingKnown, saidBy } from './leadership.ts';
+import { endOfLife, lastHeard, type Moment, mergeTimeline, type NodeReports, noReports } from './leadership.ts';
 import type { Traced } from './record.ts';
 
 /** A null `from` means before the record begins, and a null `to` means until now. */
@@ -19,18 +19,18 @@ export interface Absence {
 export function absencesOf(
   lanes: ReadonlyMap<NodeId, readonly Traced[]>,
   unheard: ReadonlySet<NodeId>,
-  known: ReadonlyMap<NodeId, Known> = new Map(),
+  known: ReadonlyMap<NodeId, NodeReports> = new Map(),
 ): readonly Absence[] {
   return [...new Set([...lanes.keys(), ...known.keys(), ...unheard])].flatMap((node): Absence[] => {
-    const { history, heard } = known.get(node) ?? nothingKnown;
-    const said = saidBy(node, lanes.get(node) ?? [], history);
-    const between = said.flatMap(({ isBirth, moment }, i): Absence[] => {
-      const from = isBirth ? endOfLife(said, i) : null;
+    const { history, heard } = known.get(node) ?? noReports;
+    const timeline = mergeTimeline(node, lanes.get(node) ?? [], history);
+    const between = timeline.flatMap(({ isBirth, moment }, i): Absence[] => {
+      const from = isBirth ? endOfLife(timeline, i) : null;
       if (from === null) return [];
-      const moved = said.slice(i).find((one) => one.moment.lamport > from.lamport)?.moment ?? heard ?? moment;
+      const moved = timeline.slice(i).find((one) => one.moment.lamport > from.lamport)?.moment ?? heard ?? moment;
       return [{ node, from, to: { node, lamport: moved.lamport, wallMs: moment.wallMs } }];
     });
-    const last = lastHeard(said.at(-1)?.moment, heard && { node, ...heard });
+    const last = lastHeard(timeline.at(-1)?.moment, heard && { node, ...heard });
     return unheard.has(node) ? [...between, { node, from: last, to: null }] : between;
   });
 }

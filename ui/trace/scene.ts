@@ -7,7 +7,7 @@ import type { NodeId } from '../../protocol/epoch.ts';
 import type { Absence } from './absence.ts';
 import { type AxisKind, axisOf } from './axis.ts';
 import { type CausalGraph, type Fate, parseFrame, type Relation } from './causal.ts';
-import type { LeaderTerm, Moment, Told } from './leadership.ts';
+import type { LeaderTerm, Moment, UntracedMoment } from './leadership.ts';
 import type { Traced } from './record.ts';
 
 export interface Size {
@@ -222,10 +222,10 @@ function outside(event: Traced, dots: readonly Dot[], extent: Extent): number {
 }
 
 /** Places a moment that is not in the trace at the last earlier event. An event at the same time counts only on its own node. */
-function between(told: Told, dots: readonly Dot[], kind: AxisKind, extent: Extent): number {
+function between(moment: UntracedMoment, dots: readonly Dot[], kind: AxisKind, extent: Extent): number {
   const time = kind === 'lamport' ? 'lamport' : 'wallMs';
   const earlier = dots.filter(
-    ({ event }) => event[time] < told[time] || (event[time] === told[time] && event.node === told.node),
+    ({ event }) => event[time] < moment[time] || (event[time] === moment[time] && event.node === moment.node),
   );
   if (earlier.length === dots.length) return extent.bottom;
   return earlier.reduce((lowest, { y }) => Math.max(lowest, y), extent.top);

@@ -9,7 +9,7 @@ import { absencesOf } from './absence.ts';
 import { type AxisKind, orderedBy } from './axis.ts';
 import { CausalGraph } from './causal.ts';
 import { reportedByAll } from './edge.ts';
-import { type Known, leaderTermsOf } from './leadership.ts';
+import { leaderTermsOf, type NodeReports } from './leadership.ts';
 import { linkOf, type Traced, TraceRecord, toldBy } from './record.ts';
 import { Sampling } from './sampling.ts';
 import type { TextContext } from './texts.ts';
@@ -87,7 +87,7 @@ export const nodes = computed(() => {
   const voters = members.value.map(({ node }) => node);
   return [...new Set([...voters, ...picture.value.lanes.keys()])].sort((a, b) => a - b);
 });
-const known = computed<ReadonlyMap<number, Known>>(() => {
+const known = computed<ReadonlyMap<number, NodeReports>>(() => {
   const histories = state.events.value;
   const views = state.nodes.value;
   return new Map(

@@ -4,7 +4,7 @@ import { workflowNameError } from '../../client/workflows/inspection.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { useList } from '../api.ts';
 import { type Worker, workersOf, workflowLink } from '../consumers/kinds.ts';
-import { Progress } from '../consumers/parts.tsx';
+import { PageButton, Progress } from '../consumers/parts.tsx';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
@@ -180,11 +180,7 @@ function Instances({ name, prefix }: { readonly name: string; readonly prefix: s
   );
   const rows = read.value?.rows ?? [];
   const last = read.value?.hasMore && rows.at(-1)?.listed.stream;
-  const turn = (label: string, to: readonly string[] | false) => (
-    <button type="button" class="small" disabled={!to} onClick={() => to && setPlace({ contains, ends: to })}>
-      {label}
-    </button>
-  );
+  const turnTo = (to: readonly string[]): void => setPlace({ contains, ends: to });
   return (
     <section class="panel instances">
       <div class="panel-head">
@@ -208,8 +204,8 @@ function Instances({ name, prefix }: { readonly name: string; readonly prefix: s
       )}
       {(last || ends.length > 0) && (
         <p class="paging">
-          {turn(w.previous, ends.length > 0 && ends.slice(0, -1))} {w.page(ends.length + 1)}{' '}
-          {turn(w.next, !!last && [...ends, last])}
+          <PageButton label={w.previous} to={ends.length > 0 && ends.slice(0, -1)} onTurn={turnTo} />{' '}
+          {w.page(ends.length + 1)} <PageButton label={w.next} to={!!last && [...ends, last]} onTurn={turnTo} />
         </p>
       )}
     </section>

@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { Instance, Structure } from '../../client/workflows/inspection.ts';
 import { Chart } from '../actors/chart.tsx';
-import { Arrow } from '../actors/legend.tsx';
+import { ActiveState, Arrow } from '../actors/legend.tsx';
 import { Progress } from '../consumers/parts.tsx';
 import { usePolled } from '../usePolled.ts';
 import { draw } from './elk.ts';
@@ -84,11 +84,7 @@ function Drawn({ structure, instance, steps, isPast, slowTasks }: Shown & { read
       </section>
       <ul class="legend">
         <li>
-          <svg class="chart" width="24" height="14" aria-hidden="true">
-            <g class="state active">
-              <rect x="2" y="2" width="20" height="10" rx="4" />
-            </g>
-          </svg>
+          <ActiveState />
           {isPast ? w.stateThen : w.currentState}
         </li>
         <li>
