@@ -34,6 +34,7 @@ import {
 } from '../../schema/groupRows.ts';
 import { isOpen, withOutcome } from '../../schema/jobMetadata.ts';
 import { folderOf, isOrderedFolder, type OutcomeState, queueNameOf, siblingOf } from '../../schema/jobNames.ts';
+import { jobsInStep } from '../../schema/jobRequests.ts';
 import type { AppendOperation, Operation } from '../../schema/operations.ts';
 import type { StreamRequest } from '../../schema/requests.ts';
 import type { StreamRow } from '../../schema/rows.ts';
@@ -47,6 +48,7 @@ import { deletionOf } from '../streams/lifetime.ts';
 import { sweepAgain } from './declaring.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, linkCopy, linkTimer, startRun } from './lines.ts';
+import { cancelLostCopies, removesCopies } from './lostCopies.ts';
 import { markAppends } from './marking.ts';
 import { migrateAfterChange } from './migration/deadGroup.ts';
 import { regainKey, rememberKey } from './unstarted.ts';
@@ -94,9 +96,9 @@ function followUpOf(write: Write, { head, messages }: Step<Operation>, at: Lampo
     case 'position':
       return ofPosition(write, head);
     case 'delete':
-      return table.streams.plainJob(head.id)?.keep ? undefined : ofDeletion(table, table.get(head.id));
+      return table.streams.plainJob(head.id)?.keep ? undefined : ofDeletion(write, table.get(head.id));
     case 'truncate':
-      return ofTruncation(table, table.get(head.id), head.cut);
+      return ofTruncation(write, table.get(head.id), head.cut);
     case 'group':
     case 'ungroup': {
       const before = table.groups.get(head.kind === 'group' ? head.row.id : head.id)?.row;
@@ -268,7 +270,12 @@ function endPassedJob(lifecycle: JobLifecycle, { table, steps }: Write, { id }: 
 
 // ------------------------------------------------------------------------------------------------------ deletions
 
-function ofDeletion(table: StreamTable, row: StreamRow | undefined): FollowUp | undefined {
+/** The removals in one write share the room that its batch has for cancelled jobs. */
+const maxCancelledBy = ({ table, steps, request }: Write): number =>
+  removesCopies(request) ? Math.floor(jobsInStep(table.sizes) / steps.length) : 0;
+
+function ofDeletion(write: Write, row: StreamRow | undefined): FollowUp | undefined {
+  const { table } = write;
   if (!row) return undefined;
   const record = asJob(row);
   if (record) return ofDeletedRecord(table, record);
@@ -278,7 +285,7 @@ function ofDeletion(table: StreamTable, row: StreamRow | undefined): FollowUp | 
   if (!group || !isOrderedFolder(folderOf(row.name))) return ofLostLetters(table, row, null);
   const hasDelayedJobs = folderOf(row.name) === 'sequences' && table.timers.hasAny(row.id);
   const hasDueJobs = group.positionIn(row.id).count < row.count || group.letters.countWaitingIn(row.id) > 0;
-  return hasDelayedJobs || hasDueJobs ? (journal) => sweepAgain(journal, group) : undefined;
+  return hasDelayedJobs || hasDueJobs ? cancelLostCopies(table, group, row, maxCancelledBy(write)) : undefined;
 }
 
 /** Somebody has deleted a job's steps, so it begins again. If it stayed parked, it might wait for ever. */
@@ -294,16 +301,17 @@ function forgetSteps(journal: Journal, record: JobRow): void {
 }
 
 /**
- * To remove the message of an open job is to cancel it. An ordered stream can hold any number of those, so the sweep does that there.
+ * To remove the message of an open job is to cancel it.
  * A job whose first steps are removed is cancelled too, because no worker could tell where it stands.
  */
-function ofTruncation(table: StreamTable, row: StreamRow | undefined, cut: Point): FollowUp | undefined {
+function ofTruncation(write: Write, row: StreamRow | undefined, cut: Point): FollowUp | undefined {
+  const { table } = write;
   const group = row && queueOf(table, row.name);
   if (!group) return ofLostLetters(table, row, cut);
   const owner = cut.count > row.cut.count ? asOpenJob(ownerOfSteps(table, row.name)) : undefined;
   if (owner) return (journal) => new JobLifecycle(journal, group).cancel(owner);
   if (cut.count <= group.positionIn(row.id).count) return undefined;
-  if (isOrderedFolder(folderOf(row.name))) return (journal) => sweepAgain(journal, group);
+  if (isOrderedFolder(folderOf(row.name))) return cancelLostCopies(table, group, row, maxCancelledBy(write));
   const record = asOpenJob(row);
   return record && cut.count === row.count ? (journal) => new JobLifecycle(journal, group).cancel(record) : undefined;
 }

@@ -9,7 +9,7 @@
  */
 
 import type { Task } from '../../../protocol/task.ts';
-import { type JobRow, jobAt, type Table, timerOf } from '../../reading/jobState.ts';
+import { type JobRow, jobAt, timerOf } from '../../reading/jobState.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
 import { finishOf } from '../../schema/finish.ts';
 import { deadLettersOf, type GroupRow } from '../../schema/groupRows.ts';
@@ -29,6 +29,7 @@ import { beginPhase } from './declaring.ts';
 import { logWithFollowUps, noteSideStream } from './followUps.ts';
 import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, jobOfTimer, linkCopy, linkTimer, startRun } from './lines.ts';
+import { hasLostItsCopy } from './lostCopies.ts';
 import { migrateQueue, recordedIn } from './migration/deadGroup.ts';
 import { adoptLetter, matchLetter } from './olderLetters.ts';
 import { findingsOf, metadataFor } from './olderRecords.ts';
@@ -264,15 +265,6 @@ function condemnIfSpent({ journal, table, group }: JobLifecycle, stream: StreamI
   const position = group.positionIn(stream);
   if (hasUsedAllTries(group.row, position) && !position.lease && !group.dying.has(stream) && jobAt(table, position))
     logWithFollowUps(journal, [{ head: { kind: 'position', position: dying(position) }, messages: [] }]);
-}
-
-/** Whether this is an open job whose sequence or schedule has been deleted, or truncated past its copy. */
-function hasLostItsCopy(table: Table, row: StreamRow): boolean {
-  const { line: id, copy, letter } = row.job ?? {};
-  // A large delayed job still has to join its sequence, and creates that again.
-  if (!id || letter || table.timers.hasAny(row.id) || (!copy && !finishOf(row))) return false;
-  const stream = table.get(id);
-  return !stream || stream.isDeleted || (copy !== undefined && copy.count <= stream.cut.count);
 }
 
 function advanceOrderedStream(lifecycle: JobLifecycle, { id }: StreamRow): void {

@@ -134,6 +134,24 @@ Jobs('deleting a sequence or truncating a record cancels its jobs', async () => 
   assert.equal(world.counts, { cancelled: 3 });
 });
 
+for (const sweepRows of [1000, 2])
+  Jobs(`a removal sweeps the queue only if its sequence has more than ${sweepRows} open jobs`, async () => {
+    const world = new QueueWorld(1, { streamSizes: { sweepRows } });
+    await world.declare();
+    for (const [i, id] of [...'abcdef'].entries())
+      await world.ask(...jobSteps(id, i, { sequence: i < 3 ? 'deleted' : 'cut' }));
+    await world.ask(...jobSteps('g', 7, { sequence: 'deleted', afterMs: 60_000 }));
+    const { since } = world.group.row.queue!;
+    const { name, id, first } = world.table.named('jobs/q/sequences/cut')!;
+    await world.ask(step({ kind: 'truncate', name, id, cut: { offset: first, count: 1 } }));
+    await world.ask(remove('jobs/q/sequences/deleted'));
+    await world.run(500);
+    assert.equal(world.counts, { cancelled: 5, waiting: 2 });
+    assert.is(world.group.row.queue!.since === since, sweepRows === 1000);
+    for (const _ of 'ef') await world.complete((await world.claim())!);
+    assert.equal(world.counts, { cancelled: 5, done: 2 });
+  });
+
 Jobs('a job that is restored with its last failure gets its letter, even if the old clock was ahead', async () => {
   const world = new QueueWorld(1);
   await world.declare(true);

@@ -10,10 +10,11 @@
  */
 
 import { isRemoval } from '../../../../database/decide/streams/removals.ts';
-import { isBatchRequest } from '../../../../database/schema/jobRequests.ts';
+import { isBatchRequest, maxJobsInStep } from '../../../../database/schema/jobRequests.ts';
 import type { Lamport, NodeId } from '../../../../protocol/epoch.ts';
 import type { Batch } from '../../../../protocol/formats/batch.ts';
 import type { EncodedWrite } from '../../../../protocol/formats/write.ts';
+import { removesCopies } from '../../../../database/decide/jobs/lostCopies.ts';
 import type { Core } from '../../core.ts';
 import type { Answers } from '../answers.ts';
 import type { InternalEntry } from '../internalEntry.ts';
@@ -37,6 +38,7 @@ export function weightOf({ count, decoded }: EncodedWrite): number {
   const head = decoded?.requests[0]?.head;
   // Each job of a batch has one message. Its append adds a name and a try, which may be much longer (R95).
   if (head && isBatchRequest(head)) return contentsPerJob * count;
+  if (removesCopies(head)) return count + contentsPerJob * maxJobsInStep;
   return head?.kind === 'actOnJobs' ? count + contentsPerJob * (head.jobs.length + head.letters.length) : count;
 }
 
