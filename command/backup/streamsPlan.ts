@@ -11,6 +11,7 @@ import { AddedTimes } from './addedTimes.ts';
 import { Checkpoint } from './checkpoint.ts';
 import { GroupsRestore } from './groupsRestore.ts';
 import type { RestoreJob } from './jobs.ts';
+import { withPausesOfDeadGroups } from './migration/deadGroups.ts';
 import { warningOfUnsavedGroups } from './migration/oldHeaders.ts';
 import { NameSet } from './nameSet.ts';
 import { QueuesRestore } from './queuesRestore.ts';
@@ -57,7 +58,7 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   if (header === undefined) throw new ExitError('failed', `${path} is not a backup of streams`);
   const [calls, names, overdue] = [new StreamCalls(job), new NameSet(), new Set<string>()];
   const queues = new QueuesRestore(header.saved_groups ?? [], calls, job);
-  const groups = new GroupsRestore(header.saved_groups ?? [], queues, calls, job);
+  const groups = new GroupsRestore(withPausesOfDeadGroups(header.saved_groups ?? []), queues, calls, job);
   const addedTimes = new AddedTimes([...queues.saved.keys()]);
   const checkpoint = new Checkpoint(header, calls);
   const verified = await checkpoint.read();

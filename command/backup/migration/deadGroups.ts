@@ -8,6 +8,7 @@
 import type { GroupSummary } from '../../../client/node.ts';
 import { deadLettersOf } from '../../../database/schema/groupRows.ts';
 import { hasCompanionSettings, legacyDeadGroupName } from '../../../database/schema/jobNames.ts';
+import type { ListedGroup } from '../../../api/groupStatus.ts';
 
 export type GroupSettings = Pick<GroupSummary, 'group' | 'streams' | 'tries' | 'max_backoff_ms'>;
 
@@ -16,3 +17,9 @@ export const isDeadGroupOf = (queue: string, { group, streams, tries, max_backof
   group === legacyDeadGroupName(queue) &&
   streams === deadLettersOf(queue) &&
   hasCompanionSettings({ tries, maxBackoffMs: max_backoff_ms });
+
+/** A pause of that group stopped its queue, so a restore pauses the queue itself. */
+export function withPausesOfDeadGroups(groups: readonly ListedGroup[]): ListedGroup[] {
+  const isStopped = (queue: string): boolean => groups.some((other) => other.paused && isDeadGroupOf(queue, other));
+  return groups.map((group) => (isStopped(group.group) ? { ...group, paused: true } : group));
+}

@@ -24,11 +24,14 @@ export const newGroupOf = (queue: string): PutGroupRequest => ({
   settings: { leaseMs: null, backoffMs: null, tries: null, maxBackoffMs: null },
 });
 
-/** A new queue needs a sweep only if it has streams already. */
-export function firstPhaseOf(table: StreamTable, queue: string): QueuePhase {
+export function hasStreams(table: StreamTable, queue: string): boolean {
   const [stream] = table.streams.within(rangeBelow(prefixOf(queue)));
-  return stream || table.named(deadLettersOf(queue)) ? 'sweeping' : 'active';
+  return stream !== undefined || table.named(deadLettersOf(queue)) !== undefined;
 }
+
+/** A new queue needs a sweep only if it has streams already. */
+export const firstPhaseOf = (table: StreamTable, queue: string): QueuePhase =>
+  hasStreams(table, queue) ? 'sweeping' : 'active';
 
 const withPhase = (row: GroupRow, phase: QueuePhase, since: Lamport): GroupRow => ({
   ...row,

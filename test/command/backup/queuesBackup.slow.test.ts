@@ -1,5 +1,5 @@
 /** Job queues in a backup, also beside the library of the last release. */
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { asRecord } from '../../../protocol/unknown.ts';
@@ -188,11 +188,13 @@ Backup('connected workers get each job once, even if the backup has no group for
     )();
 });
 
+const backupOfFormat7 = new URL('backup-format7.streams', import.meta.url);
+
 Backup(
   'in a backup of log format 7, a job whose last failure has no letter yet is dead after the restore',
   async (user) => {
     const file = user.file('backup', '');
-    copyFileSync(new URL('../../../test/command/backup/backup-format7.streams', import.meta.url), `${file}.streams`);
+    copyFileSync(backupOfFormat7, `${file}.streams`);
     await asUser(async (other) => {
       await other.succeeds(['restore', file]);
       assert.match((await other.succeeds('jobs q --list --state dead')).out, /^dead +dying .*no way\n$/);
@@ -201,6 +203,19 @@ Backup(
     })();
   },
 );
+
+Backup('a saved pause of the group QUEUE.dead becomes a pause of its queue', async (user) => {
+  const file = user.file('backup', '');
+  const saved = readFileSync(backupOfFormat7, 'utf8');
+  writeFileSync(
+    `${file}.streams`,
+    saved.replace('"max_backoff_ms":5000,"paused":false', '"max_backoff_ms":5000,"paused":true'),
+  );
+  await asUser(async (other) => {
+    await other.succeeds(['restore', file]);
+    assert.is(JSON.parse((await other.succeeds('group q --json')).out).paused, true);
+  })();
+});
 
 Backup('waiting jobs keep their order', async (user) => {
   await addWaitingJobs(user.node.cluster);

@@ -109,14 +109,25 @@ DeadGroup('passes its stored pause on to the queue, which becomes ready', () => 
   assert.equal(world.state, { phase: 'active', isPaused: false, hasDeadGroup: false });
 });
 
+DeadGroup('that was paused together with a queue of jobs leaves that ready and paused, until one resume', () => {
+  const world = new World();
+  world.append('jobs/q/waiting');
+  world.store({ queue: suspended, isPaused: true }, { isPaused: true });
+  world.takeOver();
+  world.endSweep();
+  assert.equal(world.state, { phase: 'active', isPaused: true, hasDeadGroup: false });
+  world.control('q', 'resume');
+  assert.is(world.state.isPaused, false);
+});
+
 for (const resumed of ['q', 'q.dead'])
-  DeadGroup(`that was paused together with its queue releases that when ${resumed} is resumed`, () => {
+  DeadGroup(`that was paused together with its empty queue releases that when ${resumed} is resumed`, () => {
     const world = new World();
     world.store({ queue: suspended, isPaused: true }, { isPaused: true });
     world.takeOver();
     assert.is(world.state.phase, 'suspended');
     world.control(resumed, 'resume');
-    assert.equal(world.state, { phase: 'restored', isPaused: true, hasDeadGroup: true });
+    assert.equal(world.state, { phase: 'restored', isPaused: resumed !== 'q', hasDeadGroup: true });
   });
 
 DeadGroup('does not release a queue that is being deleted', () => {
@@ -137,7 +148,9 @@ DeadGroup('lasts for the whole of a restore, even if a worker has declared the q
   world.append('restore-0123456789abcdef');
   world.append('dead/q');
   world.takeOver();
-  assert.is(world.state.phase, 'suspended');
+  world.control('q', 'resume');
+  assert.is(world.state.phase, 'suspended', 'an early resume does not release it');
+  world.control('q', 'pause');
   world.setRestoring(false);
   world.endSweep();
   world.control('q.dead', 'resume');

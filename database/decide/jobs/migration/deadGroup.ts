@@ -16,7 +16,7 @@ import type { StreamId } from '../../../schema/rows.ts';
 import type { Group } from '../../../table/groups/group.ts';
 import type { StreamTable } from '../../../table/table.ts';
 import type { Journal } from '../../streams/journal.ts';
-import { beginPhase, firstPhaseOf } from '../declaring.ts';
+import { beginPhase, firstPhaseOf, hasStreams } from '../declaring.ts';
 
 type Groups = Pick<StreamTable, 'groups'>;
 type Named = Pick<GroupRow, 'name' | 'streams'>;
@@ -61,10 +61,16 @@ export const recordedIn = (table: Groups, queue: string, letters: StreamId): Poi
 
 /**
  * A restore pauses the queue before it creates the backup's other groups, and expects them to exist until it resumes the queue. It
- * writes its own stream only after it has created them, but before any dead letter.
+ * writes its own stream only after it has created them, but before any stream of the queue.
  */
 function mayBeRestoring(table: StreamTable, { row }: Group): boolean {
-  return row.isPaused && (!table.named(deadLettersOf(row.name)) || unfinishedRestoreIn(table) !== undefined);
+  return row.isPaused && (!hasStreams(table, row.name) || unfinishedRestoreIn(table) !== undefined);
+}
+
+/** Up to 0.13.0, an operator who paused the group `QUEUE.dead` suspended the queue, as a restore does. */
+function isSuspendedByPause(table: StreamTable, { queue }: GroupRow, deadGroup: GroupRow | undefined): boolean {
+  const isSuspended = queue?.phase === 'suspended' && !isBeingDeleted(queue);
+  return isSuspended && deadGroup?.isPaused === true && unfinishedRestoreIn(table) === undefined;
 }
 
 const isPastDeadGroup = (table: StreamTable, queue: Group): boolean => isActive(queue) && !mayBeRestoring(table, queue);
@@ -82,10 +88,9 @@ function nextStepFor(table: StreamTable, group: Group): Migration | undefined {
   const { name, streams, queue, isPaused } = group.row;
   const deadGroup = streams === streamsOf(name) ? deadGroupOf(table, name)?.row : undefined;
   if (!deadGroup) return undefined;
-  // Up to 0.13.0, a pause of that group suspended the queue. A restore would have paused the queue too.
-  if (queue?.phase === 'suspended' && deadGroup.isPaused && !isPaused && !isBeingDeleted(queue))
+  if (isSuspendedByPause(table, group.row, deadGroup) && !mayBeRestoring(table, group))
     return (journal) => {
-      pause(journal, group);
+      if (!isPaused) pause(journal, group);
       beginPhase(journal, group, 'restored');
     };
   if (!hasCompanionSettings(deadGroup)) return undefined;
@@ -118,13 +123,13 @@ export function migrationOfQueues(table: StreamTable): Migration | undefined {
 
 /** Call this when any group has been created, changed or deleted. `before` is its earlier row, if it had one. */
 export function migrateAfterChange(journal: Journal, row: GroupRow, before: GroupRow | undefined): void {
-  const { groups } = journal.table;
+  const { table } = journal;
   const owner = queueOfDeadGroup(row);
-  const group = groups.named(owner ?? row.name);
+  const group = table.groups.named(owner ?? row.name);
   if (!group) return;
-  // If an operator has paused both groups under 0.13.0, the queue looks as in a restore. Ending that pause still releases it.
-  const hasPauseEnded = owner !== undefined && before?.isPaused && !groups.get(row.id)?.row.isPaused;
-  const { queue } = group.row;
-  if (hasPauseEnded && queue?.phase === 'suspended' && !isBeingDeleted(queue)) beginPhase(journal, group, 'restored');
+  // An empty queue whose groups are both paused looks like the beginning of a restore. Resuming either of them releases it.
+  const hasPauseEnded = before?.isPaused && !table.groups.get(row.id)?.row.isPaused;
+  const deadGroup = owner === undefined ? deadGroupOf(table, row.name)?.row : before;
+  if (hasPauseEnded && isSuspendedByPause(table, group.row, deadGroup)) beginPhase(journal, group, 'restored');
   else migrateQueue(journal, group);
 }

@@ -96,11 +96,12 @@ function mayUse(token: Token, group: string, { groups }: Effect): boolean {
   return token.has(...toConsume(group, streams)) && (!groups.get(queue)?.wasQueue || token.has(...toManage(queue)));
 }
 
-/** Whoever deletes a queue also deletes the second group that earlier releases have given it. */
-function goesWithQueue(token: Token, group: string, { groups, deletedGroups }: Effect): boolean {
+/** The second group that earlier releases have given a queue goes when that queue is deleted, or when it is declared (R93). */
+function goesWithQueue(token: Token, group: string, { changes, groups, deletedGroups }: Effect): boolean {
   const queue = group.replace(/\.dead$/, '');
-  const isSecond = groups.get(group)?.streams === `dead/${queue}` && groups.get(queue)?.wasQueue === true;
-  return isSecond && deletedGroups.has(group) && deletedGroups.has(queue) && token.has(...toDelete(queue));
+  if (groups.get(group)?.streams !== `dead/${queue}` || !deletedGroups.has(group)) return false;
+  if (changes.some(({ kind, name }) => kind === 'declaration' && name === queue)) return true;
+  return groups.get(queue)?.wasQueue === true && deletedGroups.has(queue) && token.has(...toDelete(queue));
 }
 
 /** A group reacts when its streams or its dead letters are written, and when it becomes a queue. Those changes have their own check. */

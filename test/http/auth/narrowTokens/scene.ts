@@ -237,6 +237,7 @@ async function addOtherQueues(builder: Builder) {
   const [{ offset: pausedJob }] = await builder.send('GET /v1/stream/jobs/paused/only?envelope=true');
   await builder.send('POST /v1/restore', { queues: [{ queue: 'restoring', restoring: true }] });
   await builder.send('POST /v1/queues/halted/pause');
+  await builder.send('POST /v1/delete', { prefix: 'jobs/halted/' }); // It now looks as at the beginning of a restore.
   await builder.send('PUT /v1/groups/halted.dead', { streams: 'dead/halted', tries: 0, max_backoff_ms: 5_000 });
   await builder.send('POST /v1/groups/halted.dead/pause');
   await builder.send('PUT /v1/groups/pdf.dead', { streams: 'dead/pdf', tries: 0, max_backoff_ms: 5_000 });
