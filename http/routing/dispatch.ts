@@ -112,13 +112,14 @@ function requireWritable({ node }: Edge, { effect }: Call): void {
 
 /**
  * In a log that no leader has raised to the floor yet, a queue may be undeclared and its jobs without a state (R40). An empty log has
- * no such queue, so the first calls to a new cluster wait for its leader like any others.
+ * no such queue, so the first calls to a new cluster wait for its leader like any others. The code sends clients to another node, because
+ * this one may be cut off from peers that are well.
  */
 function requireRaisedLog({ node }: Edge): void {
   const view = node.streams.view();
   if (view.kind !== 'view' || view.format >= floorFormat) return;
   if (view.table.size + view.table.groups.size + node.status().lastId === 0) return;
-  throw new HttpError('QUEUE_NOT_READY', `the log is still in format ${view.format}`, {
+  throw new HttpError('STARTING', `the log is still in format ${view.format}`, {
     hint: `The leader raises it to format ${floorFormat}. If this lasts, see why: distributed-log status`,
   });
 }

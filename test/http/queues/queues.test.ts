@@ -170,7 +170,7 @@ test(
 );
 
 test(
-  'no queue is ready while the log is below the floor format, but its streams and groups can be read',
+  'calls to queues are sent to another node while the log is below the floor format, but its streams and groups can be read',
   async ([node]) => {
     const queue = new QueueCalls(node, 'q');
     await queue.add('a');
@@ -183,7 +183,7 @@ test(
       answers.push(await queue.call('POST', path, { receipt: anyReceipt, ...fields }));
     assert.equal(
       answers.map(errorOf),
-      answers.map(() => '503 QUEUE_NOT_READY'),
+      answers.map(() => '503 STARTING'),
     );
     assert.equal([(await get(node, 'groups')).length, (await get(node, 'stream/jobs/q/a')).length], [1, 1]);
     oldView.mock.restore();
