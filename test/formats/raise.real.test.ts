@@ -2,7 +2,7 @@
  * Real nodes raise a saved folder to the floor format on a bad day (R40). The simulator tries crashes at every point, and
  * test/processes/belowFloor.real.test.ts has the clusters that run an earlier release.
  */
-import { mkdtempSync, readFileSync, statSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -101,6 +101,9 @@ OnDisks('leaves a full disk readable, and is done once there is room', () =>
     cluster.start();
     await cluster.ready();
     await node.kill('SIGTERM');
+    // It has begun or finished its next segment, whose space the new node could use.
+    for (const name of readdirSync(disks.folder(1)))
+      if (name.endsWith(segmentName(8))) rmSync(join(disks.folder(1), name));
     await disks.fill(1, 256 * 1024);
     node.release = undefined;
     cluster.start();

@@ -92,7 +92,7 @@ async function say(
     case 'guess':
       return webSocket.send(answer(3, 'guess'));
     case 'other':
-      return webSocket.send(answer(9, secret));
+      return webSocket.send(answer(1, secret)); // The listener's own id.
     case 'changed': {
       const changed = damaged(answer(3, secret), line.damages);
       // If the damage happened to change nothing, this would be a valid answer, so send something else.

@@ -5,10 +5,10 @@
  * the queue is in service. So a repeated restore may find it missing.
  */
 
+import type { ListedGroup } from '../../../api/groupStatus.ts';
 import type { GroupSummary } from '../../../client/node.ts';
 import { deadLettersOf } from '../../../database/schema/groupRows.ts';
 import { hasCompanionSettings, legacyDeadGroupName } from '../../../database/schema/jobNames.ts';
-import type { ListedGroup } from '../../../api/groupStatus.ts';
 
 export type GroupSettings = Pick<GroupSummary, 'group' | 'streams' | 'tries' | 'max_backoff_ms'>;
 

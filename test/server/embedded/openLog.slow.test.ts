@@ -275,7 +275,7 @@ test('commands reach the node directly, even if the global fetch goes through a 
       ['incidents'],
       ['jobs', 'q', 'a'],
       ['streams'],
-      ['keep', '--days', '9', '--yes'],
+      ['retention', '--days', '9', '--yes'],
       backup,
     ]) {
       const { code, err } = await command(words);

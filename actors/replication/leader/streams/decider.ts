@@ -9,12 +9,12 @@
  *   own      A write that no client has asked for, such as the firing of a timer (streamWriter.ts).
  */
 
+import { removesCopies } from '../../../../database/decide/jobs/lostCopies.ts';
 import { isRemoval } from '../../../../database/decide/streams/removals.ts';
 import { isBatchRequest, maxJobsInStep } from '../../../../database/schema/jobRequests.ts';
 import type { Lamport, NodeId } from '../../../../protocol/epoch.ts';
 import type { Batch } from '../../../../protocol/formats/batch.ts';
 import type { EncodedWrite } from '../../../../protocol/formats/write.ts';
-import { removesCopies } from '../../../../database/decide/jobs/lostCopies.ts';
 import type { Core } from '../../core.ts';
 import type { Answers } from '../answers.ts';
 import type { InternalEntry } from '../internalEntry.ts';
