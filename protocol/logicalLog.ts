@@ -14,6 +14,7 @@ import { type Epoch, type Index, type Lamport, type Position, samePosition, star
 import { type Batch, compactedAfter, expectedFirstId } from './formats/batch.ts';
 import type { Roster } from './membership/configuration.ts';
 import { Configurations, type Ids } from './membership/configurations.ts';
+import { partitionPoint } from './search.ts';
 
 /** The entries from `firstIndex` up to the next run were created in `epoch`. */
 export interface EpochRun {
@@ -345,17 +346,11 @@ export class LogicalLog {
   committedAfterId(id: number, maxBytes: number): readonly Batch[] | 'cold' {
     if (id >= this.lastCommittedId) return [];
     if (id + 1 < this.#floor.nextId) return 'cold';
-    let low = this.#tailFrom;
-    let high = this.#tail.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#tail[middle] as Batch).nextId > id + 1) high = middle;
-      else low = middle + 1;
-    }
+    const first = partitionPoint(this.#tail, ({ nextId }) => nextId <= id + 1, this.#tailFrom);
     const batches: Batch[] = [];
     let bytes = 0;
-    for (; low < this.#tail.length; low++) {
-      const batch = this.#tail[low] as Batch;
+    for (let at = first; at < this.#tail.length; at++) {
+      const batch = this.#tail[at] as Batch;
       if (batch.endIndex > this.commit || (batches.length > 0 && bytes + batch.bytes.length > maxBytes)) break;
       batches.push(batch);
       bytes += batch.bytes.length;
@@ -365,14 +360,7 @@ export class LogicalLog {
 
   /** The array index of the batch that holds index + 1. */
   #tailPlace(index: Index): number {
-    let low = this.#tailFrom;
-    let high = this.#tail.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#tail[middle] as Batch).endIndex > index) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return partitionPoint(this.#tail, ({ endIndex }) => endIndex <= index, this.#tailFrom);
   }
 
   #shrink(): void {

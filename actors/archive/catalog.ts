@@ -1,17 +1,12 @@
 /** The names of the chunks that this node has listed. Chunks are only added at the end, so it lists each name once. */
 import type { ChunkName } from '../../protocol/archive/names.ts';
+import { partitionPoint } from '../../protocol/search.ts';
 import type { Bucket } from './bucket.ts';
 import { attempt, type Task, type Tasks } from './tasks.ts';
 
 /** The position of the last element for which `holds` is true, or -1. It must be true only for a prefix of the list. */
 export function lastWhere<T>(list: readonly T[], holds: (element: T) => boolean): number {
-  let [low, high] = [0, list.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (holds(list[middle] as T)) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
+  return partitionPoint(list, holds) - 1;
 }
 
 export class Catalog {

@@ -6,6 +6,7 @@
  *   therefore be too low by one interval, and is capped at the age of the oldest sample.
  */
 import type { Index, NodeId } from '../../../protocol/epoch.ts';
+import { partitionPoint } from '../../../protocol/search.ts';
 
 const markEveryMs = 100;
 /** Enough for ten minutes of continuous writes. */
@@ -41,14 +42,8 @@ export class FollowerLag {
     return { entries: last - match, ms: missed === undefined ? 0 : now - missed.at };
   }
 
-  /** Binary search for the first sample after `match`. */
+  /** The position of the first sample after `match`. */
   #firstAbove(match: Index): number {
-    let [low, high] = [0, this.#marks.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#marks[middle]?.index ?? 0) > match) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return partitionPoint(this.#marks, ({ index }) => index <= match);
   }
 }

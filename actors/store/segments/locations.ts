@@ -13,6 +13,7 @@ import { type Index, type Lamport, type Position, samePosition, start } from '..
 import type { Batch } from '../../../protocol/formats/batch.ts';
 import { isBefore, type Place } from '../../../protocol/formats/record.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
+import { partitionPoint } from '../../../protocol/search.ts';
 import type { SegmentStart } from '../../runtime/events.ts';
 import { isInRange, type SegmentRange } from './exchanges.ts';
 import { SparseIndex } from './sparseIndex.ts';
@@ -122,7 +123,9 @@ export class Locations {
   }
   /** The last live entry in the files before this segment, or else the beginning. */
   positionBefore(segment: number): Position {
-    return this.#sparseIndexes[this.#countOf((each) => each.segment < segment)]?.before ?? this.#last;
+    return (
+      this.#sparseIndexes[partitionPoint(this.#sparseIndexes, (each) => each.segment < segment)]?.before ?? this.#last
+    );
   }
 
   /** The newest segment at which the log could start and still contain the entry `first`, or null if there is none. */
@@ -215,14 +218,7 @@ export class Locations {
   }
   /** The number of jumps that start before `place`. Jumps never overlap. */
   #jumpsBefore(place: Place): number {
-    let low = 0;
-    let high = this.#jumps.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (isBefore((this.#jumps[middle] as Jump).from, place)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#jumps, ({ from }) => isBefore(from, place));
   }
 
   #cut(previous: Position, to: Place): void {
@@ -243,30 +239,13 @@ export class Locations {
 
   /** The index in `#recent` of the batch that follows `previous`, or -1 if there is none. */
   #recentPlace(previous: Position): number {
-    let low = this.#recentFrom;
-    let high = this.#recent.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#recent[middle] as Recent).previous.index < previous.index) low = middle + 1;
-      else high = middle;
-    }
-    const found = this.#recent[low];
-    return found && samePosition(found.previous, previous) ? low : -1;
+    const at = partitionPoint(this.#recent, (recent) => recent.previous.index < previous.index, this.#recentFrom);
+    const found = this.#recent[at];
+    return found && samePosition(found.previous, previous) ? at : -1;
   }
 
   /** The last sparse index that satisfies `isEarly`. */
   #sparseIndexFor(isEarly: (sparseIndex: SparseIndex) => boolean): SparseIndex | null {
-    return this.#sparseIndexes[this.#countOf(isEarly) - 1] ?? null;
-  }
-  /** Binary search for how many sparse indexes satisfy `isEarly`, which must be monotonic along the log. */
-  #countOf(isEarly: (sparseIndex: SparseIndex) => boolean): number {
-    let low = 0;
-    let high = this.#sparseIndexes.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (isEarly(this.#sparseIndexes[middle] as SparseIndex)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return this.#sparseIndexes[partitionPoint(this.#sparseIndexes, isEarly) - 1] ?? null;
   }
 }

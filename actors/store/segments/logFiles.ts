@@ -1,5 +1,6 @@
 /** The files of the log, oldest first. Their numbers have gaps where compaction has merged files (R139). */
 import { type CompactedFile, framesOffsetOf, type Place } from '../../../protocol/formats/record.ts';
+import { partitionPoint } from '../../../protocol/search.ts';
 
 /** One version of a segment. A rewrite replaces this object, so its identity tells whether a file is still the same (R140). */
 export interface LogFile {
@@ -67,13 +68,6 @@ export class LogFiles {
 
   /** The position of the first file with at least this number. */
   #placeOf(segment: number): number {
-    let low = 0;
-    let high = this.#files.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#files[middle] as LogFile).segment < segment) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#files, (file) => file.segment < segment);
   }
 }

@@ -11,6 +11,7 @@ import type { Index, Lamport } from '../../../protocol/epoch.ts';
 import type { Batch } from '../../../protocol/formats/batch.ts';
 import { frameHeaderBytes, type Place } from '../../../protocol/formats/record.ts';
 import { invariant } from '../../../protocol/logicalLog.ts';
+import { partitionPoint } from '../../../protocol/search.ts';
 import type { SegmentRange } from '../segments/exchanges.ts';
 import type { Bounds } from '../segments/summary.ts';
 import type { IndexFiles } from './indexFiles.ts';
@@ -101,12 +102,5 @@ export class StreamIndex {
 
 /** The position of the last segment that begins at this time or earlier, or -1. A long log has thousands. */
 function placeOf(segments: readonly Indexed[], time: Lamport): number {
-  let low = 0;
-  let high = segments.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((segments[middle] as Indexed).from <= time) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
+  return partitionPoint(segments, ({ from }) => from <= time) - 1;
 }
