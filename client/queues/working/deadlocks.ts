@@ -1,9 +1,11 @@
 /**
  * Warns when handlers wait for jobs of their own queue that cannot start until those handlers have ended.
  *
- * A call of `result()` does not say who has made it, and `AsyncLocalStorage` would slow down every promise of the application. So each
- * handler is awaited by a function with a name of its own, and that name appears in the asynchronous stack trace of such a call. On a
- * runtime without those traces, there is no warning.
+ * A call of `result()` does not say who has made it. So each handler is awaited by a function with a name of its own, and that name
+ * appears in the asynchronous stack trace of such a call. On a runtime without those traces, there is no warning.
+ *
+ * `AsyncLocalStorage` would answer a different question. A trace shows that the handler awaits the call, whereas a context also flows
+ * into work that the handler has only started, which cannot block it. Besides, browsers have no such storage.
  */
 import type { Runtime } from '../../runtime/runtime.ts';
 import { readAll } from '../../streams/reader.ts';
