@@ -75,10 +75,10 @@ const recoveredLogs = new WeakMap<Recovered, LogicalLog>();
 /** The log as it was recovered, for the actors' inputs. The pipeline has its own. Building it decodes every configuration. */
 export function logOf(context: NodeContext): LogicalLog {
   const recovered = recoveredOf(context);
-  const log =
-    recoveredLogs.get(recovered) ?? new LogicalLog(recovered.log, context.tailBytes, recovered.identity.roster);
-  recoveredLogs.set(recovered, log);
-  return log;
+  return recoveredLogs.getOrInsertComputed(
+    recovered,
+    () => new LogicalLog(recovered.log, context.tailBytes, recovered.identity.roster),
+  );
 }
 
 const committedIn = ({ configurations, commit }: LogicalLog) => configurations.committedAt(commit);

@@ -40,8 +40,7 @@ export class WaitingRoom {
     if (ofAddress && ofAddress.size >= capacityPerAddress) this.#displace(ofAddress);
     else if (this.#size >= capacity) this.#displace(this.#mostCrowded());
 
-    const together = this.#waiting.get(address) ?? new Set();
-    this.#waiting.set(address, together.add(socket));
+    const together = this.#waiting.getOrInsertComputed(address, () => new Set()).add(socket);
     this.#size++;
     const deadline = setTimeout(() => {
       this.expired++;

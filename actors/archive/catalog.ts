@@ -28,8 +28,7 @@ export class Catalog {
   *refresh(timeline: string): Task<readonly ChunkName[]> {
     const earlier = this.#listing.get(timeline);
     if (earlier) yield* attempt(earlier());
-    const listing = this.#listing.get(timeline) ?? this.#tasks.fork(this.#list(timeline));
-    this.#listing.set(timeline, listing);
+    const listing = this.#listing.getOrInsertComputed(timeline, () => this.#tasks.fork(this.#list(timeline)));
     return yield* listing();
   }
   *#list(timeline: string): Task<readonly ChunkName[]> {

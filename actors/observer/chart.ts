@@ -101,9 +101,7 @@ const isMachine = (logic: unknown): logic is AnyStateMachine =>
 
 /** Returns the charts of a machine and of every machine that it can start, one per machine id. */
 export function chartsOf(machine: AnyStateMachine): readonly ChartView[] {
-  const charts = known.get(machine) ?? makeCharts(machine);
-  known.set(machine, charts);
-  return charts;
+  return known.getOrInsertComputed(machine, () => makeCharts(machine));
 }
 function makeCharts(machine: AnyStateMachine): readonly ChartView[] {
   const found = new Map<string, ChartView>();

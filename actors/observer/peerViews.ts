@@ -23,8 +23,7 @@ export class PeerViews {
   refused = 0;
 
   arrived(peer: NodeId, bytes: Buffer, at: number): void {
-    const received = this.#received.get(peer) ?? { unread: [], newest: null };
-    this.#received.set(peer, received);
+    const received = this.#received.getOrInsertComputed(peer, () => ({ unread: [], newest: null }));
     received.unread.push({ bytes, at });
     if (received.unread.length <= maxUnread) return;
     received.unread.shift();

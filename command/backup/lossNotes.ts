@@ -24,9 +24,7 @@ export class LossNotes {
   learn({ settings: { stream }, positions }: StreamPiece): void {
     for (const { group, lost } of positions) {
       if (lost === 0) continue;
-      const notes = this.#notes.get(deadLettersOf(group)) ?? [];
-      notes.push(JSON.stringify({ stream, lost }));
-      this.#notes.set(deadLettersOf(group), notes);
+      this.#notes.getOrInsert(deadLettersOf(group), []).push(JSON.stringify({ stream, lost }));
       this.lost += lost;
     }
   }

@@ -30,7 +30,7 @@ function formatHolds(reports: readonly Report[], nodeCount: number): string[] {
   for (const { id, held_back: hold } of reports) {
     if (!hold) continue;
     const reason = holdText(hold);
-    idsByReason.set(reason, [...(idsByReason.get(reason) ?? []), id]);
+    idsByReason.getOrInsert(reason, []).push(id);
   }
   return [...idsByReason].map(([reason, ids]) => (ids.length === nodeCount ? reason : `[${named(ids)}] ${reason}`));
 }

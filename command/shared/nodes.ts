@@ -166,10 +166,9 @@ function hintsOf(nodes: readonly NodeAnswer[], replaced: readonly string[]): rea
       if (replaced.includes(code)) continue;
       // The nodes' figures for one sickness differ a little, and one of them is enough.
       const subject = fitnessCodes.includes(code) ? `${code} ${problem.nodes}` : problem.hint;
-      const hint = firstHints.get(subject) ?? problem.hint;
-      firstHints.set(subject, hint);
+      const hint = firstHints.getOrInsert(subject, problem.hint);
       const line = `${code}: ${hint}`;
-      sources.set(line, (sources.get(line) ?? new Set()).add(health.node_id));
+      sources.getOrInsertComputed(line, () => new Set()).add(health.node_id);
     }
   }
   return [...sources].map(([line, ids]) => line.replace(': ', `: [${named([...ids])}] `));

@@ -9,14 +9,10 @@ import { ExitError } from './exitError.ts';
 /** Resolves with the line that the person types, or with '' if the input ends first (Ctrl-D). */
 export async function ask(question: string, io: Io, signal?: AbortSignal): Promise<string> {
   // Without terminal mode, Ctrl-C still raises SIGINT.
-  const lines = createInterface({ input: io.stdin, terminal: false });
+  using lines = createInterface({ input: io.stdin, terminal: false });
   writeVisibly(io.stderr, question);
-  try {
-    const [line = ''] = await Promise.race([once(lines, 'line', { signal }), once(lines, 'close')]);
-    return line;
-  } finally {
-    lines.close();
-  }
+  const [line = ''] = await Promise.race([once(lines, 'line', { signal }), once(lines, 'close')]);
+  return line;
 }
 
 /** Returns if the user agrees, and throws otherwise. Without a terminal, `--yes` is required. */

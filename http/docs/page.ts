@@ -111,8 +111,7 @@ function sendOnceMade(
   make: (settings: Settings) => FixedAnswer,
 ): typeof answered {
   const base = `${isEncrypted(ctx.req) ? 'https' : 'http'}://127.0.0.1:${ctx.req.socket.localPort}`;
-  const made = docs.get(name) ?? make({ chaos: kill !== undefined, base });
-  docs.set(name, made);
+  const made = docs.getOrInsertComputed(name, () => make({ chaos: kill !== undefined, base }));
   sendFixed(ctx, made);
   return answered;
 }

@@ -102,8 +102,13 @@ export class GroupMonitor {
   #sample(view: StreamsView, group: Group): Watched {
     const at = view.wallClock.now();
     const sample = { at, lag: group.lag, handled: group.handled };
-    const watched = this.#watched.get(group) ?? { samples: [], still: sample, busyAt: at, oldestAt: at, probedAt: at };
-    this.#watched.set(group, watched);
+    const watched = this.#watched.getOrInsertComputed(group, () => ({
+      samples: [],
+      still: sample,
+      busyAt: at,
+      oldestAt: at,
+      probedAt: at,
+    }));
     const { samples, still } = watched;
     while (sampleIndexAt(samples.at(-1)?.at ?? -1) >= sampleIndexAt(at)) samples.pop();
     samples.push(sample);

@@ -125,8 +125,9 @@ export class Group {
       if (isOwedEvents) allEvents ??= JSON.stringify(events());
       const stories = isOwedEvents ? `,"stories":${allEvents}` : '';
       const key = `${missed}${chaos}${isOwedEvents}`;
-      const frame = frames.get(key) ?? Buffer.from(`${head},"missed":${missed}${chaos}${stories},"views":${views}}`);
-      frames.set(key, frame);
+      const frame = frames.getOrInsertComputed(key, () =>
+        Buffer.from(`${head},"missed":${missed}${chaos}${stories},"views":${views}}`),
+      );
       viewer.missed = 0;
       viewer.owedFaults = false;
       viewer.hasMoved = false;
@@ -173,8 +174,7 @@ export class Groups {
     const pace = paceOf(everyMs);
     if (pace === 0) return;
     const name = `${pace} ${trace} ${actors} ${messages}`;
-    const group = this.#groups.get(name) ?? new Group(pace, { trace, actors, messages });
-    this.#groups.set(name, group);
+    const group = this.#groups.getOrInsertComputed(name, () => new Group(pace, { trace, actors, messages }));
     group.members.add(viewer);
     viewer.group = group;
     viewer.oneOf = oneOf;

@@ -68,8 +68,7 @@ export const listSchedules = route(api.listSchedules, async ({ edge: { node, acc
     !access.refusalOf(ctx.req, [`read=${stream}`]);
 
   const { table } = view;
-  const memory = memories.get(table) ?? { keys: [] };
-  memories.set(table, memory);
+  const memory = memories.getOrInsertComputed(table, () => ({ keys: [] }));
   const snapshot = table.snapshot();
   let page: Named[] = [];
   try {

@@ -245,9 +245,7 @@ export class KeyTable {
   }
 
   marksOf(batch: Batch): BatchMarks {
-    const marks = this.#marks.get(batch) ?? this.#computeMarks(batch);
-    this.#marks.set(batch, marks);
-    return marks;
+    return this.#marks.getOrInsertComputed(batch, () => this.#computeMarks(batch));
   }
 
   #computeMarks(batch: Batch): BatchMarks {

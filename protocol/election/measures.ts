@@ -9,9 +9,7 @@ export class Measures {
   readonly lags = new RecentMax(128);
 
   roundTrip(peer: NodeId, rttMs: number): void {
-    const rtt = this.#rtts.get(peer) ?? new RoundTrips();
-    rtt.add(rttMs);
-    this.#rtts.set(peer, rtt);
+    this.#rtts.getOrInsertComputed(peer, () => new RoundTrips()).add(rttMs);
   }
   /** Drops the round trips of a peer that is gone. Otherwise a slow one would inflate this node's timeouts forever. */
   forget(peer: NodeId): void {

@@ -46,7 +46,7 @@ export function auditOf(writes: readonly WriteSample[], logs: Logs, after: numbe
   for (const log of read) {
     const found = new Map<string, Message[]>();
     for (const [i, message] of log.entries()) {
-      found.set(message.content, [...(found.get(message.content) ?? []), message]);
+      found.getOrInsert(message.content, []).push(message);
       const before = log[i - 1];
       if (message.id !== after + i + 1 || (before && message.lamport <= before.lamport)) disordered++;
       if (refused.has(message.content)) there.add(message.content);

@@ -63,7 +63,7 @@ export class LeaseKeeper implements LeaseHolders {
     for (const { lease } of leasesIn(streams)) {
       const instance = openingOf(lease);
       if (instance === undefined) continue;
-      this.#inherited.set(instance, (this.#inherited.get(instance) ?? new Set()).add(lease.number));
+      this.#inherited.getOrInsertComputed(instance, () => new Set()).add(lease.number);
     }
     const holders = new Set(this.#inherited.keys());
     let timer: unknown;

@@ -49,10 +49,7 @@ Installed('starts three nodes, appends at one, reads at another, and stops them'
 });
 
 Installed('lets a command finish after Ctrl-C, even through npx and its shell', async () => {
-  let asked = (): void => {};
-  const isAsked = new Promise<void>((resolve) => {
-    asked = resolve;
-  });
+  const { promise: isAsked, resolve: asked } = Promise.withResolvers<void>();
   const silent = createServer((request, response) => {
     if (request.method === 'POST')
       asked(); // Never respond.

@@ -129,10 +129,7 @@ Serve('a failure during recovery is reported, rejects, and frees the folder and 
 
 Serve('a node writes on in a folder that was moved, and fails at the first write after a deletion', async (folder) => {
   const config = await configFor(join(folder, 'first'));
-  let failed: (reason: string) => void = () => {};
-  const failure = new Promise<string>((resolve) => {
-    failed = resolve;
-  });
+  const { promise: failure, resolve: failed } = Promise.withResolvers<string>();
   // A node that fails expects its process to end, and does not clear its timers.
   const clock: Clock = {
     now: realClock.now,

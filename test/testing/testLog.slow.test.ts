@@ -15,8 +15,7 @@ Kit('goes on without it, keeps its lease, and waits for its group again once it 
   const log = await testLog();
   try {
     const seen: unknown[] = [];
-    let release = (): void => {};
-    const released = new Promise<void>((resolve) => (release = resolve));
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
     await log.stream('jobs/1').append(['first']);
     await log.stream('jobs/2').append(['second']);
     for (const days of [1, 2, 3]) await log.stream('days').schedule(days, { afterMs: days * 86_400_000 });

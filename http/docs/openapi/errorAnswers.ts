@@ -92,7 +92,7 @@ export function byStatus(codes: readonly ErrorCode[]): ReadonlyMap<number, reado
   const groups = new Map<number, ErrorCode[]>();
   for (const code of codes) {
     const { status } = errors[code];
-    groups.set(status, [...(groups.get(status) ?? []), code]);
+    groups.getOrInsert(status, []).push(code);
   }
   return groups;
 }

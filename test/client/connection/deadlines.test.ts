@@ -25,8 +25,7 @@ async function endOf(call: Promise<unknown>): Promise<string> {
 
 Ends('during the initial health check: a write reported as not_done is never sent', async () => {
   const { fetch, asked } = fakeNodes(takes());
-  let greet: () => void = () => {};
-  const greeting = new Promise<void>((resolve) => (greet = resolve));
+  const { promise: greeting, resolve: greet } = Promise.withResolvers<void>();
   const slowly = async (...[url, init]: Parameters<typeof fetch>): Promise<Response> => {
     if (String(url).endsWith('/health')) await greeting;
     return fetch(url, init);

@@ -134,10 +134,7 @@ test('if the nodes refuse one job of a long list, the error tells of the others'
 });
 
 test("a flood of adds waits in the client, before the session's appends but not before its workers", async (kit) => {
-  let open = (): void => {};
-  const gate = new Promise<void>((resolve) => {
-    open = resolve;
-  });
+  const { promise: gate, resolve: open } = Promise.withResolvers<void>();
   let heldJobs = 0;
   const holding: typeof fetch = async (address, init) => {
     if (`${address}`.includes('/add-many')) {

@@ -55,10 +55,7 @@ export function workerTests(suite: Test, options?: TestClusterOptions) {
 
 /** A promise that the test resolves. */
 export function aGate<T = void>() {
-  let open: (value: T) => void = () => {};
-  const opened = new Promise<T>((resolve) => {
-    open = resolve;
-  });
+  const { promise: opened, resolve: open } = Promise.withResolvers<T>();
   return { open, opened };
 }
 export const copyTo =

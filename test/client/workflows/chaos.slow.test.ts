@@ -128,8 +128,7 @@ async function checkEvents(log: Log<string>, id: string): Promise<number> {
 /** Starts an instance whose first result is held up until its visit has timed out. Faults alone cause that often, but not always. */
 async function startWithLateResult({ client, cluster }: World, id: string): Promise<void> {
   let isHeld = false;
-  let release = (): void => {};
-  const released = new Promise<void>((resolve) => (release = resolve));
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   const { log } = client({
     fetch: async (url, init) => {
       // The machine's published structure names this event too.

@@ -42,8 +42,7 @@ Readers('the slowest clients are disconnected, but only until half of the room i
 
 Readers('reads from an archive that hangs leave room for the others, and all get their turn afterwards', async () => {
   const readers = new LiveReaders({ maxLiveBytes: 4 * pieceBytes, holdMs: 60_000 });
-  let answer = (): void => {};
-  const bucket = new Promise<void>((resolve) => (answer = resolve));
+  const { promise: bucket, resolve: answer } = Promise.withResolvers<void>();
   const archived = Array.from({ length: 6 }, (_, i) => readers.readArchive(() => bucket.then(() => i)));
   await nextTurn();
   assert.is(await readers.read(async () => 'local'), 'local');

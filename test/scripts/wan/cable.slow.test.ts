@@ -20,10 +20,7 @@ interface Line {
 /** A cable with one connection through it. The far end records what it receives. */
 async function withLine(use: (line: Line) => Promise<void>, chance?: () => number): Promise<void> {
   let far: Socket | undefined;
-  let ended: () => void;
-  const hasEnded = new Promise<void>((resolve) => {
-    ended = resolve;
-  });
+  const { promise: hasEnded, resolve: ended } = Promise.withResolvers<void>();
   let heard = '';
   let resets = 0;
   const server: Server = createServer((socket) => {

@@ -464,10 +464,7 @@ Scenarios('a suspect that waits for another worker of its process is not kept wa
     const settings = { streams: 'questions', tries: 1, leaseMs: 1000, backoffMs: 0 };
     await makeSuspect({ start, until }, 'asking', settings);
     start(({ log }) => {
-      let answer = (): void => {};
-      const answered = new Promise<void>((resolve) => {
-        answer = resolve;
-      });
+      const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
       log.consume('answering', { streams: 'asked' }, () => answer());
       log.consume('asking', settings, () =>
         log

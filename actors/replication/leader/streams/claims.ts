@@ -110,8 +110,7 @@ export class Claims {
   #waitsForSweep(group: Group): boolean {
     if (!this.#streams.isSweeping(group.row.id)) return false;
     const { clock } = this.#streams;
-    const since = this.#sweepWaits.get(group) ?? clock;
-    this.#sweepWaits.set(group, since);
+    const since = this.#sweepWaits.getOrInsert(group, clock);
     return clock < since + maxSweepWaitMs;
   }
   /** How long it is until a limit may let a claim through that is not due now (R84). */
