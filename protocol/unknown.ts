@@ -5,6 +5,7 @@
  * `null` and `undefined` give an empty object, and any other primitive gives its wrapper, so the operator `in` is safe too.
  */
 export function asRecord(value: unknown): Readonly<Record<PropertyKey, unknown>> {
+  // biome-ignore lint/plugin: The return type turns this one `any` into `unknown` members.
   return Object(value);
 }
 

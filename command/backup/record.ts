@@ -7,6 +7,7 @@
 import type { Message } from '../../client/node.ts';
 import { encodeMessage } from '../../http/messages/encode.ts';
 import { minIdGap } from '../../protocol/membership/configuration.ts';
+import { asRecord } from '../../protocol/unknown.ts';
 import { InputFault, type Line } from '../shared/lines.ts';
 import { storable } from '../shared/texts.ts';
 
@@ -48,7 +49,7 @@ export class BackupParser {
     if (json.includes('\0')) throw fault('it contains NUL bytes, which a backup never does');
     let fields: Readonly<Record<string, unknown>>;
     try {
-      fields = Object(JSON.parse(json));
+      fields = asRecord(JSON.parse(json));
     } catch (error) {
       const isCutOff = !isEnded && this.lastId > 0 && json.startsWith('{');
       throw fault(isCutOff ? cutOff : `this is not JSON: ${(error as Error).message}`);
