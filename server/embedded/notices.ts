@@ -3,8 +3,8 @@ import type { Options } from '../../client/node.ts';
 import { errorCode } from '../../protocol/unknown.ts';
 
 /** An attempt fails with these while the node pauses or moves to another process. If the call fails in the end, it rejects. */
-const passingCodes: readonly unknown[] = [
-  undefined,
+const passingCodes: readonly string[] = [
+  '', // An error of the connection has no code.
   'UNREACHABLE',
   'TIMEOUT',
   'NO_LEADER',
