@@ -19,7 +19,9 @@ export const errorMembers = {
   detail: optionalText('Details of this particular error.'),
   retry_after_ms: optionalInteger('How many milliseconds to wait before retrying. Only present when a retry is safe.'),
   line: optionalInteger('The line of the body that has the error, counted from 1.'),
-  element: optionalInteger('The element of the JSON array that has the error, counted from 0.'),
+  element: optionalInteger(
+    'The element of the JSON array that has the error, counted from 0, if the parser reports it.',
+  ),
   position: optionalInteger('The position of the error in the JSON text, counted from 0.'),
   first_id: optionalInteger('For missing messages, the first id after the gap. That message may not exist yet.'),
   last_id: optionalInteger('The last id before the gap, or 0 if there is none.'),

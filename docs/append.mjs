@@ -5,7 +5,6 @@
  *
  * The token is read from API_TOKEN. The exit code is 0 only if a node has acknowledged every line.
  */
-import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { WebSocket } from 'ws';
@@ -13,33 +12,24 @@ import { WebSocket } from 'ws';
 const [session = '', ...nodes] = process.argv.slice(2);
 if (nodes.length === 0) fail('node docs/append.mjs <session> <ws://node> …');
 const token = process.env.API_TOKEN?.trim();
-const messages = linesIn(readFileSync(0));
+const messages = splitLines(readFileSync(0));
 /** Frame n is messages[n - 1]. */
 let answered = 0;
 /** Set after an answer that a retry would not change. */
 let isRefused = false;
 
-/** Accepts LF, CRLF and CR line ends, in UTF-8 or in UTF-16 with a byte order mark. Empty lines at the end are dropped. */
-function linesIn(file) {
-  const mark = file.toString('latin1', 0, 2);
-  if (mark.includes('\0')) refuse('this is UTF-16 without a byte order mark');
-  const lineEnd = /\r\n|\r|\n/;
-  const encoding = { '\xff\xfe': 'utf-16le', '\xfe\xff': 'utf-16be' }[mark] ?? 'utf-8';
+/** Accepts UTF-8 with LF, CRLF or CR line ends. Empty lines at the end are dropped. */
+function splitLines(file) {
+  let text;
   try {
-    const lines = new TextDecoder(encoding, { fatal: true }).decode(file).split(lineEnd);
-    while (lines.at(-1) === '') lines.pop();
-    return lines;
+    text = new TextDecoder('utf-8', { fatal: true }).decode(file);
   } catch {
-    const isText = (line) => isUtf8(Buffer.from(line, 'latin1'));
-    const before = file
-      .toString('latin1')
-      .split(lineEnd)
-      .findIndex((line) => !isText(line));
-    return refuse(`line ${before + 1} is not UTF-8`);
+    fail('this is not UTF-8: save the input as UTF-8');
   }
-}
-function refuse(why) {
-  fail(`${why}: save the input as UTF-8`);
+  if (text.includes('\0')) fail('it contains NUL bytes, as UTF-16 does: save the input as UTF-8');
+  const lines = text.split(/\r\n|\r|\n/);
+  while (lines.at(-1) === '') lines.pop();
+  return lines;
 }
 function fail(why) {
   process.stderr.write(`${why}\n`);

@@ -20,7 +20,7 @@ import { tuneEngine } from './node/engine.ts';
 import { type Serving, startNode } from './node/startNode.ts';
 import { blockedPortWarning, portAdvice } from './portAdvice.ts';
 import { StartFault } from './startFault.ts';
-import { textIn } from './textFile.ts';
+import { readTextFile } from './textFile.ts';
 
 /** The deadline for leadership transfer, pending writes and responses together. A stuck disk must not block a shutdown. */
 const stopDeadlineMs = 10_000;
@@ -53,7 +53,7 @@ async function main(): Promise<void> {
   neverWaitFor(process.stderr);
   process.stderr.on('error', () => {});
   let facade: NodeFacade | undefined;
-  const outcome = readConfig(process.env, textIn);
+  const outcome = readConfig(process.env, readTextFile);
   const failed = 'faults' in outcome;
   const logger = createLogger({
     nodeId: failed ? 0 : outcome.ok.nodeId,

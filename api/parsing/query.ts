@@ -6,7 +6,7 @@
  * whole log.
  */
 import { HttpError, invalid } from '../errors.ts';
-import { utf8Of } from './text.ts';
+import { decodeText } from './text.ts';
 
 export type Query = ReadonlyMap<string, string>;
 
@@ -47,9 +47,8 @@ export function parseQuery(url: string): Query | HttpError {
   if (at < 0) return none;
   if (/^[ -~]*$/.test(url)) return parseForm(url.slice(at + 1));
   // Node presents raw bytes as Latin-1. curl sends what the user typed, which is normally UTF-8.
-  const bytes = utf8Of(Buffer.from(url.slice(at + 1), 'latin1'));
-  if (bytes instanceof HttpError) return new HttpError('MALFORMED_URL', `the query is not UTF-8: ${bytes.detail}`);
-  return parseForm(bytes.toString('utf8'));
+  const query = decodeText(Buffer.from(url.slice(at + 1), 'latin1'));
+  return query instanceof HttpError ? new HttpError('MALFORMED_URL', 'the query is not UTF-8') : parseForm(query);
 }
 
 /** Returns the URL's query with only these parameters. The others are dropped without being decoded. */

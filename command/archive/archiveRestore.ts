@@ -9,7 +9,7 @@ import { maxNodeId, type NodeId } from '../../protocol/epoch.ts';
 import { Reader } from '../../server/config/reader.ts';
 import { faultLines } from '../../server/config.ts';
 import { realRandom } from '../../server/node/realPorts.ts';
-import { textIn } from '../../server/textFile.ts';
+import { readTextFile } from '../../server/textFile.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemAt } from '../../storage/fileSystem.ts';
@@ -47,7 +47,7 @@ ${urlHelp}
     if (lacksFolder) given.faults.push('DIR: (nothing given); accepted: an empty or new folder, after the URL');
     const location = lacksFolder ? undefined : locationOf(url, given, io);
     const before = beforeOf(given);
-    const reader = new Reader(io.env, textIn);
+    const reader = new Reader(io.env, readTextFile);
     const nodeId = nodeIdOf(given, reader);
     const segmentBytes = reader.integer('SEGMENT_MB', 32) * 1024 * 1024;
     const marker = reader.text('DATA_MARKER');

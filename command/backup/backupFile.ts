@@ -95,7 +95,6 @@ export class BackupFile {
         this.#note(message.id, this.#unconfirmed);
       }
     }
-    if (!cutter.isUtf8) throw this.refusal('it is UTF-16. Save it as UTF-8');
     this.#trailer = parser.trailer;
     if (parser.trailer || isTornTrailer(cutter.rest.toString())) this.#trailerBytes = await this.#measureTrailer(size);
     else this.#torn = cutter.rest;

@@ -44,9 +44,8 @@ export class BackupParser {
   /** Returns the message on a line, or undefined for a blank line or the trailer. Throws an `InputFault` for anything else. */
   parse({ number, text, isEnded }: Line): { readonly id: number; readonly content: string } | undefined {
     const fault = (why: string): InputFault => new InputFault(this.#file, number, why);
-    const json = text.trim(); // This also removes a byte order mark.
+    const json = text.trim();
     if (json === '') return undefined;
-    if (json.includes('\0')) throw fault('it contains NUL bytes, which a backup never does');
     let fields: Readonly<Record<string, unknown>>;
     try {
       fields = asRecord(JSON.parse(json));

@@ -63,8 +63,8 @@ function isHeaders(text: string): boolean {
 export function valueReaderIn(given: Arguments): (reading: Reading) => Promise<unknown> {
   const file = given.text('add-file');
   if (file !== undefined) return (reading) => valueInFile(file, reading);
-  // As in `--add "$(cat FILE)"`, the argument may begin with a byte order mark.
-  const json = (given.text('add') ?? '').replace(/^\ufeff/, '');
+  // `trim` also drops the byte order mark that `--add "$(cat FILE)"` may pass on.
+  const json = (given.text('add') ?? '').trim();
   const fault = jsonValueError(json);
   if (fault !== undefined) given.faults.push(`--add: ${visible(fault)}`);
   return async () => JSON.parse(json);

@@ -51,8 +51,8 @@ export function planSend(subject: Subject, given: Arguments): Work {
   const fits = { test: (text: string): boolean => text !== '' && Buffer.byteLength(text) <= stepLimits.nameBytes };
   const event = given.matching('send', accepted, fits) ?? '';
   const fields = JSON.stringify({ id: subject.id, event, event_id: given.matching('event-id', accepted, fits) });
-  // As in `--data "$(cat FILE)"`, the argument may begin with a byte order mark.
-  const data = given.text('data')?.replace(/^\ufeff/, '');
+  // `trim` also drops the byte order mark that `--data "$(cat FILE)"` may pass on.
+  const data = given.text('data')?.trim();
   const fault = data === undefined ? undefined : jsonValueError(data);
   if (fault !== undefined) given.faults.push(`--data: ${visible(fault)}`);
   const body = data === undefined ? fields : `${fields.slice(0, -1)},"data":${data}}`;

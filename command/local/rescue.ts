@@ -9,7 +9,7 @@ import { tlsUses } from '../../server/config/variables.ts';
 import { loopbackSecret } from '../../server/config.ts';
 import { writeVisibly } from '../../server/logging/visible.ts';
 import { messageOf } from '../../server/messageOf.ts';
-import { textIn } from '../../server/textFile.ts';
+import { readTextFile } from '../../server/textFile.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { openFolder, type StoppedNode } from '../rescue/folder.ts';
 import { judge } from '../rescue/judgement.ts';
@@ -36,7 +36,7 @@ CLUSTER_SECRET and PEERS as the node.
   run: async (args, io) => {
     const given = new Arguments(args, { flags: [], values: ['last-id', 'next-id'], files: [1, 1] });
     const wanted = { lastId: given.integer('last-id'), nextId: given.integer('next-id') };
-    const reader = new Reader(io.env, textIn);
+    const reader = new Reader(io.env, readTextFile);
     const peers = io.env.PEERS?.trim() ? (reader.peers() ?? []) : []; // Default: the addresses in the log.
     const secret = reader.clusterSecret() ?? loopbackSecret;
     const tls = reader.word('PEER_TLS', tlsUses, 'preferred');

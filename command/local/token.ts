@@ -3,13 +3,13 @@
  *
  * The token itself is printed once, to standard output, and is never stored.
  */
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { appendFileSync, existsSync } from 'node:fs';
 import { prefixWarning } from '../../api/covers.ts';
 import { nameAccepted, namePattern } from '../../api/names.ts';
 import { rights } from '../../api/rights.ts';
 import { makeToken, rightsAccepted, rightsIn, tokensIn } from '../../http/auth/tokenFile.ts';
 import { messageOf } from '../../server/messageOf.ts';
-import { textOf } from '../../server/textFile.ts';
+import { readTextFile } from '../../server/textFile.ts';
 import { Arguments, reportFaults } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { Command, Io } from '../shared/command.ts';
@@ -71,10 +71,8 @@ const print = ({ stdout }: Io, line: string): Promise<Error | null | undefined> 
 
 /** Appends the line, after checking that the file is valid. Returns a note if the name already has a token. */
 function add(line: string, who: string, file: string): string {
-  const bytes = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
-  const text = textOf(bytes);
+  const text = existsSync(file) ? readTextFile(file) : '';
   const isKnown = tokensIn(text).some(({ name: other }) => other === who);
-  if (bytes[0] === 0xff || bytes[0] === 0xfe) throw new Error('it is UTF-16; save it as UTF-8 first');
   appendFileSync(file, `${text === '' || /[\r\n]$/.test(text) ? '' : '\n'}${line}\n`);
   return isKnown ? ` ${who} already has a token in that file: remove its line once it is no longer in use.` : '';
 }

@@ -8,7 +8,7 @@
 import { type Log, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import { writeVisibly } from '../../server/logging/visible.ts';
-import { textIn } from '../../server/textFile.ts';
+import { readTextFile } from '../../server/textFile.ts';
 import { type Accepted, Arguments, reportFaults } from './arguments.ts';
 import { called } from './called.ts';
 import { clientFor } from './clientFor.ts';
@@ -68,7 +68,7 @@ export function clientCommand(one: ClientCommand): Command {
       };
       const given = new Arguments(args, accepted);
       const work = plan(given);
-      const target = given.has('dir') ? folderOf(given) : targetOf(given, io.env, textIn);
+      const target = given.has('dir') ? folderOf(given) : targetOf(given, io.env, readTextFile);
       if (target === undefined) return reportFaults(name, given.faults, io.stderr);
       const runOn = (target: Target): Promise<number> => run(work, { target, io, isJson: given.has('json') }, one);
       if ('urls' in target) return runOn(target);

@@ -1,11 +1,9 @@
 /**
- * Splits text files into lines. Accepts UTF-8 with or without a byte order mark, and UTF-16 with one. Lines end with LF, CRLF
- * or CR.
+ * Splits a UTF-8 file into lines, which end with LF, CRLF or CR. A byte order mark at the start of the file is dropped.
  *
  * - Only one chunk and the current line are in memory, however long the file is.
  * - Invalid text is an error that names the file and the line. No character is ever replaced.
  */
-import { TextDecoder } from 'node:util';
 
 export interface Line {
   /** The line number, counting from 1. */
@@ -24,31 +22,18 @@ export class InputFault extends Error {
   }
 }
 
-/** A message of 1 MiB takes up to 6 MiB as JSON, and twice that in UTF-16. */
+/** A message of 1 MiB takes up to 6 MiB as JSON, and the other fields of its line need some more. */
 const lineBytesMax = 16 * 1024 * 1024;
 
-interface Encoding {
-  readonly name: string;
-  readonly lf: Buffer;
-  readonly cr: Buffer;
-  readonly decoder: TextDecoder;
-}
-const spelling = (name: string, encode: (ascii: number) => readonly number[]): Encoding => ({
-  name,
-  lf: Buffer.from(encode(0x0a)),
-  cr: Buffer.from(encode(0x0d)),
-  decoder: new TextDecoder(name, { fatal: true, ignoreBOM: true }),
-});
-const utf8 = spelling('UTF-8', (ascii) => [ascii]);
-const byMark: Readonly<Record<string, Encoding>> = {
-  '\xff\xfe': spelling('UTF-16LE', (ascii) => [ascii, 0]),
-  '\xfe\xff': spelling('UTF-16BE', (ascii) => [0, ascii]),
-};
+const lf = 0x0a;
+const cr = 0x0d;
+const firstLineDecoder = new TextDecoder('utf-8', { fatal: true });
+/** At the start of a later line, U+FEFF is a character of that line. */
+const laterLineDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Takes a file chunk by chunk, and returns the lines that each chunk completes. */
 export class LineSplitter {
   readonly #file: string;
-  #spelling: Encoding | undefined;
   /** A buffer that starts with the bytes after the last line end. */
   #buffer: Buffer = Buffer.alloc(0);
   #length = 0;
@@ -64,22 +49,18 @@ export class LineSplitter {
     const known = this.#length;
     this.#add(piece);
     const bytes = this.rest;
-    // A byte order mark has two bytes, and never starts with a line end.
-    if (this.#spelling === undefined && bytes.length < 2 && bytes[0] !== 0x0a && bytes[0] !== 0x0d) return [];
-    this.#spelling ??= this.#spellingOf(bytes);
-    const { lf, cr } = this.#spelling;
     const lines: Line[] = [];
     let start = 0;
-    let lfAt = endIn(bytes, lf, Math.max(0, known - 1));
-    let crAt = endIn(bytes, cr, Math.max(0, known - 1));
+    let lfAt = findByte(bytes, lf, known);
+    let crAt = findByte(bytes, cr, known);
     while (lfAt !== crAt) {
       const isCr = crAt < lfAt;
       const end = isCr ? crAt : lfAt;
       if (isCr || !this.#isAfterCr || end > start) lines.push(this.#line(bytes.subarray(start, end), true));
       this.#isAfterCr = isCr;
-      start = end + lf.length;
-      if (isCr) crAt = endIn(bytes, cr, start);
-      else lfAt = endIn(bytes, lf, start);
+      start = end + 1;
+      if (isCr) crAt = findByte(bytes, cr, start);
+      else lfAt = findByte(bytes, lf, start);
     }
     if (start > 0) this.#buffer.copyWithin(0, start, this.#length);
     this.#length -= start;
@@ -87,9 +68,6 @@ export class LineSplitter {
     return lines;
   }
 
-  get isUtf8(): boolean {
-    return this.#spelling === undefined || this.#spelling === utf8;
-  }
   /** The bytes after the last line end. Valid only until the next `take`. */
   get rest(): Buffer {
     return this.#buffer.subarray(0, this.#length);
@@ -113,28 +91,24 @@ export class LineSplitter {
 
   #line(bytes: Buffer, isEnded: boolean): Line {
     const number = ++this.#count;
-    const { name, decoder } = this.#spelling ?? utf8;
+    let text: string;
     try {
-      const text = decoder.decode(bytes);
-      return { number, text: number === 1 && text.startsWith('\ufeff') ? text.slice(1) : text, isEnded };
+      text = (number === 1 ? firstLineDecoder : laterLineDecoder).decode(bytes);
     } catch {
-      throw this.#fault(number, `this is not ${name}. Save the file as UTF-8`);
+      throw this.#fault(number, 'this is not UTF-8. Save the file as UTF-8');
     }
+    // UTF-16 without a byte order mark would pass for UTF-8, but each of its line ends has a NUL byte.
+    if (text.includes('\0')) throw this.#fault(number, 'it contains NUL bytes, as UTF-16 does. Save the file as UTF-8');
+    return { number, text, isEnded };
   }
 
-  #spellingOf(start: Buffer): Encoding {
-    const mark = start.toString('latin1', 0, 2);
-    if (mark.includes('\0')) throw this.#fault(1, 'this is UTF-16 without a byte order mark. Save the file as UTF-8');
-    return byMark[mark] ?? utf8;
-  }
   #fault(line: number, why: string): InputFault {
     return new InputFault(this.#file, line, why);
   }
 }
 
-/** Finds the next line end, or returns the length if there is none. In UTF-16 it must be at an even offset. */
-function endIn(bytes: Buffer, lineEnd: Buffer, from: number): number {
-  let at = bytes.indexOf(lineEnd, from);
-  while (at >= 0 && at % lineEnd.length !== 0) at = bytes.indexOf(lineEnd, at + 1);
+/** Returns the index of the next such byte, or the length if there is none. */
+function findByte(bytes: Buffer, byte: number, from: number): number {
+  const at = bytes.indexOf(byte, from);
   return at < 0 ? bytes.length : at;
 }

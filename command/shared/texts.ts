@@ -23,17 +23,18 @@ export function plainTexts(file: string): TextReader {
   };
 }
 
-/** Each line is `"text"` or `{"message": "text"}`. Skips blank lines, and the byte order marks of concatenated files. */
+/** Each line is `"text"` or `{"message": "text"}`. Blank lines are skipped. */
 export const jsonTexts = (file: string): TextReader => jsonLines(file, messageIn);
 
 /** For a named stream: each line is any JSON value, and is returned as JSON. */
 export const jsonValues = (file: string): TextReader => jsonLines(file, valueIn);
 
+/** Trimming a line also drops the byte order marks of concatenated files. */
 function jsonLines(file: string, parse: typeof messageIn): TextReader {
   return (lines) =>
     lines.flatMap(({ number, text }) => {
-      const json = text.replace(/^\ufeff/, '');
-      return /^[ \t]*$/.test(json) ? [] : [parse(file, number, json)];
+      const json = text.trim();
+      return json === '' ? [] : [parse(file, number, json)];
     });
 }
 

@@ -14,7 +14,7 @@
 import { type Appended, isError, type RequestError, type RunOutcomes } from '../../actors/facade.ts';
 import { type ErrorCode, HttpError, refusalOf } from '../../api/errors.ts';
 import { maxMessageBytes } from '../../api/messageShapes.ts';
-import { utf8Of } from '../../api/parsing/text.ts';
+import { checkMessageBytes } from '../../api/parsing/text.ts';
 import { bodyHashOf, keyIn } from '../../protocol/dedup/keys.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
@@ -176,7 +176,7 @@ export class AppendStream {
   }
 
   #gatherMessage(frame: Buffer): HttpError | undefined {
-    const data = utf8Of(frame);
+    const data = checkMessageBytes(frame);
     if (data instanceof HttpError) return data;
     if (data.length > maxMessageBytes) return new HttpError('MESSAGE_TOO_LARGE', `it has ${data.length} bytes`);
     const bytes = data.length + messageOverheadBytes;

@@ -3,22 +3,22 @@
  *
  * - A message is valid UTF-8 of at most `maxMessageBytes`, stored byte for byte. A JSON string is kept whole, and any other
  *   text loses only a leading byte order mark (api/parsing/text.ts).
- * - An error names the element or line, and also the position if the JSON text is no longer than 1 MiB.
+ * - An error names the element or line, and also the position if `JSON.parse` reports one.
  * - No body can block the process for long: one that is cheap to send but slow to parse is refused without parsing.
  */
 
-import { maxBodyBytes } from '../../api/content.ts';
+import { isUtf8 } from 'node:buffer';
 import { type ErrorFields, HttpError, invalid } from '../../api/errors.ts';
 import { maxMessageBytes } from '../../api/messageShapes.ts';
-import { hasMorePunctuationThan, jsonFaultAt } from '../../api/parsing/jsonFault.ts';
+import { explainSyntaxError } from '../../api/parsing/json.ts';
+import { hasMorePunctuationThan } from '../../api/parsing/punctuation.ts';
 import { ampersandAdvice, nameIn, parseForm } from '../../api/parsing/query.ts';
-import { loneSurrogate, utf8Of } from '../../api/parsing/text.ts';
+import { checkMessageBytes, decodeText, loneSurrogate } from '../../api/parsing/text.ts';
 import { elementsOf, namesOf } from '../../protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
 
 /** Roughly the number of JSON values allowed in a body. It is enough for 10,000 messages with a few extra members each. */
 const maxMarks = 100_000;
-const maxSearchedLength = 1024 * 1024;
 
 export type BodyType = 'json' | 'ndjson' | 'form' | 'text';
 
@@ -43,17 +43,16 @@ export function bodyTypeOf(contentType: string | undefined): BodyType | HttpErro
 
 /** Parses the single message of a `POST /`. */
 export function parseMessage(type: BodyType, body: Buffer): Buffer | HttpError {
-  const bytes = utf8Of(body);
-  if (bytes instanceof HttpError) return bytes;
-  if (bytes.length === 0) return new HttpError('MESSAGE_MISSING');
-  if (type === 'text') return bounded(bytes);
+  const content = type === 'text' ? checkMessageBytes(body) : decodeText(body);
+  if (content instanceof HttpError) return content;
+  if (content.length === 0) return new HttpError('MESSAGE_MISSING');
+  if (typeof content !== 'string') return bounded(content);
   if (type === 'ndjson') return new HttpError('MEDIA_TYPE_UNSUPPORTED', 'send batches to /messages');
-  const text = bytes.toString('utf8');
   // `curl -d` labels every body as a form. A valid form never starts with a brace, so such a body is parsed as JSON.
-  if (type === 'form' && !/^[ \t\r\n]*\{/.test(text)) return messageOfForm(text);
-  if (hasMorePunctuationThan(maxMarks, bytes)) return tooManyValues();
-  const value = parseJson(text);
-  return value instanceof HttpError ? value : messageOf(value, mayRepeatMessage(text) ? text : undefined);
+  if (type === 'form' && !/^[ \t\r\n]*\{/.test(content)) return messageOfForm(content);
+  if (hasMorePunctuationThan(maxMarks, body)) return tooManyValues();
+  const value = parseJson(content);
+  return value instanceof HttpError ? value : messageOf(value, mayRepeatMessage(content) ? content : undefined);
 }
 
 /** A form encodes a line break as %0A, so a literal one at the end comes from the file that was posted, and is dropped. */
@@ -70,9 +69,9 @@ function messageOfForm(text: string): Buffer | HttpError {
   return new HttpError('UNKNOWN_PARAMETER', detail);
 }
 
-/** Takes a message from a form field or query parameter. Programs put whole files there, so it is decoded like a body. */
+/** Takes a message from a form field or query parameter. Programs put whole files there, so it loses a byte order mark too. */
 export function messageOfField(text: string): Buffer | HttpError {
-  const bytes = utf8Of(Buffer.from(text, 'utf8'));
+  const bytes = checkMessageBytes(Buffer.from(text, 'utf8'));
   return bytes instanceof HttpError ? bytes : bounded(bytes);
 }
 
@@ -81,18 +80,15 @@ const tooManyValues = (): HttpError =>
 
 /** Parses the messages of a `POST /messages`. */
 export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | HttpError {
-  const bytes = utf8Of(body);
-  if (bytes instanceof HttpError) return bytes;
-  if (bytes.length > maxBodyBytes)
-    return new HttpError('BODY_TOO_LARGE', `as UTF-8 it is larger than ${maxBodyBytes} bytes`);
-  const plain = type === 'ndjson' ? plainLines(bytes) : undefined;
+  const plain = type === 'ndjson' ? plainLines(body) : undefined;
   if (plain) return plain;
-  if (hasMorePunctuationThan(maxMarks, bytes)) return tooManyValues();
-  if (type === 'ndjson') return parseLines(bytes.toString('utf8'));
+  const text = decodeText(body);
+  if (text instanceof HttpError) return text;
+  if (hasMorePunctuationThan(maxMarks, body)) return tooManyValues();
+  if (type === 'ndjson') return parseLines(text);
   if (type !== 'json') {
     return new HttpError('MEDIA_TYPE_UNSUPPORTED', 'batches must be application/json or application/x-ndjson');
   }
-  const text = bytes.toString('utf8');
   const value = parseJson(text);
   if (value instanceof HttpError) return value;
   if (!Array.isArray(value)) return new HttpError('BATCH_MALFORMED', 'the body is not an array');
@@ -114,7 +110,7 @@ const plainLine = /"[ !#-[\]-\xff]*"\n/y;
 
 /** A fast path that slices the messages out of a body of such lines. For anything else it returns undefined, never an error. */
 function plainLines(bytes: Buffer): readonly Buffer[] | undefined {
-  if (bytes[0] !== 0x22 || bytes.length > maxMessageBytes) return undefined;
+  if (bytes[0] !== 0x22 || bytes.length > maxMessageBytes || !isUtf8(bytes)) return undefined;
   const text = bytes.toString('latin1');
   const contents: Buffer[] = [];
   for (let start = 0; start < text.length; start = plainLine.lastIndex) {
@@ -158,11 +154,10 @@ const at = ({ code, detail, fields }: HttpError, place: string, where: ErrorFiel
 function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
-  } catch {
-    if (text.length > maxSearchedLength) return new HttpError('MALFORMED_JSON');
-    const position = jsonFaultAt(text);
-    const found = position < text.length ? JSON.stringify(text.slice(position, position + 10)) : 'the end';
-    return new HttpError('MALFORMED_JSON', `at position ${position}, before ${found}`, { position });
+  } catch (error) {
+    const { code, detail = '' } = explainSyntaxError(text, error);
+    const [, position] = / at position (\d+) \(line \d+ column \d+\)$/.exec(detail) ?? [];
+    return new HttpError(code, detail, position === undefined ? {} : { position: Number(position) });
   }
 }
 

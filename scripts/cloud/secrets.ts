@@ -36,7 +36,7 @@ export function tokenIn(world: World, path: string): string {
 /** Reads a named tokens file, and checks that the nodes will accept it. */
 export function namedTokensIn(world: World, path: string): string {
   try {
-    const text = world.read(path).replace(/^\ufeff/, '');
+    const text = world.read(path);
     tokensIn(text);
     return text;
   } catch (error) {

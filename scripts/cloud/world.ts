@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { $ } from 'zx';
-import { textIn } from '../../server/textFile.ts';
+import { readTextFile } from '../../server/textFile.ts';
 import type { Command } from './step.ts';
 
 const root = join(import.meta.dirname, '../../');
@@ -82,7 +82,7 @@ export const realWorld: World = {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), content);
   },
-  read: textIn,
+  read: readTextFile,
   sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
   now: () => Date.now(),
 };

@@ -9,7 +9,7 @@
 import { readFile } from 'node:fs/promises';
 import type { LogLines } from '../../actors/ports.ts';
 import { messageOf } from '../messageOf.ts';
-import { textIn, textOf } from '../textFile.ts';
+import { decodeFile, readTextFile } from '../textFile.ts';
 
 /** A change must be seen by two checks, so it takes effect within about two seconds. */
 const checkEveryMs = 1_000;
@@ -35,7 +35,7 @@ export function followFiles({ what, paths, take }: Followed, log: LogLines, ever
   };
   let known = '';
   try {
-    const texts = paths.map(textIn);
+    const texts = paths.map(readTextFile);
     judged(texts);
     known = JSON.stringify(texts);
   } catch (error) {
@@ -46,7 +46,7 @@ export function followFiles({ what, paths, take }: Followed, log: LogLines, ever
   let isLooking = false;
 
   const look = async (): Promise<void> => {
-    const found = await Promise.all(paths.map(async (path) => textOf(await readFile(path)))).catch(messageOf);
+    const found = await Promise.all(paths.map(async (path) => decodeFile(await readFile(path)))).catch(messageOf);
     const now = JSON.stringify(found);
     const isSettled = now === before;
     before = now;

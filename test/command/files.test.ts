@@ -15,10 +15,7 @@ const writer = makeToken('writer', ['write']);
 const Append = userSuite('distributed-log append');
 
 Append('appends the lines of files and standard input, and prints their ids', async (user) => {
-  const files = [
-    user.file('a.txt', '\ufeffone\r\n\r\ntwo  \r\n\r\n'),
-    user.file('b.txt', Buffer.from('\ufeffcafé €5', 'utf16le')),
-  ];
+  const files = [user.file('a.txt', '\ufeffone\r\n\r\ntwo  \r\n\r\n'), user.file('b.txt', 'café €5')];
   const ran = (words: readonly string[], input?: string) => user.run(['append', ...words], input);
   assert.equal(await ran(files), { code: 0, out: '4 messages: 1 to 4\n', err: '' });
   assert.equal(await ran([], 'x\n'), { code: 0, out: '1 message: 5\n', err: '' });

@@ -1,4 +1,4 @@
-/** Input files in various encodings. test/docs/savedFiles.slow.test.ts runs docs/append.mjs on the same ones. */
+/** Input files as people save them. test/docs/savedFiles.slow.test.ts runs docs/append.mjs on the same ones. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LineSplitter } from '../../command/shared/lines.ts';
@@ -18,22 +18,18 @@ function textsIn(file: Buffer, readerOf: (name: string) => TextReader, pieceByte
 const marked = (text: string): Buffer => Buffer.from(`\ufeff${text}`);
 const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le');
 const cp1252 = (text: string): Buffer => Buffer.from(text.replaceAll('€', '\x80'), 'latin1');
-/** In UTF-16, \u0a00 contains the byte of a line end, which must not split the line. */
 const lines = ['café €5', '', ' two  ', '三\u0a00\u000b\u2028', '\ufeffmarked'];
 
 const Texts = suite('messages in files');
 
-Texts('are the same for every encoding, line end and chunk size', () => {
+Texts('are the same with a byte order mark, and for every line end and chunk size', () => {
   const clean = `${lines.join('\n')}\n`;
   const windows = `${clean}\n\n`.replaceAll('\n', '\r\n');
   const files = [
     Buffer.from(clean),
     Buffer.from(clean.trimEnd()),
     marked(windows),
-    utf16(windows),
-    utf16(clean).swap16(),
     Buffer.from(clean.replaceAll('\n', '\r')),
-    utf16(clean.replaceAll('\n', '\r')),
     Buffer.from(clean.replace('\n\n', '\r\r\n')),
   ];
   for (const file of files) {
@@ -52,9 +48,14 @@ Texts('are rejected with a line number if they are invalid', () => {
     [
       Buffer.from('1\n2\n', 'utf16le'),
       plainTexts,
-      'x.txt, line 1: this is UTF-16 without a byte order mark. Save the file as UTF-8',
+      'x.txt, line 1: it contains NUL bytes, as UTF-16 does. Save the file as UTF-8',
     ],
-    [utf16('one\ntwo').subarray(0, -1), plainTexts, 'x.txt, line 2: this is not UTF-16LE. Save the file as UTF-8'],
+    [
+      Buffer.from('да\n', 'utf16le'),
+      plainTexts,
+      'x.txt, line 2: it contains NUL bytes, as UTF-16 does. Save the file as UTF-8',
+    ],
+    [utf16('one\ntwo'), plainTexts, 'x.txt, line 1: this is not UTF-8. Save the file as UTF-8'],
     [Buffer.from(`one\n${'é'.repeat(600_000)}`), plainTexts, 'x.txt, line 2: a message is at most 1 MiB'],
     [Buffer.alloc(17 * 1024 * 1024, 'x'), plainTexts, 'x.txt, line 1: it is longer than any message'],
     [

@@ -50,22 +50,26 @@ const each = <T>(all: readonly T[], check: (one: T) => Promise<void>): Promise<u
 
 const Append = suite('docs/append.mjs');
 
-Append('reads the same lines in every encoding, and keeps leading and trailing spaces', async () => {
-  const lines = ['café €5', '', ' two  ', '三'];
-  const clean = `${lines.join('\n')}\n`;
-  const windows = `${clean}\n\n`.replaceAll('\n', '\r\n');
-  const mac = Buffer.from(clean.replaceAll('\n', '\r'));
-  await each([marked(windows), utf16(windows), utf16(clean).swap16(), mac], async (file) =>
-    assert.equal(await append(file), { code: 0, said: '4 of 4 messages appended\n', log: lines }),
-  );
-});
-Append('appends nothing from empty or invalid input, and names the bad line', async () => {
+Append(
+  'reads the same lines with a byte order mark and any line ends, and keeps leading and trailing spaces',
+  async () => {
+    const lines = ['café €5', '', ' two  ', '三'];
+    const clean = `${lines.join('\n')}\n`;
+    const windows = `${clean}\n\n`.replaceAll('\n', '\r\n');
+    const mac = Buffer.from(clean.replaceAll('\n', '\r'));
+    await each([marked(windows), mac], async (file) =>
+      assert.equal(await append(file), { code: 0, said: '4 of 4 messages appended\n', log: lines }),
+    );
+  },
+);
+Append('appends nothing from empty or invalid input, and says why', async () => {
   const refused = (why: string): Ran => ({ code: 1, said: `${why}: save the input as UTF-8\n`, log: [] });
   await each(
     [
       [Buffer.alloc(0), { code: 0, said: '0 of 0 messages appended\n', log: [] }],
-      [cp1252('one\ncafé €5\n'), refused('line 2 is not UTF-8')],
-      [Buffer.from('1\n2\n', 'utf16le'), refused('this is UTF-16 without a byte order mark')],
+      [cp1252('one\ncafé €5\n'), refused('this is not UTF-8')],
+      [utf16('1\n2\n'), refused('this is not UTF-8')],
+      [Buffer.from('1\n2\n', 'utf16le'), refused('it contains NUL bytes, as UTF-16 does')],
     ] as const,
     async ([file, outcome]) => assert.equal(await append(file), outcome),
   );
@@ -79,9 +83,9 @@ const noStreams =
 const contents = ['café €5', '\ufeff a\u2028b ', '\0', `\ufeff${'\u0001'.repeat(300_000)}`];
 const backup = contents.map((content, i) => `${JSON.stringify({ id: i + 1, content })}\n`).join('');
 
-Restore('reads the same messages in every encoding, even if the byte order mark is split', async () => {
+Restore('reads the same messages with any line ends, even if the byte order mark is split', async () => {
   const mac = Buffer.from(backup.replaceAll('\n', '\r'));
-  await each([marked(`${backup}\n\n`.replaceAll('\n', '\r\n')), utf16(backup), mac], async (file) =>
+  await each([marked(`${backup}\n\n`.replaceAll('\n', '\r\n')), mac], async (file) =>
     assert.equal(await restore(file.subarray(0, 1), file.subarray(1)), {
       code: 0,
       said: `${noStreams}4 messages restored\n`,
@@ -96,9 +100,10 @@ Restore('refuses invalid text, and names the line', async () => {
         cp1252('{"id":1,"content":"a"}\n{"id":2,"content":"café €5"}\n'),
         'standard input, line 2: this is not UTF-8. Save the file as UTF-8\n',
       ],
+      [Buffer.from(backup, 'utf16le'), 'standard input, line 1: this is not UTF-8. Save the file as UTF-8\n'],
       [
-        Buffer.from(backup, 'utf16le'),
-        'standard input, line 1: this is UTF-16 without a byte order mark. Save the file as UTF-8\n',
+        Buffer.from('{"id":1,"content":"a"}\n', 'utf16le'),
+        'standard input, line 1: it contains NUL bytes, as UTF-16 does. Save the file as UTF-8\n',
       ],
     ] as const,
     async ([file, said]) => assert.equal(await restore(file), { code: 1, said, log: [] }),

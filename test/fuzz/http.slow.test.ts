@@ -11,7 +11,7 @@ import { errors } from '../../api/errors.ts';
 import { asRecord } from '../../protocol/unknown.ts';
 import { anHttpWorld, type HttpWorld, until } from '../support/httpWorld.ts';
 import { anyDamage, anyText, damaged, holds, wholeText } from './property.ts';
-import { asSent, textOf } from './savedText.ts';
+import { asSent, decodeUtf8 } from './savedText.ts';
 
 // ------------------------------------------------------------------------------------------------------------ calls
 
@@ -181,7 +181,7 @@ const contentTypes = [
 /** The oracle: the messages in a body, or undefined if the body is invalid. */
 function messagesOf(path: '/' | '/messages', type: string, bytes: Buffer): string[] | undefined {
   try {
-    const all = textOf(bytes);
+    const all = decodeUtf8(bytes);
     const kind = type.split(';')[0];
     if (path === '/') {
       if (all === '') return undefined;
@@ -231,7 +231,7 @@ function fieldOf(form: string): string {
   if (new Set(decoded.map(([name]) => name)).size < decoded.length) throw new Error('twice');
   const [found, ...others] = decoded;
   if (found?.[0] !== 'message' || others.length > 0) throw new Error('none, or more');
-  return textOf(Buffer.from(found[1]));
+  return decodeUtf8(Buffer.from(found[1]));
 }
 
 const Bodies = suite('any call: bodies');

@@ -1,8 +1,7 @@
-/** The pure parts of the HTTP layer: integers, queries, Accept, JSON error positions and message bodies. */
+/** The pure parts of the HTTP layer: integers, queries, Accept and message bodies. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { HttpError } from '../../api/errors.ts';
-import { jsonFaultAt } from '../../api/parsing/jsonFault.ts';
 import { parseForm, parseInteger, parseQuery } from '../../api/parsing/query.ts';
 import { encodePieces, jsonArray } from '../../http/messages/encode.ts';
 import { bodyTypeOf, parseBatch, parseMessage } from '../../http/messages/requests.ts';
@@ -71,39 +70,6 @@ Accept('finds no match if the client accepts none of the offered types', () => {
 });
 Accept.run();
 
-const Positions = suite('http JSON positions');
-
-Positions('say where the text stops being JSON', () => {
-  const cases: readonly (readonly [string, number])[] = [
-    ['', 0],
-    ['{"message": }', 12],
-    ['{"a":1,}', 7],
-    ['{"a" 1}', 5],
-    ['[1,]', 3],
-    ['[1,2', 4],
-    ['[1] x', 4],
-    ['01', 1],
-    ["{'a':1}", 1],
-    ['{"a":"\u0001"}', 5],
-    ['["\\x"]', 1],
-    ['[{"a":[null,true,-1.5e+3,"\\u00e9"]} ]]', 37],
-  ];
-  for (const [text, position] of cases) {
-    assert.throws(() => JSON.parse(text), undefined, text);
-    assert.is(jsonFaultAt(text), position, text);
-  }
-});
-Positions('are found at any nesting depth', () => {
-  assert.is(jsonFaultAt('['.repeat(100_000)), 100_000);
-});
-Positions('are at the end for valid JSON', () => {
-  for (const text of ['[]', '{}', ' {"a":[{"b":null}],"\u0085":"\u007f"} ', '"\u2028"', '-0.0E-1']) {
-    JSON.parse(text);
-    assert.is(jsonFaultAt(text), text.length, text);
-  }
-});
-Positions.run();
-
 const Bodies = suite('http message bodies');
 const oneOf = (type: Parameters<typeof parseMessage>[0], body: string | Buffer): string => {
   const content = parseMessage(type, Buffer.from(body));
@@ -145,20 +111,24 @@ Bodies('lose a leading byte order mark, but a JSON string keeps its own', () => 
   for (const type of ['json', 'form', 'text'] as const) {
     const body = { json: '{"message":"é"}', form: 'message=é', text: 'é' }[type];
     assert.is(oneOf(type, `\ufeff${body}`), 'é', type);
-    assert.is(oneOf(type, Buffer.from(`\ufeff${body}`, 'utf16le')), 'é', type);
-    assert.is(oneOf(type, Buffer.from(body, 'utf16le')), 'NOT_UTF8', type);
+    assert.is(oneOf(type, Buffer.from(`\ufeff${body}`, 'utf16le')), 'NOT_UTF8', type);
     assert.is(oneOf(type, '\ufeff'), 'MESSAGE_MISSING', type);
   }
   assert.is(oneOf('form', 'message=%EF%BB%BFa'), 'a', 'curl --data-urlencode message@file');
-  assert.is(oneOf('form', 'message=a%00b%00'), 'NOT_UTF8');
+  assert.is(oneOf('form', 'message=%EF%BB%BF%EF%BB%BFa'), '\ufeffa');
   assert.is(oneOf('json', '"\ufeffa"'), '\ufeffa');
   assert.is(oneOf('json', '"\\ufeffa\\u0000b\\u0000"'), '\ufeffa\0b\0');
   assert.equal(manyOf('json', '\ufeff["a"]'), ['a']);
   assert.equal(manyOf('ndjson', '\ufeff"a"\n\ufeff"\ufeffb"\n\ufeff\n'), ['a', '\ufeffb'], 'files may be joined');
 });
-Bodies('in UTF-16 are limited by their size as UTF-8', () => {
-  const wide = Buffer.from(`\ufeff"${'中'.repeat(2 * 1024 * 1024 - 10)}"`, 'utf16le');
-  assert.equal(manyOf('ndjson', wide), { code: 'BODY_TOO_LARGE' });
+Bodies('in UTF-16 without a mark are refused as JSON or as a form, but a message may have NUL bytes', () => {
+  const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
+  assert.is(oneOf('json', utf16('"a"')), 'NOT_UTF8');
+  assert.is(oneOf('form', utf16('message=a')), 'MESSAGE_MISSING');
+  assert.equal(manyOf('json', utf16('["a"]')), { code: 'NOT_UTF8' });
+  assert.equal(manyOf('ndjson', utf16('"a"\n')), { code: 'NOT_UTF8', line: 1 });
+  assert.is(oneOf('text', 'a\0b\0'), 'a\0b\0');
+  assert.is(oneOf('form', 'message=a%00b%00'), 'a\0b\0');
 });
 Bodies('treat names such as __proto__ as ordinary text', () => {
   assert.is(oneOf('json', '{"__proto__":{"message":"x"}}'), 'MESSAGE_MISSING');
@@ -187,6 +157,7 @@ Bodies('are UTF-8, whole characters only', () => {
     oneOf('json', Buffer.concat([Buffer.from('{"message":"'), Buffer.from([0xff]), Buffer.from('"}')])),
     'NOT_UTF8',
   );
+  assert.equal(manyOf('ndjson', Buffer.from('"a"\n"café"\n', 'latin1')), { code: 'NOT_UTF8', line: 2 });
   assert.is(oneOf('json', '{"message":"\\ud83d"}'), 'NOT_UTF8');
   assert.is(oneOf('json', '{"message":"\\ud83d\\ude00"}'), '😀');
 });
@@ -231,20 +202,17 @@ Bodies('with millions of values are refused without parsing', () => {
   assert.is(oneOf('json', JSON.stringify(','.repeat(500_000))).length, 500_000, 'what stands in a text does not count');
   assert.is(oneOf('json', JSON.stringify('\\"['.repeat(100_000))).length, 300_000);
 });
-Bodies('of more than 1 MiB get no error position', () => {
-  assert.equal(manyOf('json', `["${'x'.repeat(2_000_000)}`), { code: 'MALFORMED_JSON' });
-  assert.equal(manyOf('json', `["${'x'.repeat(1_000_000)}`), { code: 'MALFORMED_JSON', position: 1 });
+Bodies('that are not JSON get the position of the error, or the text around it', () => {
+  assert.equal(manyOf('json', '["a" "b"]'), { code: 'MALFORMED_JSON', position: 5 });
+  assert.match((parseBatch('json', Buffer.from('["a",True]')) as HttpError).detail ?? '', '["a",True]');
+  assert.equal(manyOf('json', 'x at position 5'), { code: 'MALFORMED_JSON' });
 });
 Bodies('may have only JSON white space around a line', () => {
   assert.equal(manyOf('ndjson', ' \t\r\n "a"\t\r\n{"message"}'), { code: 'MALFORMED_JSON', line: 3, position: 10 });
   assert.equal(manyOf('ndjson', '\t "a" 1'), { code: 'MALFORMED_JSON', line: 1, position: 6 });
   for (const stray of ['\u00a0', '\u2028', '\v', '\f']) {
-    assert.equal(
-      manyOf('ndjson', `${stray}"a"`),
-      { code: 'MALFORMED_JSON', line: 1, position: 0 },
-      JSON.stringify(stray),
-    );
-    assert.equal(manyOf('json', `${stray}["a"]`), { code: 'MALFORMED_JSON', position: 0 });
+    assert.equal(manyOf('ndjson', `${stray}"a"`), { code: 'MALFORMED_JSON', line: 1 }, JSON.stringify(stray));
+    assert.equal(manyOf('json', `${stray}["a"]`), { code: 'MALFORMED_JSON' });
   }
 });
 Bodies('are distinguished by Content-Type, and must be UTF-8', () => {

@@ -12,7 +12,7 @@ import {
   logFormatOf,
   readConfig,
 } from '../../server/config.ts';
-import { textIn } from '../../server/textFile.ts';
+import { readTextFile } from '../../server/textFile.ts';
 
 const Reading = suite('config');
 
@@ -261,14 +261,14 @@ Reading('reads a token file in any supported encoding, and refuses one that is n
   const env = { NODE_ID: '8001', PEERS: three, API_TOKEN_FILE: join(folder, 'token') };
   const read = (bytes: string | Buffer): string => {
     writeFileSync(env.API_TOKEN_FILE, bytes);
-    const outcome = readConfig(env, textIn);
+    const outcome = readConfig(env, readTextFile);
     return 'ok' in outcome ? `${outcome.ok.apiToken}` : faultLines(outcome.faults).join();
   };
   try {
-    for (const file of [secret, `\ufeff${secret}\r\n`, `${secret}\n\n`, Buffer.from(`\ufeff${secret}\r\n`, 'utf16le')])
-      assert.is(read(file), secret);
-    assert.match(read(Buffer.from(secret, 'utf16le')), 'it looks like UTF-16 without a byte order mark');
-    assert.match(read(Buffer.from(`${secret}\xe9`, 'latin1')), `byte ${secret.length + 1} of line 1`);
+    for (const file of [secret, `\ufeff${secret}\r\n`, `${secret}\n\n`]) assert.is(read(file), secret);
+    assert.match(read(Buffer.from(secret, 'utf16le')), 'it contains NUL bytes, as UTF-16 does; save the file as UTF-8');
+    assert.match(read(Buffer.from(`\ufeff${secret}`, 'utf16le')), 'line 1 is not UTF-8; save the file as UTF-8');
+    assert.match(read(Buffer.from(`${secret}\xe9`, 'latin1')), 'line 1 is not UTF-8');
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -8,7 +8,7 @@ import { dirname } from 'node:path';
 import { Writable } from 'node:stream';
 import { readConfig, serve } from '../../server/index.ts';
 import { createLogger } from '../../server/logging/logger.ts';
-import { textIn } from '../../server/textFile.ts';
+import { readTextFile } from '../../server/textFile.ts';
 import { TestClock } from '../../testing/testClock.ts';
 import { type ClusterOptions, type NodeEnd, type RealCluster, RealNode, withCluster } from './realCluster.ts';
 
@@ -22,7 +22,7 @@ class InProcessNode extends RealNode {
   }
 
   override start(): void {
-    const outcome = readConfig({ ...this.env, CHAOS: undefined }, textIn);
+    const outcome = readConfig({ ...this.env, CHAOS: undefined }, readTextFile);
     if ('faults' in outcome) throw new Error(JSON.stringify(outcome.faults));
     const { nodeId, logLevel: level, logDir: folder } = outcome.ok;
     const stdout = new Writable({ write: (_line, _encoding, done) => done() });

@@ -216,10 +216,9 @@ const whyNot = (bytes: Uint8Array): string => {
   return `${read.why} ${read.detail}`.trim();
 };
 
-Files('loads as it was saved, even after an editor changed its encoding or formatting', () => {
+Files('loads as it was saved, even after an editor added a byte order mark or changed its formatting', () => {
   assert.equal(readSaved(bytesOf(text)), readSaved(bytesOf(`\uFEFF${JSON.stringify(view, null, 2)}\r\n`)));
-  const wide = Buffer.from(`\uFEFF${text}`, 'utf16le');
-  const read = readSaved(wide);
+  const read = readSaved(bytesOf(text));
   assert.ok('nodes' in read);
   assert.equal(read.nodes, view.nodes);
   assert.equal(
@@ -253,7 +252,8 @@ Files('is rejected with a reason: truncated, foreign, compressed, empty, not tex
   const odd = { ...view, nodes: [first, { ...third, slices: [{ from: 'now' }] }] };
   assert.is(whyNot(bytesOf(JSON.stringify(odd))), 'foreign nodes[1].slices');
   assert.is(whyNot(bytesOf('  \n')), 'empty');
-  assert.is(whyNot(Uint8Array.of(0x1f, 0x8b, 8, 0)), 'packed');
+  assert.is(whyNot(Uint8Array.of(0x1f, 0x8b, 8, 0)), 'notText');
+  for (const mark of ['\ufeff', '']) assert.is(whyNot(Buffer.from(`${mark}{}`, 'utf16le')), 'notText');
   assert.is(whyNot(Buffer.from('{"name":"señal"}', 'latin1')), 'notText');
 });
 

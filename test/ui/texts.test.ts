@@ -9,7 +9,7 @@ import { isCut, manyLines, nextRow, oneLine, rowWindow, shortened } from '../../
 import { matching } from '../../ui/messages/search.ts';
 import { messageWords } from '../../ui/messages/words.ts';
 import { networkWords } from '../../ui/network/words.ts';
-import { curlOf, typed, unsent } from '../../ui/overview/send.ts';
+import { curlOf, unsent } from '../../ui/overview/send.ts';
 import { sendWords } from '../../ui/overview/sendWords.ts';
 import { stepWords } from '../../ui/queues/steps/words.ts';
 import { queueWords } from '../../ui/queues/words.ts';
@@ -134,10 +134,6 @@ Command('is a curl call with the message in quotes', () => {
     curlOf('http://n1:8001/', 'text/plain', "it's", false),
     "curl --header 'content-type: text/plain' --data-raw 'it'\\''s' 'http://n1:8001/'",
   );
-});
-
-Command('drops a pasted byte order mark', () => {
-  assert.is(typed('\ufeffhello\ufeff '), 'hello\ufeff ');
 });
 
 Command("refers to the token's variable instead of its value", () => {

@@ -10,33 +10,21 @@ import { isObject } from '../json.ts';
 
 /** Why a file cannot be shown. `detail` locates the problem. */
 export interface Unreadable {
-  readonly why: 'tooLong' | 'packed' | 'notText' | 'empty' | 'damaged' | 'foreign';
+  readonly why: 'tooLong' | 'notText' | 'empty' | 'damaged' | 'foreign';
   readonly detail: string;
 }
 /** More than a week of history from seven nodes needs. */
 export const maxFileBytes = 100_000_000;
 
-const marks = [
-  { bytes: [0xff, 0xfe], encoding: 'utf-16le' },
-  { bytes: [0xfe, 0xff], encoding: 'utf-16be' },
-] as const;
-const packed = [
-  [0x1f, 0x8b],
-  [0x50, 0x4b, 0x03, 0x04],
-];
-const begins = (bytes: Uint8Array, mark: readonly number[]): boolean => mark.every((byte, i) => bytes[i] === byte);
-
-/** Also accepts UTF-16 with a byte order mark, which some editors save. */
 export function readSaved(bytes: Uint8Array): IncidentsView | Unreadable {
   if (bytes.length > maxFileBytes) return { why: 'tooLong', detail: `${Math.round(bytes.length / 1e6)} MB` };
-  if (packed.some((mark) => begins(bytes, mark))) return { why: 'packed', detail: '' };
-  const encoding = marks.find((mark) => begins(bytes, mark.bytes))?.encoding ?? 'utf-8';
   let text: string;
   try {
-    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch {
     return { why: 'notText', detail: '' };
   }
+  if (text.includes('\0')) return { why: 'notText', detail: '' }; // UTF-16 without a byte order mark passes for UTF-8.
   if (text.trim() === '') return { why: 'empty', detail: '' };
   let said: unknown;
   try {

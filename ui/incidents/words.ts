@@ -174,8 +174,7 @@ export const incidentWords = dictionary(
     retrying: 'The page keeps trying.',
     unreadable: {
       tooLong: (name: string, detail: string) => `${name} is ${detail}; a saved file is never larger than 100 MB.`,
-      packed: (name: string) => `${name} is compressed. Decompress it first.`,
-      notText: (name: string) => `${name} is not UTF-8 or UTF-16 text, so it is damaged or was not saved by this page.`,
+      notText: (name: string) => `${name} is not UTF-8 text. Decompress it if it is compressed, or save it as UTF-8.`,
       empty: (name: string) => `${name} is empty.`,
       damaged: (name: string, detail: string) => `${name} is damaged or truncated and is not valid JSON: ${detail}`,
       foreign: (name: string, detail: string) =>
@@ -245,8 +244,7 @@ export const incidentWords = dictionary(
     unreadable: {
       tooLong: (name: string, detail: string) =>
         `${name} ocupa ${detail}; un archivo guardado nunca supera los 100 MB.`,
-      packed: (name: string) => `${name} está comprimido. Descomprímelo primero.`,
-      notText: (name: string) => `${name} no es texto UTF-8 ni UTF-16: está dañado o no se guardó desde esta página.`,
+      notText: (name: string) => `${name} no es texto UTF-8. Descomprímelo si está comprimido, o guárdalo como UTF-8.`,
       empty: (name: string) => `${name} está vacío.`,
       damaged: (name: string, detail: string) => `${name} está dañado o truncado y no es JSON válido: ${detail}`,
       foreign: (name: string, detail: string) =>

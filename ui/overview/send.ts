@@ -34,9 +34,6 @@ export const unsent = ({ code, message, hint, outcome }: Partial<LogError>): Uns
   mayBeIn: outcome === 'unknown',
 });
 
-/** Strips the invisible byte order mark that text pasted from a file may start with. */
-export const typed = (text: string): string => text.replace(/^\ufeff/, '');
-
 /** Quotes text for a POSIX shell, where nothing is special between single quotes. */
 export const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 

@@ -7,7 +7,7 @@ import { basePath } from '../basePath.ts';
 import { isLive, state } from '../live.ts';
 import { linkTo } from '../messages/address.ts';
 import { format, words as sharedWords, wordsOf } from '../preferences.ts';
-import { append, curlOf, type Sent, sendOptions, typed, type Unsent, unsent } from './send.ts';
+import { append, curlOf, type Sent, sendOptions, type Unsent, unsent } from './send.ts';
 import { sendWords } from './sendWords.ts';
 
 const words = computed(() => ({ ...sharedWords.value, ...wordsOf(sendWords) }));
@@ -185,7 +185,7 @@ export function SendBox({ target = theLog() }: { readonly target?: Target }) {
           disabled={refusal !== false}
           value={text.value}
           onInput={({ currentTarget }) => {
-            text.value = typed(currentTarget.value);
+            text.value = currentTarget.value;
           }}
           onKeyDown={(event) => {
             if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return;

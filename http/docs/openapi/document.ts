@@ -29,8 +29,8 @@ const description =
   'Any request body may be sent with `Content-Encoding: gzip`. GET endpoints also support HEAD. An unknown path returns ' +
   '`NOT_FOUND`, and an unsupported method returns `METHOD_NOT_ALLOWED`. If the node has tokens, either writes or all requests ' +
   'except health checks need one, depending on its configuration. Named streams follow the Durable Streams protocol. Elsewhere, ' +
-  'requests and responses are UTF-8, and endpoints that read or write messages reject unknown parameters. Their request bodies ' +
-  'may also be UTF-16 with a byte order mark, which never becomes part of a message.';
+  'requests and responses are UTF-8, and endpoints that read or write messages reject unknown parameters. A byte order mark at the ' +
+  'start of a request body is dropped.';
 
 /** `base` is the node address to use in the example commands. */
 export function openApiOf({ chaos, base }: { readonly chaos: boolean; readonly base: string }): Json {

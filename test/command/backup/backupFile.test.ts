@@ -66,7 +66,7 @@ File('is refused and left unchanged if it is not from this log', async () => {
   assert.match(await backup(`${whole}{"id":5`), foreign);
   assert.match(await backup('my notes\n'), /line 1: this is not JSON/);
   assert.match(await backup(second), foreign);
-  assert.match(await backup(Buffer.from(`\ufeff${first}`, 'utf16le')), /it is UTF-16\. Save it as UTF-8/);
+  assert.match(await backup(Buffer.from(`\ufeff${first}`, 'utf16le')), /this is not UTF-8\. Save the file as UTF-8/);
   assert.match(await backup(Buffer.from(first.replace('é', '\xe9'), 'latin1')), /line 1: this is not UTF-8/);
 });
 File.run();

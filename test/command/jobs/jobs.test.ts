@@ -88,13 +88,12 @@ test('--delete says how to finish after a failure', async (user, log) => {
   assert.match(await printed(user, 'jobs q --delete --yes'), /^Deleted the queue q, with 1 job,/);
 });
 
-test('reads the same value from files of any encoding and line ends, and names a bad file', async (user, log) => {
+test('reads the same value from files with a byte order mark and any line ends, and names a bad file', async (user, log) => {
   log.queue('echo').work(({ value }) => value);
   const text = '{\n  "name": "Zoë"\n}\n';
   const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`;
   const addFile = (content: string | Buffer) => ['jobs', 'echo', '--wait', '--add-file', user.file('job', content)];
-  for (const content of [text, windows, Buffer.from(windows, 'utf16le'), Buffer.from(windows, 'utf16le').swap16()])
-    assert.is(await printed(user, addFile(content)), '{"name":"Zoë"}\n');
+  for (const content of [text, windows]) assert.is(await printed(user, addFile(content)), '{"name":"Zoë"}\n');
   assert.is(await printed(user, 'jobs echo --wait --add-file -', windows), '{"name":"Zoë"}\n');
   assert.is(await printed(user, ['jobs', 'echo', '--wait', '--add', windows]), '{"name":"Zoë"}\n');
 

@@ -211,7 +211,7 @@ Failures('report KEY_REUSED if a session is reused for other messages', async (w
 Failures('refuse an invalid frame after acknowledging the earlier ones', async (world) => {
   for (const [query, frame, code, name] of [
     ['', Buffer.from([0xff, 0xff]), 1008, 'NOT_UTF8'],
-    ['', Buffer.from('ab', 'utf16le'), 1008, 'NOT_UTF8'],
+    ['?format=ndjson', Buffer.from('"ab"', 'utf16le'), 1008, 'NOT_UTF8'],
     ['', Buffer.alloc(mebibyte + 1), 1009, 'MESSAGE_TOO_LARGE'],
     ['', Buffer.alloc(4 * mebibyte + 1), 1009, 'MESSAGE_TOO_LARGE'],
     ['?format=ndjson', '\n', 1008, 'BATCH_EMPTY'],

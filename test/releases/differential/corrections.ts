@@ -37,4 +37,23 @@ export const corrections: readonly Correction[] = [
     label: /^restored queue/,
     is: /^201\n/,
   },
+  {
+    reason: 'Text is UTF-8. A body in UTF-16 used to be converted.',
+    label: /in UTF-16/,
+    is: /^400 NOT_UTF8\n/,
+  },
+  {
+    reason: 'Text is UTF-8, and these calls give the same error for every body that they cannot read as `{}`.',
+    operations: ['pauseQueue', 'resumeQueue'],
+    label: /in UTF-16/,
+    is: /^400 PARAMETER_INVALID\n/,
+  },
+  {
+    reason: '`JSON.parse` gives no position for an unexpected token or end. Its message in `detail` shows the place.',
+    operations: ['appendMessage', 'appendMessages'],
+    label: /: body "/,
+    is: /^400 MALFORMED_JSON\n.*in UTF-8\."\}\n$/s,
+    was: /^400 MALFORMED_JSON\n.*"position":\d+\}\n$/s,
+    onlyInSoak: true,
+  },
 ];

@@ -81,6 +81,10 @@ export class ComparedNode {
     return node;
   }
 
+  get url(): string {
+    return `http://127.0.0.1:${this.#port}`;
+  }
+
   async stop(): Promise<void> {
     this.#socket?.terminate();
     this.#agent.destroy();
