@@ -7,6 +7,7 @@
  * - `ws` is CommonJS with optional addons, and applications' bundlers break both: esbuild cannot turn its `require` calls into
  *   imports, and webpack replaces a missing addon with an empty module.
  */
+import { readFile } from 'node:fs/promises';
 import { isBuiltin } from 'node:module';
 import { basename, join } from 'node:path';
 import { build, type Plugin, transform } from 'esbuild';
@@ -82,25 +83,28 @@ async function buildForNode(): Promise<string[]> {
     logLevel: 'warning',
   });
   for (const { path, text } of outputFiles) {
-    await writeOutput(path, text);
+    if (basename(path) !== 'portable.mjs') await writeOutput(path, text);
     await writeOutput(join(library, `${basename(path, '.mjs')}.cjs`), await commonJsOf(text));
   }
   return Object.keys(metafile.inputs);
 }
 
+/** Each module stays a file of its own, because an application's bundler then leaves out more of what it does not use. */
 async function buildPortable(): Promise<void> {
-  await build({
-    entryPoints: portableEntries.map((name) => join(root, 'client', `${name}.ts`)),
-    outdir: join(dist, 'client'),
+  const { metafile } = await build({
+    entryPoints: portableEntries.map((name) => `client/${name}.ts`),
+    outdir: dist,
     absWorkingDir: root,
     bundle: true,
-    splitting: true,
     packages: 'external',
-    platform: 'neutral',
     format: 'esm',
-    target: 'es2023',
-    logLevel: 'warning',
+    write: false,
+    metafile: true,
   });
+  for (const path of Object.keys(metafile.inputs)) {
+    const { code } = await transform(await readFile(join(root, path)), { loader: 'ts', target: 'es2023' });
+    await writeOutput(join(dist, path.replace(/\.ts$/, '.js')), code.replaceAll(/("\.[\w./]+)\.ts"/g, '$1.js"'));
+  }
 }
 
 /** Resolves with the files that the exports contain. */

@@ -98,7 +98,7 @@ Package('contains every file that its entry points reach, and no other', async (
   const files = packed();
   const { code, packages } = await reachedByCode();
   const types = reachedByTypes();
-  assert.ok(code.length > 50 && types.length > 15, `${code.length} and ${types.length} files`);
+  assert.ok(code.length > 150 && types.length > 15, `${code.length} and ${types.length} files`);
   const needed = new Set([...code, ...types, ...reachedByPage(), 'dist/library/LICENSES.txt', 'README.md', 'LICENSE']);
   assert.equal(
     [...needed].filter((path) => !files.has(path)),
@@ -182,7 +182,8 @@ Package('gives browsers a client without dependencies, of at most 30 KB', async 
     absWorkingDir: root,
   });
   const foreign = Object.keys(metafile.inputs).filter((path) => path !== '<stdin>' && !path.startsWith('dist/client/'));
-  assert.equal(foreign, []);
+  assert.equal(foreign.sort(), ['dist/database/schema/jobNames.js', 'dist/protocol/unknown.js']);
+  assert.not.ok(metafile.inputs['dist/client/node.js']);
   const { contents, text } = outputFiles[0] ?? { contents: new Uint8Array(), text: '' };
   assert.not.match(text, /\bnode:|\brequire\(/);
   assert.match(text, 'LogError');
