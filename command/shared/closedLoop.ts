@@ -1,7 +1,7 @@
 /**
  * The load generator that records every call. Each client makes one call at a time, and the workload decides what a call is:
- * `distributed-log bench`, the experiments and the tests each bring their own. For peak throughput, `npm run bench` has a generator
- * that pipelines requests and keeps only totals (tools/bench/engine/engine.ts).
+ * `distributed-log bench`, the experiments, the tests, torture and the Kubernetes run each bring their own. For peak throughput,
+ * `npm run bench` has a generator that pipelines requests and keeps only totals (tools/bench/engine/engine.ts).
  *
  *   const loop = new ClosedLoop<Sample>();
  *   loop.start([{ call: async (n) => loop.record(await write(n)) }]);  …  const samples = await loop.stop();

@@ -7,6 +7,7 @@
  */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert';
 import { connect, type Log, type Message } from '../../client/node.ts';
+import { runClient } from '../../command/shared/closedLoop.ts';
 import { pause } from '../support/waiting.ts';
 import { waitFor } from './kubernetes.ts';
 import { messageOf } from './shell.ts';
@@ -48,27 +49,22 @@ export class Traffic {
       this.#clients.push(log);
       return work(log).catch((error) => void this.#failures.push(`${name}: ${messageOf(error)}`));
     };
-    const repeat = (call: (log: Log<string>) => Promise<void>) => async (log: Log<string>) => {
-      while (!this.#isStopping) {
-        const startedAt = performance.now();
-        await call(log);
-        this.#slowestMs = Math.max(this.#slowestMs, performance.now() - startedAt);
-        await pause(pauseMs);
-      }
-    };
+    const repeat = (name: string, call: (log: Log<string>) => Promise<void>): Promise<void> =>
+      client(name, (log) =>
+        runClient({
+          call: async () => {
+            const startedAt = performance.now();
+            await call(log);
+            this.#slowestMs = Math.max(this.#slowestMs, performance.now() - startedAt);
+          },
+          isDone: () => this.#isStopping,
+          pauseMs: () => pauseMs,
+        }),
+      );
     this.#loops.push(
-      client(
-        'append',
-        repeat((log) => this.#append(log)),
-      ),
-      client(
-        'appendBatch',
-        repeat((log) => this.#appendBatch(log)),
-      ),
-      client(
-        'read',
-        repeat((log) => this.#read(log)),
-      ),
+      repeat('append', (log) => this.#append(log)),
+      repeat('appendBatch', (log) => this.#appendBatch(log)),
+      repeat('read', (log) => this.#read(log)),
       client('appendFrom', async (log) => void (await log.appendFrom(this.#source(), { session: 'socket' }))),
     );
     void client('follow', async (log) => {

@@ -8,7 +8,7 @@
  * - At the end, the follower must reach the newest message that its writer knows, and `close` must wait for the last append.
  */
 import { connect, type Log } from '../../client/node.ts';
-import { pause } from '../support/realCluster.ts';
+import { runClient } from '../../command/shared/closedLoop.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SharedClientState } from './clients.ts';
 import { LibraryUser } from './libraryUser.ts';
@@ -56,9 +56,10 @@ export class LibraryClient {
   }
 
   async #often(act: (random: SeededRandom) => Promise<void>, { random }: LibraryUser): Promise<void> {
-    while (!this.#crowd.stopping) {
-      await act(random);
-      await pause(random.between(0, 2 * thinkTimeFactor * this.#crowd.thinkMs));
-    }
+    await runClient({
+      call: () => act(random),
+      isDone: () => this.#crowd.stopping,
+      pauseMs: () => random.between(0, 2 * thinkTimeFactor * this.#crowd.thinkMs),
+    });
   }
 }

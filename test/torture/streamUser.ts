@@ -6,8 +6,8 @@
  * - It follows one stream or prefix. At the end, it must reach the newest message that it has written there.
  */
 import type { Append, CallOptions } from '../../client/node.ts';
+import { runClient } from '../../command/shared/closedLoop.ts';
 import type { Target } from '../support/loadClient.ts';
-import { pause } from '../support/realCluster.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SharedClientState } from './clients.ts';
 import { drawnText, type Recorder } from './recorder.ts';
@@ -75,10 +75,11 @@ export class StreamUser {
 
   async #often(label: string, act: (random: SeededRandom) => Promise<void>): Promise<void> {
     const random = this.#random.fork(label);
-    while (!this.#crowd.stopping) {
-      await act(random);
-      await pause(random.between(0, 2 * thinkTimeFactor * this.#crowd.thinkMs));
-    }
+    await runClient({
+      call: () => act(random),
+      isDone: () => this.#crowd.stopping,
+      pauseMs: () => random.between(0, 2 * thinkTimeFactor * this.#crowd.thinkMs),
+    });
   }
 
   readonly #append = async (options: CallOptions): Promise<void> =>
