@@ -2,8 +2,8 @@
  * Builds the package's exports for Node into `dist/library/`, as ES modules (`.mjs`) and as CommonJS (`.cjs`). The entry points of
  * each kind share their code in chunks, so a program has one copy of each class. Browsers and other runtimes get `dist/client/`.
  *
- * Two dependencies are part of the bundles:
- * - `devalue` is only an ES module, which Jest cannot require.
+ * Three dependencies are part of the bundles:
+ * - `devalue` and `@noble/hashes` are only ES modules, which Jest cannot require.
  * - `ws` is CommonJS with optional addons, and applications' bundlers break both: esbuild cannot turn its `require` calls into
  *   imports, and webpack replaces a missing addon with an empty module.
  */
@@ -25,7 +25,7 @@ export const libraryEntries = {
   testing: 'testing/index',
 };
 const portableEntries = ['index', 'browser', 'xstate', 'steps/index'];
-const bundledPackages = ['devalue', 'ws'];
+const bundledPackages = ['devalue', '@noble/hashes/sha2.js', '@noble/hashes/utils.js', 'ws'];
 
 /** Removes the optional addons of `ws` from a bundle. */
 export const withoutAddons = { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' };

@@ -63,7 +63,7 @@ const rules: readonly Rule[] = [
   { of: jobNames, may: [] },
   { of: logFormats, may: [] },
   { of: jobWording, may: [jobNames] },
-  { of: sha256, may: [] },
+  { of: sha256, may: ['@noble/hashes/'] },
   { of: unknown, may: [] },
   { of: stepEntries, may: [jobNames, sha256] },
   { of: 'protocol/dedup/keys.ts', may: [...pure, 'node:crypto'] }, // For hashing, never for randomness.

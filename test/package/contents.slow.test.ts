@@ -67,7 +67,8 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
     .map(({ path }) => path);
   // The node's own program makes its `require` itself, so esbuild does not follow those calls.
   const required = textOf('dist/scripts/serve.js').match(/(?<=require\(")[^"]+/g) ?? [];
-  return { code: Object.keys(metafile.inputs), packages: [...new Set([...packages, ...required])] };
+  const names = [...packages, ...required].map((path) => path.split('/', path.startsWith('@') ? 2 : 1).join('/'));
+  return { code: Object.keys(metafile.inputs), packages: [...new Set(names)] };
 }
 
 function reachedByTypes(): readonly string[] {
