@@ -2,23 +2,19 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { segmentName, segmentsAmong } from '../../../actors/store/segments/segmentFiles.ts';
 import { decodeSegmentHeader } from '../../../protocol/formats/record.ts';
 import { asRecord } from '../../../protocol/unknown.ts';
 import { accessFileIn } from '../../../server/embedded/access.ts';
 import { all, failureOf } from '../../client/outcomes.ts';
 import { run } from '../../command/running.ts';
+import { segmentsIn } from '../../support/storedLog.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { embeddedSuite } from './world.ts';
 
 const test = embeddedSuite('a damaged compacted log');
 
 test('is left alone until a rescue has said which streams lose messages', async ({ open, dir }) => {
-  const filesOfLog = () =>
-    segmentsAmong(readdirSync(dir)).map((segment) => {
-      const path = join(dir, segmentName(segment));
-      return { segment, path, bytes: readFileSync(path) };
-    });
+  const filesOfLog = () => [...segmentsIn(dir)];
   const compacted = () =>
     filesOfLog().find(
       ({ segment, bytes }) =>
