@@ -22,10 +22,21 @@ export function decodeText(bytes: Buffer): string | HttpError {
   }
 }
 
+export const withoutMark = (bytes: Buffer): Buffer =>
+  bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? bytes.subarray(3) : bytes;
+
+/** A message may have NUL bytes. But if it begins with two characters that each have one, it is UTF-16 without a mark. */
+function beginsAsUtf16(bytes: Buffer): boolean {
+  const isLittleEndian = bytes[1] === 0 && bytes[3] === 0;
+  const isBigEndian = bytes[0] === 0 && bytes[2] === 0;
+  return bytes.length >= 4 && isLittleEndian !== isBigEndian;
+}
+
 /** Checks a message that is sent without JSON around it. It is stored as bytes, so decoding it would only cost time. */
 export function checkMessageBytes(bytes: Buffer): Buffer | HttpError {
   if (!isUtf8(bytes)) return notUtf8(bytes);
-  return bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? bytes.subarray(3) : bytes;
+  if (beginsAsUtf16(bytes)) return new HttpError('NOT_UTF8', `${nulBytesDetail}. If they are meant, send it as JSON`);
+  return withoutMark(bytes);
 }
 
 /** Names the line of the first invalid byte. Decoding and encoding again changes that byte, and none before it. */

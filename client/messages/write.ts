@@ -44,7 +44,7 @@ function requestOf(texts: readonly string[], jsons: readonly string[], query: st
 
 /**
  * A node drops one byte order mark from a message that is not sent as JSON, so a message that begins with U+FEFF needs another. One with a
- * control character near its start gets a mark too, because nodes of 0.13.0 may otherwise refuse it as UTF-16.
+ * control character near its start gets a mark too, because a node may otherwise refuse it as UTF-16.
  */
 export const withBomIfAmbiguous = (text: string): string =>
   /[^\t-\ufefe]/.test(text.slice(0, 4)) ? `\ufeff${text}` : text;

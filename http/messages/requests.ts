@@ -13,7 +13,7 @@ import { maxMessageBytes } from '../../api/messageShapes.ts';
 import { explainSyntaxError } from '../../api/parsing/json.ts';
 import { hasMorePunctuationThan } from '../../api/parsing/punctuation.ts';
 import { ampersandAdvice, nameIn, parseForm } from '../../api/parsing/query.ts';
-import { checkMessageBytes, decodeText, loneSurrogate } from '../../api/parsing/text.ts';
+import { checkMessageBytes, decodeText, loneSurrogate, nulBytesDetail, withoutMark } from '../../api/parsing/text.ts';
 import { elementsOf, namesOf } from '../../protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../protocol/formats/write.ts';
 
@@ -62,7 +62,8 @@ function messageOfForm(text: string): Buffer | HttpError {
   const form = parseForm(text.slice(0, end));
   if (form instanceof HttpError) return form;
   const message = form.get('message');
-  if (message === undefined) return new HttpError('MESSAGE_MISSING');
+  if (message === undefined)
+    return text.includes('\0') ? new HttpError('NOT_UTF8', nulBytesDetail) : new HttpError('MESSAGE_MISSING');
   const other = [...form.keys()].find((name) => name !== 'message');
   if (other === undefined) return messageOfField(message);
   const detail = `${nameIn(other)} is not a valid form field; only message is accepted; ${ampersandAdvice}`;
@@ -71,8 +72,7 @@ function messageOfForm(text: string): Buffer | HttpError {
 
 /** Takes a message from a form field or query parameter. Programs put whole files there, so it loses a byte order mark too. */
 export function messageOfField(text: string): Buffer | HttpError {
-  const bytes = checkMessageBytes(Buffer.from(text, 'utf8'));
-  return bytes instanceof HttpError ? bytes : bounded(bytes);
+  return bounded(withoutMark(Buffer.from(text, 'utf8')));
 }
 
 const tooManyValues = (): HttpError =>

@@ -185,7 +185,8 @@ function messagesOf(path: '/' | '/messages', type: string, bytes: Buffer): strin
     const kind = type.split(';')[0];
     if (path === '/') {
       if (all === '') return undefined;
-      if (kind === 'text/plain') return [all];
+      const isUtf16 = /^(?:\0.\0.|.\0.\0)/s.test(bytes.toString('latin1')) && !/^\0{4}/.test(bytes.toString('latin1'));
+      if (kind === 'text/plain') return isUtf16 ? undefined : [all];
       if (kind === 'application/json' || /^[ \t\r\n]*\{/.test(all))
         return kind === 'application/x-ndjson' ? undefined : [oneOf(all)];
       return kind === 'application/x-www-form-urlencoded' ? [fieldOf(all)] : undefined;

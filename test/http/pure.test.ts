@@ -121,13 +121,15 @@ Bodies('lose a leading byte order mark, but a JSON string keeps its own', () => 
   assert.equal(manyOf('json', '\ufeff["a"]'), ['a']);
   assert.equal(manyOf('ndjson', '\ufeff"a"\n\ufeff"\ufeffb"\n\ufeff\n'), ['a', '\ufeffb'], 'files may be joined');
 });
-Bodies('in UTF-16 without a mark are refused as JSON or as a form, but a message may have NUL bytes', () => {
+Bodies('in UTF-16 without a mark are refused, but a message may have NUL bytes', () => {
   const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
   assert.is(oneOf('json', utf16('"a"')), 'NOT_UTF8');
-  assert.is(oneOf('form', utf16('message=a')), 'MESSAGE_MISSING');
+  assert.is(oneOf('form', utf16('message=a')), 'NOT_UTF8');
   assert.equal(manyOf('json', utf16('["a"]')), { code: 'NOT_UTF8' });
   assert.equal(manyOf('ndjson', utf16('"a"\n')), { code: 'NOT_UTF8', line: 1 });
-  assert.is(oneOf('text', 'a\0b\0'), 'a\0b\0');
+  assert.is(oneOf('text', utf16('ab')), 'NOT_UTF8');
+  assert.is(oneOf('text', '\ufeffa\0b\0'), 'a\0b\0');
+  assert.is(oneOf('text', 'some\0text'), 'some\0text');
   assert.is(oneOf('form', 'message=a%00b%00'), 'a\0b\0');
 });
 Bodies('treat names such as __proto__ as ordinary text', () => {

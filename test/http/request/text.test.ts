@@ -18,7 +18,7 @@ for (const read of [decodeText, checkMessageBytes]) {
       '你好😀',
       ' \n a \n',
       '\ufffd',
-      'h\0i\0',
+      'some\0text\0',
       '8=FIX.4.2\u00019=12\u0001',
     ]) {
       assert.is(describe(read(Buffer.from(text))), text);
