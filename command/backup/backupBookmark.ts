@@ -6,6 +6,9 @@
  */
 import { createHash } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
+import { messageOf } from '../../server/messageOf.ts';
+import { decodeFile } from '../../server/textFile.ts';
+import { ExitError } from '../shared/exitError.ts';
 import type { BackupFile } from './backupFile.ts';
 import type { Checksums } from './checksums.ts';
 
@@ -28,9 +31,19 @@ interface Loaded {
   readonly checksums?: Checksums | undefined;
 }
 
+/** A file in another encoding is refused, because a restore that ignored it would skip the checksums. */
+async function readBookmarkFile(path: string): Promise<string> {
+  const bytes = await readFile(path).catch(() => Buffer.alloc(0));
+  try {
+    return decodeFile(bytes);
+  } catch (error) {
+    throw new ExitError('failed', `${path}: ${messageOf(error)}, or delete it to do without the checksums`);
+  }
+}
+
 /** The result is empty if the bookmark is missing, or belongs to another backup. */
 export async function loadBookmark(file: NamedFile): Promise<Loaded> {
-  const text = await readFile(bookmarkPathOf(file), 'utf8').catch(() => '');
+  const text = await readBookmarkFile(bookmarkPathOf(file));
   const [first = '', fingerprint, count, plain, header = '', streams = ''] = text.trimEnd().split(' ');
   const checksums = plain ? { count: Number(count), plain, header, streams } : undefined;
   const [bookmark, logId] = /^([!-~]{1,100})@\d{1,16}$/.exec(first) ?? [];

@@ -25,6 +25,8 @@ Backup('does not continue such a file with another log, or without its bookmark'
   await world.append(5);
   await world.node.change({ first_id: 4 });
   assert.match(`${await world.backup()}`, 'it is from another log');
+  writeFileSync(`${world.path}.bookmark`, readFileSync(`${world.path}.bookmark`, 'utf8'), 'utf16le');
+  assert.match(`${await world.backup()}`, /\.bookmark: it contains NUL bytes.*save the file as UTF-8/);
   rmSync(`${world.path}.bookmark`);
   assert.match(`${await world.backup()}`, 'nothing shows that this is the same log');
   assert.is(readFileSync(world.path, 'utf8'), saved);
