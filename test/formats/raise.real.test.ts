@@ -2,7 +2,7 @@
  * Real nodes raise a saved folder to the floor format on a bad day (R40). The simulator tries crashes at every point, and
  * test/processes/belowFloor.real.test.ts has the clusters that run an earlier release.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -94,18 +94,17 @@ const takesWrite = (node: RealNode): Promise<void> =>
   untilTrue('a write to succeed', async () => (await node.post('in the new format')).status === 200);
 
 OnDisks('leaves a full disk readable, and is done once there is room', () =>
-  withDisks({ ...oneNode, diskMib: 256 }, async (cluster, disks) => {
+  withDisks({ ...oneNode, diskMib: 512 }, async (cluster, disks) => {
     const node = withSavedFolder(cluster, disks.folder(1));
     // The saved folder lacks the lock of an orderly stop, without which a node needs room to copy its files.
     node.release = refusedRelease;
     cluster.start();
     await cluster.ready();
     await node.kill('SIGTERM');
-    // It has begun or finished its next segment, whose space the new node could use.
-    for (const name of readdirSync(disks.folder(1)))
-      if (name.endsWith(segmentName(8))) rmSync(join(disks.folder(1), name));
     await disks.fill(1, 256 * 1024);
     node.release = undefined;
+    // The reserve grows with the segments. So the log is full, whether or not the old node has prepared its next one.
+    node.env.SEGMENT_MB = '64';
     cluster.start();
     await healthSays(node, 'DISK_FULL');
     await servesReads(cluster, '--stale');

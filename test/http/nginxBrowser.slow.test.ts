@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { installedCommand } from '../../tools/harness/command.ts';
 import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { call } from '../support/httpCall.ts';
 import { needs } from '../support/needs.ts';
@@ -59,7 +60,7 @@ for (const prefix of isSoak ? ['/', '/log/'] : ['/log/']) {
   WithNginx(
     `carries the command at ${prefix}`,
     behindNginx(prefix, async ({ url }) => {
-      const command = pathOf('../../../scripts/command.mjs');
+      const command = installedCommand();
       assert.match(await runTrusting(command, 'status', '--urls', url), /lead/);
     }),
   );

@@ -213,7 +213,7 @@ Backup('a saved pause of the group QUEUE.dead becomes a pause of its queue', asy
   );
   await asUser(async (other) => {
     await other.succeeds(['restore', file]);
-    assert.is(JSON.parse((await other.succeeds('group q --json')).out).paused, true);
+    assert.match((await other.succeeds('groups --json')).out, /^{"group":"q",.*"paused":true/m);
   })();
 });
 

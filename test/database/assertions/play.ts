@@ -1,4 +1,4 @@
-/** In a copy that has a seeded bug (../../simulation/bugs/mutant.ts), `node play.js` prints what notices it first. */
+/** With a seeded bug (../../simulation/bugs/mutant.ts), `node play.ts` prints what notices it first. */
 import { keptAppend, type StreamRequest } from '../../../database/schema/requests.ts';
 import { decodeImage, encodeImage } from '../../../database/table/image.ts';
 import { miscountsOf } from '../../support/tableAudit.ts';

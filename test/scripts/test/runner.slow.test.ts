@@ -46,7 +46,7 @@ Files('pass when all their tests pass', async () => {
 Files('show stack traces with positions in the TypeScript sources', async () => {
   const { output } = await planted(`import { until } from ${waiting}; S('a', () => until('x', () => {}, 0)); S.run();`);
   const [, path = '', line = ''] = /at until \((.*waiting\.ts):(\d+):\d+\)/.exec(output) ?? [];
-  assert.match(readFileSync(path, 'utf8').split('\n')[Number(line) - 1] ?? '', 'throw new Error');
+  assert.match(readFileSync(new URL(path), 'utf8').split('\n')[Number(line) - 1] ?? '', 'throw new Error');
 });
 
 Files('fail with a failing test, and show it', async () => {

@@ -1,5 +1,5 @@
 /**
- * Searches for a seeded bug. In a copy that has the bug (mutant.ts), `node run.js NAME` runs the world that the table lists for
+ * Searches for a seeded bug. With the bug (mutant.ts), `node run.ts NAME` runs the world that the table lists for
  * NAME with one seed after another, until it causes the expected violation. It prints the result as one line of JSON.
  */
 import { seededBugs } from './table.ts';

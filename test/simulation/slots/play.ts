@@ -1,4 +1,4 @@
-/** In a copy that has a seeded bug (../bugs/mutant.ts), `node play.js` prints the first violation of one run. */
+/** With a seeded bug (../bugs/mutant.ts), `node play.ts` prints the first violation of one run. */
 import { SlotWorld } from './slotWorld.ts';
 
 const world = SlotWorld.of(1);

@@ -1,4 +1,4 @@
-/** In a copy that has a seeded bug (../../bugs/mutant.ts), `node hunt.js NAME` prints the first seed that finds it, or nothing. */
+/** With a seeded bug (../../bugs/mutant.ts), `node hunt.ts NAME` prints the first seed that finds it, or nothing. */
 import { runLibrary } from '../run.ts';
 import { libraryBugs, maxSeeds, optionsFor } from './table.ts';
 
