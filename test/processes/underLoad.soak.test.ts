@@ -1,13 +1,19 @@
 /** What must hold while the benchmark's generator writes as fast as the nodes allow. Rates and latencies are not judged. */
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
 import type { EngineJob } from '../../tools/bench/engine/engine.ts';
 import { LoadProcess } from '../../tools/bench/engine/load.ts';
 import { elections } from '../../tools/bench/engine/own.ts';
+import { allocatedIn } from '../../tools/bench/engine/usage.ts';
 import { urlsOf } from '../support/operator.ts';
 import {
   longTimeouts,
+  printNote,
   productionDefaults,
   type RealCluster,
   type RealNode,
@@ -15,6 +21,7 @@ import {
   untilTrue,
   withRunningCluster,
 } from '../support/realCluster.ts';
+import { ok } from '../support/wholeReads.ts';
 
 const UnderLoad = suite('a cluster under load');
 
@@ -108,6 +115,40 @@ UnderLoad('delivers no message of a group twice when its leader is killed', () =
     }
     for (const [stream, found] of delivered) assert.equal(found, values, stream);
   }),
+);
+
+UnderLoad(
+  'keeps disks and memory level under a retention limit, and still reads the first message from the archive',
+  async () => {
+    const keptBytes = 270e6;
+    // Room for the segments that are preallocated, and for what is written between two trims.
+    const spareBytes = 300e6;
+    const rounds = 10;
+    const messagesPerRound = 512 * batches.batch;
+    using bucket = mkdtempDisposableSync(join(tmpdir(), 'dlog-bucket-'));
+    await withRunningCluster({ env: { ...env, ARCHIVE_URL: pathToFileURL(bucket.path).href } }, async (cluster) => {
+      const leader = await cluster.leader();
+      const firstId = Number((await ok(leader.post('the first message'))).json.id);
+      const body = JSON.stringify({ keep: { bytes: keptBytes, seconds: 0 } });
+      await ok(leader.call('/cluster', { method: 'PATCH', body }));
+
+      const memoryMib: number[] = [];
+      for (let round = 1; round <= rounds; round++) {
+        await writeAll(cluster, 'socket', { ...batches, messages: messagesPerRound });
+        memoryMib.push(Math.max(...cluster.nodes.map((node) => node.rssMib())));
+        const diskBytes = Math.max(...(await Promise.all(cluster.nodes.map(({ dataDir }) => allocatedIn(dataDir)))));
+        printNote(`round ${round}: ${Math.round(diskBytes / 1e6)} MB of disk, ${memoryMib.at(-1)} MiB of memory`);
+        assert.ok(diskBytes <= keptBytes + spareBytes, `a node uses ${diskBytes} bytes of disk in round ${round}`);
+      }
+      // Nothing is trimmed in the first round, so the second is the baseline.
+      assert.ok(memoryMib.at(-1)! - memoryMib[1]! <= 64, `memory grew: ${memoryMib.join(', ')} MiB`);
+
+      for (const node of cluster.nodes) {
+        assert.ok(Number((await ok(node.call('/cluster'))).json.first_id) > firstId, `node ${node.id} has not trimmed`);
+        assert.is((await ok(node.call(`/messages/${firstId}`))).json.content, 'the first message');
+      }
+    });
+  },
 );
 
 UnderLoad.run();
