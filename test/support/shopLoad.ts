@@ -3,6 +3,7 @@
  * each order. It remembers what was acknowledged, and carries on through failures until it is stopped.
  */
 import * as assert from 'uvu/assert';
+import { ClosedLoop, type LoopClient } from '../../command/shared/closedLoop.ts';
 import type { HttpAnswer, RealNode } from './realCluster.ts';
 import { pause } from './waiting.ts';
 
@@ -47,10 +48,9 @@ const offsetIn = ({ json }: HttpAnswer): string => (json.offsets as string[])[0]
 
 export function startShop(nodes: readonly RealNode[]): { acknowledged: Acknowledged; stop(): Promise<void> } {
   const acknowledged: Acknowledged = { messages: [], appends: [] };
-  let isStopped = false;
-  const repeat = async (step: (n: number) => Promise<unknown>): Promise<void> => {
-    for (let n = 0; !isStopped; n++) await step(n).catch(() => pause(20)); // The node may be dead.
-  };
+  const repeat = (step: (n: number) => Promise<unknown>): LoopClient => ({
+    call: async (n) => void (await step(n).catch(() => pause(20))), // The node may be dead.
+  });
   const clients = nodes.flatMap((node) => [
     repeat(async (n) => {
       const key = `key-${node.id}-${n}`;
@@ -64,11 +64,6 @@ export function startShop(nodes: readonly RealNode[]): { acknowledged: Acknowled
     }),
     repeat(async () => acknowledged.appends.push(...(await bill(node)))),
   ]);
-  return {
-    acknowledged,
-    stop: async () => {
-      isStopped = true;
-      await Promise.all(clients);
-    },
-  };
+  const loop = new ClosedLoop().start(clients);
+  return { acknowledged, stop: async () => void (await loop.stop()) };
 }

@@ -5,10 +5,12 @@
  * start, pay and run workflows, and share several job queues. The libraries hide every outage, so any call
  * that fails is a fault.
  */
+
 import * as assert from 'uvu/assert';
 import { connect, PermanentFailure, type Queue, RetryLater, type RunningJob } from '../../client/node.ts';
 import { stepQueue } from '../../client/steps/index.ts';
 import * as xstate from '../../client/xstate.ts';
+import { runClient } from '../../command/shared/closedLoop.ts';
 import { asRecord } from '../../protocol/unknown.ts';
 import { lastRelease, libraryOf } from '../../tools/harness/releases.ts';
 import { all, failureOf } from '../client/outcomes.ts';
@@ -437,13 +439,11 @@ export class Application {
 
   /** Takes one step after another, at most one every `everyMs`. */
   #repeat(everyMs: number, step: (n: number) => Promise<void>): void {
-    const loop = async (): Promise<void> => {
-      for (let n = 0; !this.#isStopped; n++) {
-        await Promise.all([step(n), pause(everyMs)]);
-        await this.breaks.mayGoOn();
-      }
+    const call = async (n: number): Promise<void> => {
+      await Promise.all([step(n), pause(everyMs)]);
+      await this.breaks.mayGoOn();
     };
-    this.#loops.push(this.#watch(loop()));
+    this.#loops.push(this.#watch(runClient({ call, isDone: () => this.#isStopped })));
   }
 
   #watch(work: Promise<unknown>): Promise<unknown> {

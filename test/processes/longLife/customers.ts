@@ -4,7 +4,9 @@
  * Only the receipts that are still awaited are kept in memory. So a receipt that nobody awaits is a duplicate, and one that is still
  * awaited at the end is lost.
  */
+
 import { LogError } from '../../../client/node.ts';
+import { runClient } from '../../../command/shared/closedLoop.ts';
 import { pause } from '../../support/waiting.ts';
 import {
   createMail,
@@ -97,16 +99,18 @@ export class Customers {
 
   async #runCustomer(): Promise<void> {
     this.active++;
-    while (!this.#isStopping) {
-      const number = ++this.#added;
-      try {
-        await (this.placesOrders && number % 5 !== 0 ? this.#placeOrder(number) : this.#sendMail(number));
-      } catch (error) {
-        this.#report(`a call for job ${number} has failed: ${error}`);
-        await pause(1_000);
-      }
-    }
+    await runClient({ call: () => this.#runNextJob(), isDone: () => this.#isStopping });
     this.active--;
+  }
+
+  async #runNextJob(): Promise<void> {
+    const number = ++this.#added;
+    try {
+      await (this.placesOrders && number % 5 !== 0 ? this.#placeOrder(number) : this.#sendMail(number));
+    } catch (error) {
+      this.#report(`a call for job ${number} has failed: ${error}`);
+      await pause(1_000);
+    }
   }
 
   async #sendMail(number: number): Promise<void> {
