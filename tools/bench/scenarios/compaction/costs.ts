@@ -1,4 +1,5 @@
 /** The rows of `compaction` that compare a cluster with one that has COMPACTION=0. Each measurement gets a new cluster. */
+import { streamSizes } from '../../../../database/schema/limits.ts';
 import { median } from '../../engine/book.ts';
 import { inTurns, pause, restMs, settleDisk, words } from '../../engine/stage.ts';
 import { cpuMs, diskWrittenBytes } from '../../engine/usage.ts';
@@ -10,6 +11,14 @@ const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b
 const sumOverNodes = ({ running }: Rig, measure: (pid: number) => number): number =>
   sum(running.processes().map(({ pid }) => measure(pid)));
 const olderBytesOf = ({ wanted }: Part): number => (wanted.logMb ?? (wanted.isQuick ? 20 : 200)) * 1e6;
+
+/**
+ * A busy log is first compacted after two gaps between checkpoints (R131), however long that takes. So `pace` and `pauses` have minimum
+ * sizes. The probes of `pauses` are enough to keep a small log from counting as quiet (R151).
+ */
+const minPausesBytes = 2.5 * streamSizes.checkpointGapBytes;
+/** The third gap gives the nodes time to rewrite before the load ends. */
+const minPaceJobs = (3 * streamSizes.checkpointGapBytes) / jobBytes;
 
 /** Returns the results with compaction, and those without. A comparison in which a node has rewritten nothing fails. */
 async function onAndOff<T>(
@@ -29,17 +38,17 @@ async function onAndOff<T>(
   return [on, off];
 }
 
-/** A measurement must span several checkpoints and rewrites, so it takes ten times `--seconds`. */
+/** A measurement must span several checkpoints and rewrites, so it takes ten times `--seconds`, and at least `minPaceJobs`. */
 export async function pace(part: Part): Promise<void> {
   const { runs, seconds, warmMs } = part.wanted;
-  const passFor = (rig: Rig, ms: number): Promise<number> => {
+  const passFor = (rig: Rig, ms: number, minJobs = 0): Promise<number> => {
     const endAt = performance.now() + ms;
-    return passJobs(rig, jobBytes, () => performance.now() >= endAt);
+    return passJobs(rig, jobBytes, (added) => added >= minJobs && performance.now() >= endAt);
   };
   const [on, off] = await onAndOff(part, runs, async (rig) => {
     await passFor(rig, 3 * warmMs);
     const before = { at: performance.now(), cpuMs: sumOverNodes(rig, cpuMs) };
-    const jobs = await passFor(rig, 10_000 * seconds);
+    const jobs = await passFor(rig, 10_000 * seconds, minPaceJobs);
     const rate = (1000 * jobs) / (performance.now() - before.at);
     return { rate, cpuMs: (sumOverNodes(rig, cpuMs) - before.cpuMs) / jobs };
   });
@@ -84,7 +93,7 @@ async function slowestMs(call: () => Promise<unknown>, ms: number): Promise<numb
  */
 export async function pauses(part: Part): Promise<void> {
   const [on, off] = await onAndOff(part, part.wanted.runs, async (rig) => {
-    for (let bytes = 0; bytes < olderBytesOf(part); bytes += 1.5e6) {
+    for (let bytes = 0; bytes < Math.max(minPausesBytes, olderBytesOf(part)); bytes += 1.5e6) {
       await writeStreams(rig, 'lasting/', 0.5e6);
       await writeStreams(rig, 'passing/', 1e6);
     }
