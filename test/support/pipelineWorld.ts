@@ -229,11 +229,11 @@ export class PipelineWorld {
     for (const peer of this.others) this.receive({ type: 'ping.noted', peer, ping: aPing(), rttMs });
   }
   /** Triggers one heartbeat of this node. */
-  beat(quorumConnected = true): void {
+  beat(quorumConnected = true, suspectMs = timing.suspectMs): void {
     this.receive({
       type: 'ping.fill',
       ping: aPing(),
-      timing,
+      timing: { ...timing, suspectMs },
       intervalMs: timing.heartbeatMs,
       quorumConnected,
       hasLeader: true,

@@ -14,6 +14,8 @@ import { Leader } from './leader.ts';
 /** If a connected follower has not answered for this many suspicion timeouts, the leader resends from its match index. */
 const unansweredSuspicions = 8;
 const fsyncStuckMs = 1000;
+/** A heartbeat that is this late shows a pause of the process, however long the suspicion timeout is. The disk is not to blame for that. */
+const pausedFromMs = fsyncStuckMs / 4;
 
 export class Leading extends Role {
   override readonly kind = 'leading';
@@ -124,7 +126,7 @@ export class Leading extends Role {
     if (leader.established) leader.changes.look();
     if (leader.changes.isDue(now) || leader.decider.isDue) leader.flush();
     const ends = this.#ends;
-    if (now - (ends.at(-1)?.at ?? now) > intervalMs + suspectMs) this.#wokeAt = now;
+    if (now - (ends.at(-1)?.at ?? now) > intervalMs + Math.min(suspectMs, pausedFromMs)) this.#wokeAt = now;
     ends.push({ at: now, last: this.core.log.last.index });
     // Even a perfect follower cannot have acknowledged entries that are younger than one round trip and its disk's writes.
     const [longest = 0] = [...leader.followers.progress.values()]

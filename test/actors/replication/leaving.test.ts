@@ -115,4 +115,19 @@ Grey('is stuck if its own fsync has been pending for a second', () => {
   assert.is(stuck(world), 1);
 });
 
+Grey('does not blame its disk for a pause of its own that is shorter than a long suspicion timeout', () => {
+  const suspectMs = 5_000;
+  const world = aLeader();
+  submit(world, { n: 1 });
+  world.beat(true, suspectMs);
+  world.clock.advance(1_500);
+  world.beat(true, suspectMs);
+  assert.is(stuck(world), 0);
+  for (let ms = 0; ms <= 1_000; ms += timing.heartbeatMs) {
+    world.clock.advance(timing.heartbeatMs);
+    world.beat(true, suspectMs);
+  }
+  assert.is(stuck(world), 1, 'the disk has now been silent for a second');
+});
+
 Grey.run();
