@@ -69,6 +69,13 @@ export interface HttpLimits {
   readonly stopGraceMs: number;
 }
 
+/**
+ * The part of the heap in which long-lived objects fit, which `--max-old-space-size` sets. V8 reports only the sum of that and the young
+ * generation, which has up to 96 MiB by default. A limit that leaves too little after those must come with a smaller young generation.
+ */
+const oldSpaceBytes = (heapLimitBytes: number): number =>
+  Math.max(heapLimitBytes - 96 * 1024 * 1024, 0.4 * heapLimitBytes);
+
 export const defaultLimits: HttpLimits = {
   maxConnections: 10_000,
   maxSurplus: 100,
@@ -77,7 +84,7 @@ export const defaultLimits: HttpLimits = {
   maxRequests: 8_192,
   maxPipelined: 1_000,
   maxBodyBytes: 256 * 1024 * 1024,
-  maxHeldBytes: Math.floor(0.6 * getHeapStatistics().heap_size_limit), // The rest is for the node's tables.
+  maxHeldBytes: Math.floor(0.6 * oldSpaceBytes(getHeapStatistics().heap_size_limit)), // The rest is for the node's tables.
   maxAnswerBytes: 256 * 1024 * 1024,
   maxTails: 1_000,
   maxLiveReaders: 7_000,
