@@ -4,6 +4,7 @@ import type { Block, Head } from '../../database/reading/archiveObject.ts';
 import { type ChunkName, nameOfChunk } from '../../protocol/archive/names.ts';
 import type { ArchiveState, Start, Timeline } from '../../protocol/archive/state.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
+import { owned } from '../../protocol/formats/bytes.ts';
 import { type Bucket, batchesIn } from './bucket.ts';
 import { type Catalog, lastWhere } from './catalog.ts';
 import type { Cache } from './downloads.ts';
@@ -119,8 +120,8 @@ export class ChunkReader {
     const download = this.cache.tasks.fork(this.bucket.range(name, offset, end - offset));
     function* load(block: number): Task<readonly Batch[]> {
       const { offset: start, bytes } = head.blocks[block] as Block;
-      // Without the copy, a block that stays in the cache would keep the whole download in memory.
-      const own = Buffer.from((yield* download()).subarray(start - offset, start - offset + bytes));
+      // Otherwise a block that stays in the cache would keep the whole download in memory.
+      const own = owned((yield* download()).subarray(start - offset, start - offset + bytes));
       return batchesIn(name, head, block, own);
     }
     for (let block = from; block < to; block++) this.#block(chunk, block, () => load(block));

@@ -1,5 +1,6 @@
 /** Decodes the writes that a stream index has located, and groups those that lie close enough together to share a read. */
 import { crc32 } from 'node:zlib';
+import { owned } from '../../protocol/formats/bytes.ts';
 import { chunkAfter } from '../schema/bulkOperations.ts';
 import { decodeChunks, type StreamChunk } from '../schema/chunks.ts';
 import { operationCodec } from '../schema/operations.ts';
@@ -23,10 +24,10 @@ export function groupsOf<E extends Entry & { readonly segment?: number }>(
   return groups;
 }
 
-/** The bytes are copied, so that a small message does not keep a large read in memory. */
+/** The messages own their memory, so that a small one does not keep a large read alive. */
 export function chunksIn(bytes: Buffer, { crc, tail }: Entry): StreamChunk[] | 'malformed' {
   if (crc32(bytes) !== crc) return 'malformed';
-  const contents = contentsIn(Buffer.from(bytes));
+  const contents = contentsIn(owned(bytes));
   const ofJob = contents.length === 2 && chunkAfter(contents[0] as Buffer, contents[1] as Buffer, tail);
   if (ofJob) return [ofJob];
   const steps = operationCodec.decode(contents);

@@ -11,6 +11,7 @@ import { maxBodyBytes } from '../../api/content.ts';
 import { HttpError, invalid, orThrow, refusalOf } from '../../api/errors.ts';
 import { parametersOf, parseQuery, type Query, withOnly } from '../../api/parsing/query.ts';
 import { parseParameters } from '../../api/schema/parse.ts';
+import { owned } from '../../protocol/formats/bytes.ts';
 import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { abandon, jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
 import { writeAuditLog } from '../auth/auditLog.ts';
@@ -60,7 +61,7 @@ export function dispatcherOf({ call, handle }: Route): Dispatch {
       holding = new Holding(edge.callMemory, call, query);
       holding.addHead(ctx);
       // On a socket the body is a part of its frame, which must not stay in memory for a long wait.
-      if (holding.isForNews && ctx.whole) ctx.whole = Buffer.from(ctx.whole);
+      if (holding.isForNews && ctx.whole) ctx.whole = owned(ctx.whole);
       const bytes = readsBody ? await bodyOf(edge, ctx, holding, maxBytes) : noBytes;
       if (bytes === undefined) return abandon(ctx);
       const body = bodyIn(call, bytes);

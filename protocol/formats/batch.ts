@@ -25,7 +25,7 @@ import type { KeyFloors, KeyRecord } from '../dedup/keyPolicy.ts';
 import type { Keys } from '../dedup/keys.ts';
 import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
 import { Configuration, decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
-import { ByteReader } from './bytes.ts';
+import { ByteReader, owned } from './bytes.ts';
 import { CompactedBody, type CompactedFacts, CompactedWriter, placeOfRecord } from './compactedBatch.ts';
 import {
   compactionVersion,
@@ -114,9 +114,9 @@ export class Batch implements BatchHeader {
     const told = readCheckpointEntry(reader);
     return reader.done ? told : null;
   }
-  /** Copies the bytes. Batches from recovery are views of a large block, which they would otherwise keep in memory. */
+  /** A batch that was read from a file is a view of a large block. Keep this one instead, which does not hold that block in memory. */
   copy(): Batch {
-    return new Batch(Buffer.from(this.bytes));
+    return new Batch(owned(this.bytes));
   }
   get crc(): number {
     return this.bytes.readUInt32BE(4);
@@ -215,7 +215,7 @@ export function encodeBatch(
 }
 
 function beginBatch(length: number, version: number, flags: number, header: BatchHeader, writeCount: number): Buffer {
-  const bytes = Buffer.allocUnsafe(length);
+  const bytes = Buffer.allocUnsafeSlow(length); // The caches keep a batch, so it must not be a part of Node's shared block.
   bytes.writeUInt32BE(length, 0);
   bytes[8] = version;
   bytes[9] = batchTypes.indexOf(header.type);

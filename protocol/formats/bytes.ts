@@ -13,6 +13,19 @@ const shortTextBytes = 64;
 
 export const varintBytes = (value: number): number => (value < 0x80 ? 1 : 1 + varintBytes(Math.floor(value / 0x80)));
 
+/**
+ * Returns the same bytes in a buffer that keeps little else in memory. Whatever is kept must pass through this.
+ *
+ * A view keeps all of its memory alive, and most small buffers are views: of a read, of a frame, or of the 64 KiB block from which
+ * `Buffer.from` and `Buffer.allocUnsafe` cut them. A cache that counts only their lengths could thus hold hundreds of times its limit.
+ */
+export function owned(bytes: Buffer): Buffer {
+  if (bytes.buffer.byteLength <= 2 * bytes.length) return bytes;
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
 /** A buffer that grows as needed. Fixed-width numbers are big-endian. */
 export class ByteWriter {
   #bytes: Buffer;

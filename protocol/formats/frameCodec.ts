@@ -21,7 +21,7 @@ import {
   readConfiguration,
 } from '../membership/configuration.ts';
 import { Batch, decodeBatch } from './batch.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader, ByteWriter, owned } from './bytes.ts';
 import {
   type DiskSpace,
   type Forward,
@@ -121,7 +121,7 @@ const readSignedSmall = (from: ByteReader): number => from.u16() - 32_768;
 const noBatch = new Batch(Buffer.alloc(64));
 function withBatch<F>(fields: F & { readonly crc?: number }, tail: Buffer): (F & { batch: Batch }) | 'malformed' {
   const { crc, ...more } = fields;
-  const batch = decodeBatch(tail);
+  const batch = decodeBatch(owned(tail));
   return batch === 'malformed' || batch.crc !== crc ? 'malformed' : ({ ...more, batch } as F & { batch: Batch });
 }
 
@@ -350,7 +350,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     readTail: (fields, tail) => {
       // Copy field by field. This runs for every batch, and an object rest pattern would cost more than all of the decoding.
       const { epoch, previous, commit, readRound, quiet, begins, crc } = fields as typeof fields & { crc?: number };
-      const batch = fields.batch && decodeBatch(tail, true, true);
+      const batch = fields.batch && decodeBatch(owned(tail), true, true);
       if (batch === 'malformed' || crc !== (batch?.crc ?? 0) || (!batch && tail.length > 0)) return 'malformed';
       const whole = { epoch, previous, commit, readRound, quiet, batch };
       return begins ? { ...whole, begins } : whole;

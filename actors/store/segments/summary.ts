@@ -15,7 +15,7 @@ import { crc32 } from 'node:zlib';
 import type { LogPlace } from '../../../protocol/dedup/keyedWrites.ts';
 import type { Index, Lamport } from '../../../protocol/epoch.ts';
 import { type Batch, decodeBatch } from '../../../protocol/formats/batch.ts';
-import { ByteReader, ByteWriter } from '../../../protocol/formats/bytes.ts';
+import { ByteReader, ByteWriter, owned } from '../../../protocol/formats/bytes.ts';
 import type { EpochRun } from '../../../protocol/logicalLog.ts';
 
 /** Changes whenever the summary format changes. */
@@ -96,7 +96,7 @@ export function decodeSummary(bytes: Buffer): Summary | 'malformed' {
   const bounds = { header: reader.u32(), next: reader.u32(), stamp: reader.u32() };
   const [end, droppedTo, messageLamport] = [reader.varint(), reader.varint(), reader.varint()];
   const runs = list(() => ({ epoch: reader.varint(), firstIndex: reader.varint() }));
-  const configurations = list(() => decodeBatch(Buffer.from(reader.bytes())));
+  const configurations = list(() => decodeBatch(owned(reader.bytes())));
   const jumps = list(() => reader.varint());
   const marks = new Float64Array(reader.varint());
   for (let i = 0; i < marks.length; i++) marks[i] = reader.varint() + (marks[i - markColumns] ?? 0);

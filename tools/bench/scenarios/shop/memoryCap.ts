@@ -5,9 +5,8 @@
  * Each node has a cgroup of 512 MiB, which includes its page cache. 64 callers add jobs while one worker runs them, and they wait whenever
  * 5,000 jobs are waiting. So the rate is that of jobs that are both added and run.
  */
-import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { connect } from '../../../../client/node.ts';
+import { MemoryCaps } from '../../../harness/memoryCaps.ts';
 import { clusterOf, elections, VerdictBuilder } from '../../engine/own.ts';
 import { pause, restMs, type Scenario, type Stage, times, words } from '../../engine/stage.ts';
 import { peakResidentMiB, residentMiB } from '../../engine/usage.ts';
@@ -20,34 +19,11 @@ const capMiB = 512;
 const callers = 64;
 const maxBacklog = 5_000;
 
-/** Makes a cgroup below that of this process, so that any limits on the benchmark as a whole still apply. */
-function makeCgroup(name: string): string {
-  const own = /^\d+:memory:(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
-  if (own === undefined) throw new Error('the cap needs the memory controller of cgroup v1, which this machine lacks');
-  const folder = join('/sys/fs/cgroup/memory', own, name);
-  mkdirSync(folder);
-  // The second limit includes swap, and exists only if the kernel accounts for that.
-  for (const limit of ['memory.limit_in_bytes', 'memory.memsw.limit_in_bytes'].map((file) => join(folder, file)))
-    if (existsSync(limit)) writeFileSync(limit, `${capMiB * 2 ** 20}`);
-  return folder;
-}
-
 async function startCapped(folder: string): Promise<Running> {
-  const cgroups: string[] = [];
-  const removeCgroups = (): void => {
-    for (const cgroup of cgroups.splice(0)) rmdirSync(cgroup);
-  };
-  const under = (id: number): string[] => {
-    cgroups.push(makeCgroup(`bench-${process.pid}-${id}`));
-    return ['sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', cgroups.at(-1)!];
-  };
-  try {
-    const running = await startOurs(folder, { under });
-    return { ...running, stop: () => running.stop().then(removeCgroups) };
-  } catch (error) {
-    removeCgroups();
-    throw error;
-  }
+  using starting = new DisposableStack();
+  const running = await startOurs(folder, { under: starting.use(new MemoryCaps(capMiB)).under });
+  const caps = starting.move();
+  return { ...running, stop: () => running.stop().then(() => caps.dispose()) };
 }
 
 async function run(stage: Stage): Promise<void> {
