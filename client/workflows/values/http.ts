@@ -7,7 +7,7 @@
  */
 
 import { asRecord } from '../../../protocol/unknown.ts';
-import { mayHoldCredential, withoutQueries } from './credentials.ts';
+import { mayHoldCredential, withoutQueries } from '../../values/credentials.ts';
 import { define, lossOf, withLoss } from './losses.ts';
 import { classOf, hasMethod, isField, isObject, isPrivate, membersOf, peek } from './shapes.ts';
 
