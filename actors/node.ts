@@ -40,6 +40,7 @@ import type { KeyMemory } from '../protocol/dedup/keyTable.ts';
 import { defaultTiming } from '../protocol/election/timing.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { hasJoined } from '../protocol/formats/identityRecord.ts';
+import { newestFormat } from '../protocol/formats/logFormats.ts';
 import { archive } from './archive/archive.ts';
 import { clock } from './clock.ts';
 import { election } from './election/election.ts';
@@ -386,6 +387,7 @@ export function createNode(options: NodeOptions): Node {
     autoVote: false,
     past: null,
     about: { release: '', address: '' },
+    foundingFormat: newestFormat,
     ...options,
     voters: [...options.voters].sort((a, b) => a - b),
     ports: { ...options.ports, disk: timedDisk.port, log: record.log },

@@ -47,6 +47,8 @@ export interface NodeOptions {
   readonly past?: Past | null;
   /** The release and address that this node announces to its peers. */
   readonly about?: About;
+  /** The newest log format in which a cluster begins if this node founds it. Tests lower it to run in the floor format (R40). */
+  readonly foundingFormat?: number;
   /** Called once if the node cannot continue. It must end the process. */
   readonly failed?: (reason: string) => void;
   /** Called for every event that is delivered to an actor. */
@@ -171,6 +173,7 @@ export const formationInput = (context: NodeContext) => ({
   identity: recoveredOf(context).identity,
   configuration: logOf(context).configurations.newest,
   about: context.about,
+  foundingFormat: context.foundingFormat,
   priority: context.priority,
   memoryLost: recoveredOf(context).memoryLost,
   clock: context.ports.clock,

@@ -133,7 +133,7 @@ export const getCluster = call({
       status: 200,
       answer: {
         revision: 0,
-        format: { agreed: 10, known: 10 },
+        format: { agreed: 11, known: 11 },
         first_id: 1,
         keep: { bytes: 0, seconds: 0 },
         is_changing: false,
@@ -144,7 +144,7 @@ export const getCluster = call({
             disk: '9f3b61d02c5e4a17',
             role: 'votes',
             release: '0.14.0',
-            format: 10,
+            format: 11,
             address: '127.0.0.1:9001',
             missing: 0,
             is_leader: true,
@@ -276,7 +276,7 @@ export const patchCluster = call({
     'STOPPING',
   ],
   examples: [
-    { path: '/cluster', body: sentJson('{"format": 10}'), status: 200, answer: { revision: 0 } },
+    { path: '/cluster', body: sentJson('{"format": 11}'), status: 200, answer: { revision: 0 } },
     refused('/cluster', 'CLUSTER_REFUSED', 'a cluster needs 1, 3, 5 or 7 distinct voters, but got 8001, 8002', {
       body: sentJson('{"voters": [8001, 8002]}'),
     }),

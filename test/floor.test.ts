@@ -23,7 +23,7 @@ const placesOf = (found: typeof lines): string[] => found.map(({ place }) => pla
 const Floor = suite('the floor of the log formats (R40)');
 
 Floor('is at most one below the newest format', () => {
-  assert.ok(newestFormat === floorFormat || newestFormat === floorFormat + 1);
+  assert.ok([0, 1].includes(newestFormat - floorFormat));
 });
 
 Floor('lies below every gate', () => {

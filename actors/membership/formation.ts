@@ -43,6 +43,7 @@ export interface FormationInput {
   /** The newest configuration in this node's log (R26). */
   readonly configuration: Configuration;
   readonly about: About;
+  readonly foundingFormat: number;
   readonly priority: number;
   readonly memoryLost: boolean;
   readonly clock: Pick<Clock, 'now'>;
@@ -266,12 +267,12 @@ export const formation = setup({
         tellLink({ self, system }, peer, { type: 'hello.refused', key: connection, reason: judgement.reason });
     },
     draw: enqueueActions(({ context, enqueue, self, system }) => {
-      const { identity, random, handshakes } = context;
+      const { identity, random, handshakes, foundingFormat } = context;
       const roster: Roster = new Map(
         identity.membership.map((id) => [id, handshakes.get(id)?.hello.incarnation ?? identity.incarnation]),
       );
       const clusterId = drawId(() => random.next());
-      const foundersFormat = Math.min(newestFormat, ...handshakes.values().map(({ hello }) => hello.about.format));
+      const foundersFormat = Math.min(foundingFormat, ...handshakes.values().map(({ hello }) => hello.about.format));
       enqueue.assign({ clusterId, roster, foundersFormat });
       enqueue(() => tell({ self, system }, 'writer', { type: 'roster.persist', clusterId, roster, foundersFormat }));
     }),

@@ -28,7 +28,9 @@ export const upgrade = clientCommand({
     const { url, view } = await clusterNow(context);
     const { agreed } = view.format;
     // The node that answered may run an older release than the others. Then the upgrade is blocked, rather than already done.
-    const known = Math.max(view.format.known, ...view.nodes.map(({ is_up, format }) => (is_up && format) || 0));
+    const newest = Math.max(view.format.known, ...view.nodes.map(({ is_up, format }) => (is_up && format) || 0));
+    // A log below the floor is led by a node of the previous release, which can raise it only that far.
+    const known = agreed < floorFormat ? Math.min(newest, floorFormat) : newest;
     const tell = (words: string): Promise<void> => context.report({ format: Math.max(agreed, known) }, words);
     if (agreed >= known && known < newestFormat) context.warn(`${restartFirst}\n`);
     if (agreed >= known) return tell(`The log already has format ${agreed}, the newest that these nodes support.`);

@@ -16,4 +16,4 @@ export const floorFormat = 10;
 export const floorRelease = '0.13.0';
 
 /** The newest format that this release knows. It is at most one above the floor. */
-export const newestFormat = 10;
+export const newestFormat = 11;

@@ -11,6 +11,7 @@ import type { StreamSizes } from '../../database/schema/limits.ts';
 import type { KeyMemory } from '../../protocol/dedup/keyTable.ts';
 import { defaultTiming, type TimingConfig } from '../../protocol/election/timing.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
+import { floorFormat, newestFormat } from '../../protocol/formats/logFormats.ts';
 import { maxVoters } from '../../protocol/membership/configuration.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
 import type { WireShape } from '../support/simulatedNetwork.ts';
@@ -76,6 +77,8 @@ export interface GroupsPlan {
 }
 
 export interface Plan {
+  /** The log format in which the cluster begins. */
+  readonly format: number;
   readonly voters: readonly NodeId[];
   /** The nodes that join with empty disks in runs with membership changes, and the other nodes listed in their PEERS. */
   readonly newcomers: ReadonlyMap<NodeId, readonly NodeId[]>;
@@ -235,6 +238,10 @@ function withCompaction(plan: Plan, options: PlanOptions, random: SeededRandom):
   };
 }
 
+/** Most seeds run in the newest log format, and the others in the floor, as a cluster does until `upgrade`. */
+export const drawFormat = (random: SeededRandom): number =>
+  random.fork('format').chance(0.3) ? floorFormat : newestFormat;
+
 function trimChance({ archive }: PlanOptions, hasStreams: boolean): number {
   if (archive) return 1;
   return hasStreams ? 0.7 : 0.3;
@@ -287,6 +294,7 @@ export function drawPlan(random: SeededRandom, { calm = false, ...wanted }: Plan
   // Only old segments may rot, so use small segments.
   const segmentBytes = faults.includes('rot') ? 32 * 1024 : drawnBytes;
   const plan: Plan = {
+    format: drawFormat(random),
     voters,
     newcomers,
     autoVote,

@@ -152,6 +152,7 @@ class Run implements FaultContext {
       clockRates,
       wallRates,
       timing,
+      format: this.plan.format,
       autoVote: this.plan.autoVote,
       membership: this.#peers,
       ...(keyMemory && { keyMemory }),

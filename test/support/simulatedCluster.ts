@@ -23,6 +23,7 @@ import { maxCooldownMs } from '../../protocol/election/fitness.ts';
 import { defaultTiming, type TimingConfig } from '../../protocol/election/timing.ts';
 import type { Epoch, NodeId } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
+import { newestFormat } from '../../protocol/formats/logFormats.ts';
 import { run } from '../../protocol/task.ts';
 import { logInMemory } from '../../storage/memoryDisk.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
@@ -50,6 +51,8 @@ export interface ClusterOptions extends WireShape {
   readonly streamSizes?: Partial<StreamSizes>;
   /** Gives the nodes an ARCHIVE_URL. `objects` are the bucket's contents, which another cluster may share. */
   readonly archive?: { readonly sizes?: Partial<ArchiveSizes>; readonly objects?: Map<string, Buffer> };
+  /** The log format in which the cluster begins. Default: the newest. */
+  readonly format?: number;
   readonly memory?: boolean;
   readonly autoVote?: boolean;
   /** These nodes run with COMPACTION=0. */
@@ -394,6 +397,7 @@ export class SimulatedCluster {
         ...streamSizes,
       },
       archiveSizes: { ...smallArchiveSizes, ...archive?.sizes },
+      foundingFormat: this.#options.format ?? newestFormat,
       memory,
       autoVote: this.#options.autoVote ?? false,
       compacts: !this.#options.withoutCompaction?.includes(id),

@@ -93,6 +93,7 @@ function aFormation(identity: Identity, more: Partial<FormationInput> = {}): For
     identity,
     configuration: identity.roster ? formedWith(identity.roster) : emptyConfiguration,
     about: { release: '1', address: '' },
+    foundingFormat: newestFormat,
     priority: 0,
     memoryLost: false,
     clock: { now: () => 0 },

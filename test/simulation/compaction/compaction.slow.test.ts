@@ -54,7 +54,7 @@ Compaction("compacts a queue's jobs under the library", async () => {
   const { broken, counts } = await runLibrary({
     seed: 2,
     faults: ['compaction', 'nodeKill'],
-    adjust: (plan) => ({ ...plan, ...onlyQueue, formats: [10], faultyMs: 5000 }),
+    adjust: (plan) => ({ ...plan, ...onlyQueue, faultyMs: 5000 }),
   });
   assert.equal(broken, []);
   for (const name of ['rewrites', 'messagesKept', 'messagesDropped', 'twinReads'] as const)

@@ -1,6 +1,8 @@
 /** What a seed decides before its run begins. Each run has only some kinds of faults, so that one kind does not hide the others. */
+
 import type { WorkerOptions } from '../../../client/types.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
+import { drawFormat } from '../plan.ts';
 import type { QueuePlan } from './queues/drafts.ts';
 import type { ShopPlan } from './shortcuts/shop.ts';
 
@@ -99,6 +101,8 @@ export const arrivals = ['trickle', 'burst', 'backlog', 'bulky'] as const;
 export type Arrival = (typeof arrivals)[number];
 
 export interface Plan {
+  /** The log format in which the cluster begins. */
+  readonly format: number;
   readonly faults: readonly LibraryFaultName[];
   readonly faultEveryMs: number;
   /** How long the faults last. */
@@ -161,6 +165,7 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     ...(random.fork('compaction').chance(0.5) ? (['compaction'] as const) : []),
   ];
   const plan: Plan = {
+    format: drawFormat(random),
     faults: wanted ?? drawn,
     faultEveryMs: random.pick([1500, 4000]),
     faultyMs: random.pick([10_000, 20_000]),

@@ -157,6 +157,7 @@ class Run implements Application, Target, AimedTarget {
           ...(compacts && drawCompactionSizes(root.fork('compaction'))),
         },
         seed: this.#root.seed,
+        format: this.plan.format,
         latencyMs: this.plan.peerLatencyMs,
         ...(this.plan.hasBursts && { tokens: [narrowToken] }),
         ...(this.plan.hasShop && { tokens: narrowTokens }),

@@ -70,6 +70,7 @@ export class OutboxRun implements Target, AimedTarget {
       {
         segmentBytes: 8 * 1024 * 1024,
         seed: root.seed,
+        format: plan.format,
         latencyMs: plan.peerLatencyMs,
         tokens: [narrowToken],
       },

@@ -168,6 +168,7 @@ class StepsRun implements Application, Target, AimedTarget {
           ...(compacts && drawCompactionSizes(this.#root.fork('compaction'))),
         },
         seed: this.#root.seed,
+        format: this.plan.format,
         latencyMs: peerLatencyMs,
       },
       {
