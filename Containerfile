@@ -37,6 +37,7 @@ COPY --from=build --chmod=755 /app/bin ./bin
 COPY --from=production --chown=1000:1000 /empty /data
 COPY --from=production --chown=1000:1000 /empty /logs
 VOLUME ["/data", "/logs"]
+# With this HOST, the node starts only if it has a token, or if API_TOKEN_FOR=nothing opens it (docs/security.md).
 ENV NODE_ENV=production HOST=0.0.0.0 PORT=8080 DATA_DIR=/data LOG_DIR=/logs
 # The command `distributed-log` is on the PATH, and talks to this container's node unless it is given other addresses.
 ENV PATH=/app/bin:$PATH DISTRIBUTED_LOG_OWN_NODE=1

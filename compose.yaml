@@ -1,8 +1,9 @@
 # Three nodes on this machine, at http://127.0.0.1:8001 to 8003; for podman-compose and docker compose.
 #
-#   echo "CLUSTER_SECRET=$(openssl rand -hex 32)" > .env    once
+#   echo "CLUSTER_SECRET=$(openssl rand -hex 32)" >> .env    once
+#   echo "API_TOKEN=$(openssl rand -hex 32)" >> .env         once
 #   podman-compose up --detach
-#   podman-compose down --timeout 30                              without it, older versions kill after one second
+#   podman-compose down --timeout 30                         without it, older versions kill after one second
 #
 # All other settings come from the image (Containerfile). A node logs to stdout and to rotated files in /logs.
 name: distributed-log
@@ -13,9 +14,8 @@ x-environment: &environment
   PEER_TLS: ${PEER_TLS:-preferred}
   # The nodes answer only to these names, to localhost and to IP addresses, so that no web page can call them by a name of its own.
   ALLOWED_HOSTS: ${ALLOWED_HOSTS:-node1,node2,node3,host.docker.internal,host.containers.internal}
-  # If set, every write needs this token. A space means unset: older podman-compose versions do not support an empty default.
-  API_TOKEN: '${API_TOKEN:- }'
-  # Which calls need a token: `writes`, or `all` except health checks, which is the default with TOKENS_FILE.
+  API_TOKEN: ${API_TOKEN:?make one first, as compose.yaml says at its beginning}
+  # With `writes`, reads need no token. A space means unset: older podman-compose versions do not support an empty default.
   API_TOKEN_FOR: '${API_TOKEN_FOR:- }'
   # HTTPS and scoped tokens (docs/security.md). KEYS names the folder with their files, as in TLS_CERT=/keys/node.crt.
   TLS_CERT: '${TLS_CERT:- }'

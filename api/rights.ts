@@ -1,7 +1,7 @@
 /** The rights that a token can have. Each call declares those that it needs (./call.ts). Pure. */
 
-/** Which calls need a token: only writes, or all except the few that reveal nothing from the log. */
-export type TokenFor = 'writes' | 'all';
+/** Which calls need a token: none, only writes, or all except the few that reveal nothing from the log. */
+export type TokenFor = 'nothing' | 'writes' | 'all';
 
 export const rights = ['metrics', 'read', 'write', 'admin'] as const;
 export type Right = (typeof rights)[number];

@@ -63,7 +63,7 @@ export interface Config {
   readonly logFormat: LogFormat;
   /** The address at which other nodes reach this one: `host:port`, or `:port` if the host is unknown. */
   readonly peerAddress: string;
-  /** Null only if all peer addresses are loopback. During rotation it holds two secrets, separated by a space. */
+  /** Null only if all peer addresses are loopback, and the node has no token or no peer. During rotation it holds two secrets, separated by a space. */
   readonly clusterSecret: string | null;
   readonly peerTls: PeerTls;
   /** The token that has all rights, or null if there is none. */
@@ -103,8 +103,10 @@ export type ConfigOutcome = { readonly ok: Config } | { readonly faults: readonl
 export const faultLines = (faults: readonly ConfigFault[]): string[] =>
   faults.map(({ variable, value, accepted }) => `${variable}: ${value}; accepted: ${accepted}`);
 
-/** The secret used if all peers are on this machine and none is configured. It only keeps out accidental connections. */
+/** The secret of nodes that have neither a token nor a secret of their own. It is public, so it only keeps out accidental connections. */
 export const loopbackSecret = 'peers-on-loopback-only';
+
+export const hasToken = ({ apiToken, tokensFile }: Config): boolean => apiToken !== null || Boolean(tokensFile);
 
 const mib = 1024 * 1024;
 const addressOf = (host: string, port: number): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;
@@ -131,7 +133,6 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
   const peerHost = reader.host('PEER_HOST', remote ? '0.0.0.0' : '127.0.0.1');
 
   const clusterSecret = reader.clusterSecret();
-  const tokensFile = reader.text('TOKENS_FILE') ?? null;
   const timing: TimingConfig = {
     heartbeatMs: reader.integer('HEARTBEAT_MS', defaultTiming.heartbeatMs),
     suspectMs: reader.integer('SUSPECT_MS', defaultTiming.suspectMs),
@@ -156,16 +157,15 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
     clusterSecret,
     peerTls: reader.word('PEER_TLS', tlsUses, 'preferred'),
     apiToken: reader.secret('API_TOKEN', tokenAccepted, 1, tokenLengthMax),
-    // An operator who grants read rights in a token file expects them to be enforced.
-    tokenFor: reader.word('API_TOKEN_FOR', tokenUses, tokensFile === null ? 'writes' : 'all'),
-    tokensFile,
+    tokenFor: reader.word('API_TOKEN_FOR', tokenUses, 'all'),
+    tokensFile: reader.text('TOKENS_FILE') ?? null,
     tls: reader.pair('TLS_CERT', 'TLS_KEY'),
     priority: reader.integer('NODE_PRIORITY', 0),
     autoVote: reader.flag('AUTO_VOTE'),
     chaos: reader.flag('CHAOS'),
     inspect: reader.word('INSPECT', inspections, 'off'),
     memory: reader.flag('MEMORY'),
-    compaction: reader.compaction(),
+    compaction: reader.flag('COMPACTION', true),
     archive: reader.archive(),
     timing: Object.freeze(timing),
     segmentBytes: reader.integer('SEGMENT_MB', 32) * mib,
@@ -187,34 +187,45 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
   if (listed !== undefined && idKnown && !isJoining && (voters.length % 2 === 0 || voters.length > votersMax)) {
     reader.fault('PEERS', `${peersAccepted} (there are ${voters.length}, including this node)`);
   }
-  noteRelations(config, remote, reader);
+  noteRelations(config, reader);
+  noteOpenPorts(config, remote, reader);
   return reader.faults.length > 0 ? { faults: reader.faults } : { ok: Object.freeze(config) };
 }
 
 /** Reports values that are valid on their own but inconsistent with each other. */
-function noteRelations(config: Config, remote: boolean, reader: Reader): void {
+function noteRelations(config: Config, reader: Reader): void {
   const { timing, port, peerPort } = config;
-  const sound = (...names: readonly string[]): boolean =>
-    !reader.faults.some(({ variable }) => names.includes(variable));
-  if (timing.suspectMs < 3 * timing.heartbeatMs && sound('SUSPECT_MS', 'HEARTBEAT_MS')) {
+  if (timing.suspectMs < 3 * timing.heartbeatMs && reader.isSound('SUSPECT_MS', 'HEARTBEAT_MS')) {
     const accepted = `at least 3 × HEARTBEAT_MS, so ${3 * timing.heartbeatMs} or more`;
     reader.fault('SUSPECT_MS', accepted, `${timing.suspectMs}`);
   }
-  const tokenSound = sound('API_TOKEN', 'API_TOKEN_FILE', 'API_TOKEN_FOR');
-  if (config.tokenFor === 'all' && config.apiToken === null && config.tokensFile === null && tokenSound) {
-    reader.fault('API_TOKEN_FOR', 'all only together with API_TOKEN, API_TOKEN_FILE or TOKENS_FILE');
-  }
-  if (config.archive !== null && config.memory && sound('MEMORY')) {
+  if (config.archive !== null && config.memory && reader.isSound('MEMORY')) {
     reader.fault('ARCHIVE_URL', 'only without MEMORY, because an archive needs a log on disk');
   }
-  if (port === peerPort && sound('PORT', 'PEER_PORT')) {
+  if (port === peerPort && reader.isSound('PORT', 'PEER_PORT')) {
     reader.fault('PEER_PORT', 'a port other than PORT', `${peerPort}`);
   }
-  const secretSound = sound('CLUSTER_SECRET', 'CLUSTER_SECRET_FILE');
-  if ((remote || !isLoopback(config.peerHost)) && config.clusterSecret === null && secretSound) {
-    reader.fault(
-      'CLUSTER_SECRET',
-      `${secretAccepted}; required (or its file) because some peers are on other machines`,
-    );
+}
+
+/** Reports settings that would let in callers or peers whom the operator has not chosen to let in. */
+function noteOpenPorts(config: Config, remote: boolean, reader: Reader): void {
+  const { host, peerHost, peers, tokenFor } = config;
+  if (reader.isSound('API_TOKEN', 'API_TOKEN_FILE', 'API_TOKEN_FOR', 'HOST')) {
+    const tokens = 'API_TOKEN, API_TOKEN_FILE or TOKENS_FILE';
+    if (hasToken(config)) {
+      if (tokenFor === 'nothing') reader.fault('API_TOKEN_FOR', `nothing only without ${tokens}`);
+    } else if (tokenFor !== 'nothing' && reader.text('API_TOKEN_FOR') !== undefined) {
+      reader.fault('API_TOKEN_FOR', `${tokenFor} only together with ${tokens}`);
+    } else if (tokenFor !== 'nothing' && !isLoopback(host)) {
+      const why = `required (or API_TOKEN_FILE or TOKENS_FILE) because other machines can reach HOST=${host}`;
+      reader.fault('API_TOKEN', `${tokenAccepted}; ${why}. To let everybody read and write, set API_TOKEN_FOR=nothing`);
+    }
+  }
+  if (config.clusterSecret !== null || !reader.isSound('CLUSTER_SECRET', 'CLUSTER_SECRET_FILE')) return;
+  const required = `${secretAccepted}; required (or its file) because`;
+  if (remote || !isLoopback(peerHost)) {
+    reader.fault('CLUSTER_SECRET', `${required} some peers are on other machines`);
+  } else if (hasToken(config) && peers.length > 0) {
+    reader.fault('CLUSTER_SECRET', `${required} any local user could otherwise join as a peer, which needs no token`);
   }
 }

@@ -9,7 +9,7 @@ import { basePath } from './basePath.ts';
 /** The signed-in token, or null. */
 export const session = signal<Caller | null>(null);
 /** Which calls need a token. Null until the node has said so. */
-export const tokenFor = signal<TokenFor | 'nothing' | null>(null);
+export const tokenFor = signal<TokenFor | null>(null);
 
 /** Whether the node would accept a call that needs this right. */
 export function may(grant: Grant): boolean {

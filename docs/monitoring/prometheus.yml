@@ -10,6 +10,8 @@ rule_files:
 
 scrape_configs:
   - job_name: distributed-log # The NodeDown alert depends on this name.
+    # For nodes that have tokens:
+    # authorization: { credentials_file: /etc/prometheus/dlog-token }
     static_configs:
       - targets: ['127.0.0.1:8001', '127.0.0.1:8002', '127.0.0.1:8003']
         labels:

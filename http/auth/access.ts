@@ -19,6 +19,7 @@ import { type Caller, type Grant, rights, type TokenFor } from '../../api/rights
 import { isWrite } from '../connections/isWrite.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import type { ClientRequest } from '../connections/upgrades.ts';
+import { isLocal } from './local.ts';
 
 /** One line of the token file. */
 export interface NamedToken {
@@ -33,7 +34,7 @@ export interface AccessOptions {
   readonly apiToken?: string | undefined;
   /** The named tokens, or undefined if there is no token file. */
   readonly tokens?: readonly NamedToken[] | undefined;
-  /** Which calls need a token. Default: writes only. */
+  /** Which calls need a token. Default: all. Without any token, only `nothing` lets in callers from other machines. */
   readonly tokenFor?: TokenFor | undefined;
   /** Signs the cookies of named tokens. Unless all nodes share it, a browser must sign in at each node. */
   readonly sessionSecret?: string | undefined;
@@ -68,7 +69,7 @@ export class Access {
   constructor({ apiToken, tokens, tokenFor, sessionSecret }: AccessOptions, nowMs: () => number = Date.now) {
     this.#ownKey = apiToken === undefined ? undefined : digest(apiToken);
     this.#sessionSecret = sessionSecret ?? randomBytes(32);
-    this.tokenFor = tokenFor ?? 'writes';
+    this.tokenFor = tokenFor ?? 'all';
     this.#nowMs = nowMs;
     this.#use(tokens);
   }
@@ -86,9 +87,16 @@ export class Access {
     this.#byDigest = callers;
   }
 
-  /** False if no token is configured, in which case every caller may do everything. */
+  /** False if no token is configured, in which case rights are not checked. */
   get isNeeded(): boolean {
     return this.#ownKey !== undefined || this.#named !== undefined;
+  }
+
+  /** Whether this caller may read the log without a token. */
+  isPublicFor(req: IncomingMessage): boolean {
+    if (this.isNeeded) return this.tokenFor === 'writes';
+    // A call on a socket has no HTTP version. The socket's handshake has already passed this check.
+    return this.tokenFor === 'nothing' || !req.httpVersion || isLocal({ req });
   }
 
   /** Returns undefined if the request may proceed. It needs one of the rights in `enough`; by default any valid token will do. */

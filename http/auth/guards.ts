@@ -6,18 +6,20 @@
  * - DNS rebinding: a request must be addressed to an IP address, to localhost, to an allowed host, or to the host of an allowed
  *   origin. Without a list of allowed hosts, this applies only to requests that arrive on loopback. A request with two Host
  *   headers is malformed (RFC 9112 §3.2), since a proxy may have used the other one.
- * - Authentication: if a token is configured, every write needs one. If tokens are required for all calls, so does every call
- *   that reveals anything from the log (access.ts). The token's rights are checked once the route is known (../api/rights.ts).
+ * - Authentication: if a token is configured, every call that changes or reveals anything in the log needs one (access.ts). Its rights
+ *   are checked once the route is known (../api/rights.ts). A node without a token serves only its own machine.
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { calls } from '../../api/calls.ts';
 import { HttpError } from '../../api/errors.ts';
 import { keyHeaders, sessionHeaders } from '../../api/headers.ts';
+import { requestTestOf } from '../../api/paths.ts';
 import { isWrite } from '../connections/isWrite.ts';
 import { opensReads } from '../connections/upgrades.ts';
 import type { Answer } from '../exchange.ts';
 import type { Access } from './access.ts';
+import { isLoopback } from './local.ts';
 
 export interface GuardOptions {
   readonly access: Access;
@@ -29,21 +31,6 @@ export interface GuardOptions {
 }
 
 export type Guard = (req: IncomingMessage, res: Pick<Answer, 'setHeader'>) => HttpError | undefined;
-
-export const isLoopback = (address: string | undefined): boolean =>
-  address !== undefined && (address === '::1' || address.startsWith('127.') || address.startsWith('::ffff:127.'));
-
-const proxyHeaders = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-proto', 'x-real-ip', 'via'];
-
-/**
- * Whether the caller is on this machine. A proxy on this machine also connects from loopback, so any sign of one rules the
- * caller out. HTTP/1.0 is such a sign: nginx adds no header by default, but it speaks HTTP/1.0 before version 1.29.7.
- * A proxy that leaves no sign cannot be detected (docs/proxy.md).
- */
-export const isLocal = ({ req }: { readonly req: IncomingMessage }): boolean =>
-  isLoopback(req.socket.remoteAddress) &&
-  req.httpVersion === '1.1' &&
-  proxyHeaders.every((name) => req.headers[name] === undefined);
 
 /** Strips the port from `host`, and the brackets from `[::1]`. */
 function hostName(host: string): string {
@@ -59,7 +46,7 @@ const hasPath = (url: string): boolean => URL.canParse(url) && new URL(url).path
 
 export function createGuard(options: GuardOptions): Guard {
   const origins = new Set(options.allowedOrigins.map((origin) => origin.toLowerCase()));
-  const { allowedHosts = [] } = options;
+  const { access, allowedHosts = [] } = options;
   const names = new Set([...allowedHosts, ...[...origins].map((origin) => hostName(hostOf(origin)))]);
   const domains = ['.localhost', ...allowedHosts.filter((name) => name.startsWith('.'))];
   const checksHost = (req: IncomingMessage): boolean => allowedHosts.length > 0 || isLoopback(req.socket.localAddress);
@@ -104,10 +91,22 @@ export function createGuard(options: GuardOptions): Guard {
     if (headers.origin !== undefined && origins.has(headers.origin.toLowerCase())) allowPage(res, headers.origin);
     if ((isWrite(req) || opensReads(req)) && !isAllowedOrigin(req))
       return new HttpError('FOREIGN_ORIGIN', headers.origin?.slice(0, 100));
+    if (!access.isNeeded && !access.isPublicFor(req) && !isHealthCheck(req)) return notFromThisMachine();
     const key = isWrite(req) ? headers['idempotency-key']?.toString() : undefined;
-    return options.access.refusalOf(req) ?? options.access.keyRefusalOf(req, key) ?? refusePrecondition(req);
+    return access.refusalOf(req) ?? access.keyRefusalOf(req, key) ?? refusePrecondition(req);
   };
 }
+
+const isHealthCheck = requestTestOf(calls.filter(({ path }) => path.startsWith('/health')));
+
+const notFromThisMachine = (): HttpError =>
+  new HttpError(
+    'TOKEN_REQUIRED',
+    'this node has no token, so it serves only its own machine, and this request looks proxied',
+    {
+      hint: 'Give the node an API_TOKEN or a TOKENS_FILE, or open it to everybody with API_TOKEN_FOR=nothing. A local client must use HTTP/1.1, and send no header such as X-Forwarded-For.',
+    },
+  );
 
 /**
  * A caller that sends a precondition relies on it, so a write must not go ahead without evaluating it (RFC 9110 §13.1).

@@ -33,7 +33,7 @@ export const getSpaceAdvice = route(api.getSpaceAdvice, ({ edge, ctx }) =>
 
 /** This also works for /health, which needs no token. */
 export function readableBy(access: Access, { req }: Exchange): MayRead {
-  if (!access.isNeeded || access.tokenFor !== 'all') return () => true;
+  if (access.isPublicFor(req)) return () => true;
   return (streams) => access.callerOf(req)?.may.some((held) => covers(held, grantFor('read', streams))) ?? false;
 }
 

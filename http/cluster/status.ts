@@ -16,7 +16,7 @@ export const getHealth = route(api.getHealth, ({ edge, ctx }) => {
   const { nodeId, leaderId, identityTrouble, role } = status;
   const { access } = edge;
   // Anyone who may read messages also sees the object store's errors, in the response to a failed read.
-  const mayRead = !access.isNeeded || access.tokenFor !== 'all' || access.callerOf(ctx.req) !== undefined;
+  const mayRead = access.isPublicFor(ctx.req) || access.callerOf(ctx.req) !== undefined;
   const problems = problemsOf(status, edge, mayRead, readableBy(access, ctx));
   const lag = roundedLag(status.archive);
   const cluster = edge.node.cluster();

@@ -15,7 +15,7 @@ import { owned } from '../../protocol/formats/bytes.ts';
 import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { abandon, jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
 import { writeAuditLog } from '../auth/auditLog.ts';
-import { isLocal } from '../auth/guards.ts';
+import { isLocal } from '../auth/local.ts';
 import { requireNeeds, requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import type { Exchange } from '../exchange.ts';

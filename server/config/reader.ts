@@ -8,6 +8,7 @@ import { type ArchiveLocation, parseArchiveUrl } from '../../storage/archive/loc
 import { messageOf } from '../messageOf.ts';
 import {
   flag,
+  hostsAccepted,
   type IntegerName,
   integers,
   nodeUrlsAccepted,
@@ -117,6 +118,11 @@ export class Reader {
     this.faults.push({ variable, value, accepted });
   }
 
+  /** Whether none of these variables has an error so far. */
+  isSound(...names: readonly string[]): boolean {
+    return !this.faults.some(({ variable }) => names.includes(variable));
+  }
+
   /** The variable is required if `byDefault` is undefined. */
   integer(name: IntegerName, byDefault: number | undefined): number {
     const text = this.text(name);
@@ -125,14 +131,10 @@ export class Reader {
     return value ?? byDefault ?? ranges[name].min;
   }
 
-  /** The name may have been set for another program, so no value is an error. An unknown one turns compaction off, which loses nothing. */
-  compaction(): boolean {
-    return wordsForOn.includes(this.text('COMPACTION')?.toLowerCase() ?? 'on');
-  }
-
-  flag(name: string): boolean {
+  flag(name: string, byDefault = false): boolean {
     const text = this.text(name)?.toLowerCase();
-    if (text === undefined || ['0', 'false', 'no', 'off'].includes(text)) return false;
+    if (text === undefined) return byDefault;
+    if (['0', 'false', 'no', 'off'].includes(text)) return false;
     if (!wordsForOn.includes(text)) this.fault(name, flag);
     return true;
   }
@@ -218,15 +220,16 @@ export class Reader {
   }
 
   /**
-   * Django and other frameworks read this variable too, so it may have been set for another program, and no value is an error. An
-   * entry that is no name matches nothing. A list with `*` counts as unset, so that loopback keeps its protection.
+   * Django and other frameworks read this variable too, so their spellings are accepted. IP addresses need no entry.
+   * A list with `*` counts as unset, so that loopback keeps its protection.
    *
    * A list always includes the name that the node listens on, because the health check calls it by that name (health.ts).
    */
   allowedHosts(ownHost: string): readonly string[] {
     const entries = splitHosts(this.text('ALLOWED_HOSTS') ?? '');
     if (entries.length === 0 || entries.includes('*')) return [];
-    const names = entries.map(normalizeHost).filter(isHostPattern);
+    const names = entries.filter((entry) => !ipv6.test(entry)).map(normalizeHost);
+    if (!names.every(isHostPattern)) this.fault('ALLOWED_HOSTS', hostsAccepted);
     return [...names, ownHost.toLowerCase()];
   }
 

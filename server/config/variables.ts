@@ -57,9 +57,10 @@ export const peersAccepted = `id@host:port,… : an odd number of voters from 1 
 export const secretAccepted = `at least ${secretLengthMin} printable characters, no spaces; during rotation, two secrets separated by a space or newline`;
 export const tokenAccepted = `1 to ${tokenLengthMax} printable characters, no spaces`;
 export const originsAccepted = 'https://name or http://name:port, …';
+export const hostsAccepted = 'name or .domain, … ; a list with `*` counts as unset';
 export const nodeUrlsAccepted = 'id@https://name or id@http://name:port/prefix, … ; each id once';
 export const tlsUses: readonly PeerTls[] = ['off', 'preferred', 'required'];
-export const tokenUses: readonly TokenFor[] = ['writes', 'all'];
+export const tokenUses: readonly TokenFor[] = ['all', 'writes', 'nothing'];
 export const levels: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
 export const formats: readonly LogFormat[] = ['bunyan', 'gcp'];
 export const inspections: readonly Inspection[] = ['off', 'actors', 'all'];
@@ -123,7 +124,7 @@ export const variables: readonly Variable[] = [
   {
     name: 'CLUSTER_SECRET',
     accepted: secretAccepted,
-    byDefault: 'none; required if a peer is on another machine',
+    byDefault: 'none; required if a peer is on another machine, or with both peers and tokens',
     meaning: 'shared secret that authenticates the nodes and encrypts their traffic; the same on every node',
   },
   { name: 'CLUSTER_SECRET_FILE', accepted: 'file', byDefault: 'none', meaning: 'reads the secret from a file' },
@@ -137,15 +138,16 @@ export const variables: readonly Variable[] = [
   {
     name: 'API_TOKEN',
     accepted: tokenAccepted,
-    byDefault: 'none',
+    byDefault: 'none; a token is required if `HOST` is not loopback',
     meaning: 'bearer token that requests must then carry; grants full access',
   },
   { name: 'API_TOKEN_FILE', accepted: 'file', byDefault: 'none', meaning: 'reads the token from a file' },
   {
     name: 'API_TOKEN_FOR',
     accepted: tokenUses.join(', '),
-    byDefault: 'writes; `all` with `TOKENS_FILE`',
-    meaning: "which requests need a token; `all` exempts health checks and the dashboard's static files",
+    byDefault: 'all',
+    meaning:
+      'which requests need a token; health checks never do. `nothing` [opens a node](security.md#open-nodes) that has no token',
   },
   {
     name: 'TOKENS_FILE',
@@ -192,7 +194,7 @@ export const variables: readonly Variable[] = [
   },
   {
     name: 'COMPACTION',
-    accepted: '1, true, yes, on; anything else is off',
+    accepted: flag,
     byDefault: 'on',
     meaning: '[frees the space of deleted data](operations.md#disk-space); the same on every node',
   },
@@ -249,7 +251,7 @@ export const variables: readonly Variable[] = [
   },
   {
     name: 'ALLOWED_HOSTS',
-    accepted: 'name or .domain, … ; a list with `*` counts as unset',
+    accepted: hostsAccepted,
     byDefault: 'any name, except on loopback',
     meaning:
       'the only [host names](security.md#host-names) that the node answers to, besides IP addresses and `localhost`',

@@ -7,7 +7,7 @@ import { tokensIn } from '../../http/auth/tokenFile.ts';
 import { type Certificate, validityOf } from '../../http/connections/certificate.ts';
 import type { HttpServer } from '../../http/server.ts';
 import { isLoopback } from '../config/reader.ts';
-import type { Config } from '../config.ts';
+import { type Config, hasToken } from '../config.ts';
 import { type Following, followFiles } from './followedFiles.ts';
 
 export class CredentialFiles {
@@ -61,8 +61,8 @@ export class CredentialFiles {
 }
 
 /** Warns if tokens would cross the network unencrypted. Returns undefined otherwise. */
-export function clearTextWarning({ tls, host, apiToken, tokensFile }: Config): string | undefined {
-  const hasToken = apiToken !== null || Boolean(tokensFile);
-  if (tls || isLoopback(host) || !hasToken) return undefined;
+export function clearTextWarning(config: Config): string | undefined {
+  const { tls, host } = config;
+  if (tls || isLoopback(host) || !hasToken(config)) return undefined;
   return `clients reach ${host} over plain HTTP, so anyone on the network path can read tokens and messages. Set TLS_CERT and TLS_KEY, or put an HTTPS proxy in front of this port`;
 }

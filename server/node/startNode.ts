@@ -7,7 +7,7 @@
  * If `DATA_MARKER` names a file, nothing is written unless the data directory contains it. Otherwise the empty mount point of a
  * missing disk would start as a voter that has forgotten everything.
  */
-import { randomInt } from 'node:crypto';
+import { randomInt, randomUUID } from 'node:crypto';
 import { accessSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import type { NodeFacade } from '../../actors/facade.ts';
@@ -29,7 +29,7 @@ import type { RefusedHandshake } from '../../transport/refusals.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { NodeChaos } from '../chaos/chaos.ts';
 import { CuttableLinks } from '../chaos/cuttableLinks.ts';
-import { type Config, loopbackSecret } from '../config.ts';
+import { type Config, hasToken, loopbackSecret } from '../config.ts';
 import { emptyLogWarning, ownerOf } from '../dataFolders.ts';
 import type { Logger } from '../logging/logger.ts';
 import { messageOf } from '../messageOf.ts';
@@ -175,7 +175,8 @@ export async function startNode(
     peers: new Map(config.peers.map((peer) => [peer.id, peer])),
     host: config.peerHost,
     port: config.peerPort,
-    secret: config.clusterSecret ?? loopbackSecret,
+    // A peer needs no token, so a node that has one never uses the public secret. Without a secret of its own, nobody can join it.
+    secret: config.clusterSecret ?? (hasToken(config) ? randomUUID() : loopbackSecret),
     tls: config.peerTls,
     onRefused: (refused) => logger.write('warn', 'greeting_refused', wordsOf(refused), { ...refused }),
   });

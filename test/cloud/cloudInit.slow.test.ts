@@ -51,7 +51,7 @@ Init('has a configuration that the node accepts', () => {
       assert.ok('ok' in outcome, JSON.stringify(outcome));
       const { nodeId, port, peerPort, voters, apiToken, tokenFor, keepAliveMs, priority } = outcome.ok;
       assert.equal([nodeId, port, peerPort, voters], [8002, 8080, 9000, [8001, 8002, 8003]]);
-      assert.equal([apiToken !== null, tokenFor], [token, token ? 'all' : 'writes']);
+      assert.equal([apiToken !== null, tokenFor], [token, token ? 'all' : 'nothing']);
       assert.ok(keepAliveMs > 600_000, 'longer than the 600 s of the load balancer');
       assert.is(priority, 0);
     }

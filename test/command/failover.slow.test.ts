@@ -98,7 +98,7 @@ async function killedMidway(node: TestNode, command: (proxyUrl: string) => Promi
 
 heavy(Failover)(
   'never take a cut list for a whole one, and backup --stale saves a node that has no majority',
-  three,
+  { ...three, http: { tokenFor: 'nothing' } },
   async ({ node, urls, folder }) => {
     const { cluster } = node;
     const first = cluster.node(1);

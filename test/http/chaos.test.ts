@@ -56,7 +56,7 @@ Chaotic(
 const chaos = new NotedChaos();
 Chaotic(
   'are available only to local clients, and never to cross-origin pages',
-  { kill: () => {}, chaos },
+  { kill: () => {}, chaos, tokenFor: 'nothing' },
   async ({ port, lines }) => {
     for (const path of calls) {
       const strangers: readonly (readonly [Record<string, string>, number])[] = [

@@ -12,7 +12,7 @@ import { allowed } from '../support/needs.ts';
 import { printNote, until } from '../support/realCluster.ts';
 import { writeBaseImage } from './baseImage.ts';
 import { LoopbackRegistry } from './loopbackRegistry.ts';
-import { IsolatedPodman, reasonAgainstContainers } from './ownPodman.ts';
+import { apiToken, IsolatedPodman, reasonAgainstContainers } from './ownPodman.ts';
 
 const root = join(import.meta.dirname, '../../');
 const imageScript = join(import.meta.dirname, '../../scripts/image/main.ts');
@@ -183,6 +183,7 @@ const node = (name: string, ...more: readonly string[]): readonly string[] => [
   '--security-opt=no-new-privileges',
   '--env=NODE_ID=8001',
   '--env=PEERS=8001@127.0.0.1:9000',
+  `--env=API_TOKEN=${apiToken}`,
   ...more,
   image,
 ];
@@ -255,6 +256,7 @@ run('runs on a dedicated machine as docs/operations.md describes, and survives a
   const folder = join(own.folder, 'single');
   mkdirSync(folder);
   writeFileSync(join(folder, 'secret'), 'a-secret-of-this-test-run\n', { mode: 0o600 });
+  writeFileSync(join(folder, 'token'), apiToken, { mode: 0o600 });
   const alone = block.replace(/PEERS=\S+/, 'PEERS=8001@127.0.0.1:9000');
   const { code, stderr } = await own.inside(['sh', '-ec', alone], folder);
   assert.is(code, 0, stderr);

@@ -67,6 +67,9 @@ function driverIn(folder: string): 'overlay' | 'vfs' {
   return whyNamespaceFails('mount', line) === undefined ? 'overlay' : 'vfs';
 }
 
+/** The token of the nodes in the containers, which `call` sends. */
+export const apiToken = 'a-token-of-this-test-run';
+
 export class IsolatedPodman {
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
@@ -106,6 +109,7 @@ export class IsolatedPodman {
       // One layer per stage.
       BUILDAH_LAYERS: 'false',
       CLUSTER_SECRET: 'a-secret-of-this-test-run',
+      API_TOKEN: apiToken,
     };
     const own = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'];
     this.#holder = spawn('unshare', [...own, 'sh', '-ec', holderLine], {
@@ -155,7 +159,7 @@ export class IsolatedPodman {
   async call(port: number, path: string, ...curl: readonly string[]): Promise<{ status: number; text: string }> {
     const url = `http://127.0.0.1:${port}${path}`;
     const format = ['--silent', '--max-time', '60', '--write-out', '\n%{http_code}'];
-    const { stdout } = await this.inside(['curl', ...format, ...curl, url]);
+    const { stdout } = await this.inside(['curl', ...format, '--oauth2-bearer', apiToken, ...curl, url]);
     const end = stdout.lastIndexOf('\n');
     return { status: Number(stdout.slice(end + 1)), text: stdout.slice(0, end) };
   }

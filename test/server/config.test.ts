@@ -38,9 +38,10 @@ const readFrom =
     return text;
   };
 
-Reading('starts without compaction if COMPACTION has been set for another program', () => {
+Reading('compacts by default, and refuses a COMPACTION that it does not know', () => {
   const compacts = (COMPACTION: string): unknown => configOf({ COMPACTION }).compaction;
-  assert.equal(['', 'On', '0', 'leveled'].map(compacts), [true, true, false, false]);
+  assert.equal(['', 'On', '0'].map(compacts), [true, true, false]);
+  assert.equal(faulty({ COMPACTION: 'enabled' }), ['COMPACTION']);
 });
 
 Reading('takes an archive, but not in memory, and never shows a URL that it refuses', () => {
@@ -159,8 +160,8 @@ Reading('accepts plain names in ALLOWED_HOSTS, and adds the one that the health 
   assert.equal(configOf({ ALLOWED_HOSTS: ' ' }).allowedHosts, []);
 });
 
-Reading('accepts an ALLOWED_HOSTS that was set for another program', () => {
-  const hostsIn = (list: string) => configOf({ ALLOWED_HOSTS: list, HOST: 'own' }).allowedHosts;
+Reading('accepts ALLOWED_HOSTS as web frameworks spell it, and refuses an entry that is no name', () => {
+  const hostsIn = (list: string) => configOf({ ALLOWED_HOSTS: list, HOST: 'localhost' }).allowedHosts;
   for (const list of ['*', 'app.example,*', '["*"]', ',', '[]']) assert.equal(hostsIn(list), [], list);
   for (const list of [
     'app,.example.com,[::1]',
@@ -168,9 +169,9 @@ Reading('accepts an ALLOWED_HOSTS that was set for another program', () => {
     '["app", "*.example.com"]',
     'https://app/;.example.com:8000',
   ])
-    assert.equal(hostsIn(list), ['app', '.example.com', 'own'], list);
-  // These allow no name, but the node still checks names on every address.
-  for (const list of ['.', '*.', '*:8000', 'app-*.example.com', '^.*$']) assert.equal(hostsIn(list), ['own'], list);
+    assert.equal(hostsIn(list), ['app', '.example.com', 'localhost'], list);
+  for (const list of ['.', '*.', '*:8000', 'app-*.example.com', '^.*$'])
+    assert.equal(faulty({ ALLOWED_HOSTS: list }), ['ALLOWED_HOSTS'], list);
 });
 
 Reading('accepts NODE_URLS with plain URLs, each id once', () => {
@@ -258,7 +259,7 @@ Reading('accepts two secrets during a rotation, on one line or two', () => {
 
 Reading('reads a token file in any supported encoding, and refuses one that is not text', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-token-'));
-  const env = { NODE_ID: '8001', PEERS: three, API_TOKEN_FILE: join(folder, 'token') };
+  const env = { NODE_ID: '8001', PEERS: three, CLUSTER_SECRET: secret, API_TOKEN_FILE: join(folder, 'token') };
   const read = (bytes: string | Buffer): string => {
     writeFileSync(env.API_TOKEN_FILE, bytes);
     const outcome = readConfig(env, readTextFile);
@@ -291,11 +292,30 @@ Reading('names a secret file that cannot be read, and a secret given twice', () 
   assert.equal(faulty({ API_TOKEN: 'x', API_TOKEN_FILE: '/t' }, { '/t': 'x' }), ['API_TOKEN_FILE']);
 });
 
-Reading('requires the token for writes or for all calls, and for all only if a token is set', () => {
-  assert.is(configOf({}).tokenFor, 'writes');
-  assert.is(configOf({ API_TOKEN: 'x', API_TOKEN_FOR: 'all' }).tokenFor, 'all');
-  assert.equal(faulty({ API_TOKEN_FOR: 'all' }), ['API_TOKEN_FOR']);
-  assert.equal(faulty({ API_TOKEN: 'x', API_TOKEN_FOR: 'reads' }), ['API_TOKEN_FOR']);
+Reading('requires the token for all calls by default, and refuses an API_TOKEN_FOR that contradicts the tokens', () => {
+  const guarded = { API_TOKEN: 'x', CLUSTER_SECRET: secret };
+  assert.is(configOf(guarded).tokenFor, 'all');
+  assert.is(configOf({ ...guarded, API_TOKEN_FOR: 'writes' }).tokenFor, 'writes');
+  for (const API_TOKEN_FOR of ['all', 'writes']) assert.equal(faulty({ API_TOKEN_FOR }), ['API_TOKEN_FOR']);
+  for (const API_TOKEN_FOR of ['reads', 'nothing'])
+    assert.equal(faulty({ ...guarded, API_TOKEN_FOR }), ['API_TOKEN_FOR']);
+});
+
+Reading('requires a token beyond loopback, unless the node is opened by name', () => {
+  for (const HOST of ['0.0.0.0', '::', '10.0.0.1', 'node1']) {
+    const env = { HOST, CLUSTER_SECRET: secret, API_TOKEN: '' };
+    assert.match(faultLines(faultsOf(env)).join(), /^API_TOKEN: .*set API_TOKEN_FOR=nothing$/);
+    for (const remedy of [{ API_TOKEN: 'x' }, { TOKENS_FILE: '/t' }, { API_TOKEN_FOR: 'nothing' }])
+      assert.equal(faulty({ ...env, ...remedy }), []);
+  }
+  for (const HOST of ['localhost', '[::1]', '127.0.0.2']) assert.equal(faulty({ HOST }), []);
+});
+
+Reading('requires a secret if the node has both tokens and peers', () => {
+  for (const tokens of [{ API_TOKEN: 'x' }, { TOKENS_FILE: '/t' }]) {
+    assert.equal(faulty(tokens), ['CLUSTER_SECRET']);
+    assert.equal(faulty({ ...tokens, PEERS: '8001@127.0.0.1:9001' }), []);
+  }
 });
 
 Reading('is frozen', () => {

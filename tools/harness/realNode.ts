@@ -63,7 +63,7 @@ export class RealNode extends NodeClient {
   process: NodeProcess | undefined;
 
   constructor(planned: Omit<PlannedNode, 'finds'>, logDir: string, env: NodeJS.ProcessEnv, under: readonly string[]) {
-    super(planned.id, `http://127.0.0.1:${planned.port}`);
+    super(planned.id, `http://127.0.0.1:${planned.port}`, { token: env.API_TOKEN });
     this.port = planned.port;
     this.peerPort = planned.peerPort;
     this.dataDir = planned.dataDir;

@@ -9,7 +9,7 @@ import { call, type HttpCall } from '../../support/realCluster.ts';
 
 const token = 's3cret-of-the-test';
 const bearer = { Authorization: `Bearer ${token}` };
-const closed = { apiToken: token, tokenFor: 'all' } as const;
+const closed = { apiToken: token };
 const statusOf = async ({ port }: HttpWorld, path: string, more: HttpCall = {}): Promise<number> =>
   (await call(port, path, more)).status;
 
@@ -66,7 +66,7 @@ All(
       assert.is(await statusOf(world, '/messages'), 200);
       assert.is(await statusOf(world, '/?message=a', { method: 'POST' }), 401);
     },
-    { apiToken: token },
+    { apiToken: token, tokenFor: 'writes' },
   ),
 );
 All.run();

@@ -149,7 +149,8 @@ Origins.run();
 
 const Tokens = httpSuite('http tokens');
 
-Tokens('are required for every write, but for no read', { apiToken: 's3cret', kill: () => {} }, async (world) => {
+const forWrites = { apiToken: 's3cret', tokenFor: 'writes', kill: () => {} } as const;
+Tokens('can be required for every write, but for no read', forWrites, async (world) => {
   const { node } = world;
   for (const authorization of ['', 'Bearer wrong', 'Bearer', 'Basic s3cret', 's3cret', 'Bearer s3cret2']) {
     for (const path of ['/', '/messages', '/kill', '/metrics/reset']) {
@@ -163,6 +164,18 @@ Tokens('are required for every write, but for no read', { apiToken: 's3cret', ki
   assert.is((await ask(world, 'POST', '/', { authorization: 'bearer s3cret' }, 'a')).status, 200);
   for (const path of ['/messages', '/health', '/metrics']) assert.is((await ask(world, 'GET', path)).status, 200);
   assert.not.match(JSON.stringify(world.lines), /s3cret/, 'and stay out of the log');
+});
+const proxied = { 'x-forwarded-for': '203.0.113.7' };
+Tokens('are missed by a proxied caller, who gets only the health checks of a node that has none', async (world) => {
+  for (const path of ['/messages', '/metrics', '/v1/stream/a', '/v1/socket', '/dashboard/', '/health/../messages'])
+    for (const method of ['GET', 'POST', 'DELETE'])
+      assert.is((await ask(world, method, path, proxied)).code, 'TOKEN_REQUIRED', `${method} ${path}`);
+  for (const path of ['/health', '/health/live', '/health/ready'])
+    assert.is((await ask(world, 'GET', path, proxied)).status, (await ask(world, 'GET', path)).status, path);
+});
+Tokens('are not missed on a node that was opened by name', { tokenFor: 'nothing' }, async (world) => {
+  assert.is((await ask(world, 'POST', '/', proxied, 'a')).status, 200);
+  assert.is((await ask(world, 'GET', '/messages', proxied)).status, 200);
 });
 Tokens.run();
 
@@ -272,7 +285,7 @@ Chaos('kills and resets on a local POST, but not through a proxy', async () => {
   await inWorld(
     async (world) => {
       assert.is((await ask(world, 'GET', '/kill')).status, 405);
-      assert.is((await ask(world, 'POST', '/kill', { 'x-forwarded-for': '10.0.0.1' })).status, 404);
+      assert.is((await ask(world, 'POST', '/kill', { 'x-forwarded-for': '10.0.0.1' })).status, 401);
       assert.is((await ask(world, 'POST', '/kill', { origin: 'https://evil.example' })).status, 403);
       assert.is(kills, 0);
       await ask(world, 'POST', '/kill');

@@ -9,9 +9,9 @@ import { plainNginx } from '../../support/nginx.ts';
 const Proxied = suite('a proxied caller');
 const WithNginx = needs('nginx') ? Proxied : Proxied.skip;
 
-const withChaos = { kill: () => {}, inspect: () => () => {} };
+const withChaos = { tokenFor: 'nothing', kill: () => {}, inspect: () => () => {} } as const;
 
-/** The responses to the calls that a node without tokens reserves for local callers. */
+/** The responses to the calls that even an open node reserves for local callers. */
 async function localOnlyAnswers(port: number, headers: Record<string, string> = {}): Promise<unknown> {
   // A local caller gets past the check and then learns that this body, and a plain GET of a WebSocket, are invalid.
   const change = await call(port, '/cluster', { method: 'PATCH', body: '{}', headers });

@@ -102,17 +102,21 @@ Cluster('says why a change was refused, or that its outcome is unknown', async (
   assert.match(String((await patch(port, { format: 2 })).json.hint), 'Check GET /cluster');
 });
 
-Cluster('can be changed only from the same machine if there is no token', async ({ port, node }) => {
-  const { status, json } = await patch(port, { format: 2 }, { 'X-Forwarded-For': '192.0.2.7' });
-  assert.equal([status, json.code], [401, 'TOKEN_REQUIRED']);
-  assert.match(String(json.hint), 'give all nodes an API_TOKEN');
-  assert.equal(node.orders, []);
-});
+Cluster(
+  'can be changed only from the same machine if there is no token',
+  { tokenFor: 'nothing' },
+  async ({ port, node }) => {
+    const { status, json } = await patch(port, { format: 2 }, { 'X-Forwarded-For': '192.0.2.7' });
+    assert.equal([status, json.code], [401, 'TOKEN_REQUIRED']);
+    assert.match(String(json.hint), 'give all nodes an API_TOKEN');
+    assert.equal(node.orders, []);
+  },
+);
 Cluster('can be changed from anywhere with the token', { apiToken: 'secret' }, async ({ port, node }) => {
   assert.is((await patch(port, { format: 2 })).status, 401);
   assert.equal(node.orders, []);
   const headers = { Authorization: 'Bearer secret', 'X-Forwarded-For': '192.0.2.7' };
   assert.is((await patch(port, { format: 2 }, headers)).status, 200);
-  assert.is((await call(port, '/cluster')).status, 200);
+  assert.is((await call(port, '/cluster', { headers })).status, 200);
 });
 Cluster.run();

@@ -27,7 +27,7 @@ Tls(
       const { json } = await call(port, '/openapi.json', { ca });
       assert.match(JSON.stringify(json), `https://127.0.0.1:${port}/`);
     },
-    { certificate, apiToken },
+    { certificate, apiToken, tokenFor: 'writes' },
   ),
 );
 

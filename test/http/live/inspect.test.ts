@@ -57,7 +57,7 @@ Inspect(
   inWorld(
     async ({ port, url }) => {
       for (const [headers, status] of [
-        [{ 'X-Forwarded-For': '10.0.0.1' }, 404],
+        [{ 'X-Forwarded-For': '10.0.0.1' }, 401],
         [{ Origin: 'https://evil.example' }, 403],
       ] as const) {
         const stranger = aListener(port, headers);

@@ -198,7 +198,7 @@ Door('closes the connection with a reason after an invalid message', async ({ po
 });
 Door(
   'refuses foreign hosts, and pages of other sites unless they are allowed',
-  { allowedOrigins: ['https://app.example'], apiToken: 'secret' },
+  { allowedOrigins: ['https://app.example'], apiToken: 'secret', tokenFor: 'writes' },
   async ({ port }) => {
     const refused = async (headers: Record<string, string>): Promise<number | undefined> => {
       const client = new LiveClient(port, { headers });

@@ -166,7 +166,7 @@ test(
       assert.is(status, method === 'GET' || path === '/outcomes' ? 200 : 401, path);
     }
   },
-  { nodes: 1, http: { apiToken: ownerToken } },
+  { nodes: 1, http: { apiToken: ownerToken, tokenFor: 'writes' } },
 );
 
 test(

@@ -67,6 +67,8 @@ export class ComparedNode {
       LONG_POLL_MS: '100',
       ALLOWED_ORIGINS: allowedOrigin,
       ...(hasTokens && { API_TOKEN: secretOf('owner'), API_TOKEN_FOR: tokenFor, TOKENS_FILE: tokenFile }),
+      // The last release served proxied callers without this setting, and does not know it.
+      ...(!hasTokens && release === undefined && { API_TOKEN_FOR: tokenFor }),
     };
     const node = new ComparedNode(port, new NodeProcess(env, [], nodeScript(release)), hasTokens);
     await until(

@@ -56,7 +56,7 @@ export class Nodes {
 
   constructor({ tokens, ...options }: NodesOptions, watch: NodesWatch) {
     this.apiToken = tokens && 'owner';
-    this.#access = { apiToken: this.apiToken, tokens: tokens?.map(withDigest) };
+    this.#access = { apiToken: this.apiToken, tokens: tokens?.map(withDigest), tokenFor: 'writes' };
     this.#watch = watch;
     this.expansion = new Expansion(() => this.cluster, options.streamSizes, 4);
     this.leases = new Leases(() => this.cluster.clock.now(), watch);
