@@ -7,3 +7,4 @@ export { isJob, isOutcome, type Outcome } from './queues/layout.ts';
 export { envelopeOf } from './streams/envelope.ts';
 export { jsonText } from './values/jsonText.ts';
 export { replaceLongNumbers } from './values/longNumbers.ts';
+export { visible } from './values/visible.ts';

@@ -36,6 +36,7 @@ import {
   within,
 } from '../runtime/waiting.ts';
 import type { Options } from '../types.ts';
+import { visible } from '../values/visible.ts';
 import type { Attempts } from './attempts.ts';
 import { type Failure, failureOfResponse, failureOfThrow, type LacksRoom, objectIn } from './failure.ts';
 import { FormatCheck } from './formatCheck.ts';
@@ -298,7 +299,7 @@ export class Nodes {
     this.notice(`${url}: ${isBehind ? 'the node has fallen behind the others' : why.message}`, why);
   }
   notice(text: string, error: unknown): void {
-    this.options.notice?.(text, error);
+    this.options.notice?.(visible(text), error);
   }
 
   /** Waits with exponential backoff. */

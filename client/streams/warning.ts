@@ -1,3 +1,4 @@
+import { visible } from '../values/visible.ts';
 import type { StreamSource } from './calls.ts';
 
 /** Warns the application of a likely mistake, through its `notice` or else on stderr. */
@@ -7,5 +8,5 @@ export function warnUser(
   cause?: unknown,
 ): void {
   if (nodes.options.notice) nodes.notice(text, cause ?? new Error(text));
-  else runtime.warn(`distributed-log: ${text}`);
+  else runtime.warn(`distributed-log: ${visible(text)}`);
 }

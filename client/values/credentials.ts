@@ -1,7 +1,7 @@
 /**
  * Decides which headers and which parts of a URL may hold a credential. In doubt, they do. Pure.
  *
- * URLs in the message of an HTTP error lose their user info, and their query unless it only chooses a page.
+ * Every text of an error that is stored or printed goes through `withoutCredentials`. Other values, such as a presigned URL, stay exact.
  */
 
 const secretNames = /auth|cookie|token|key|secret|session|signature|credential|passw|jwt|[cx]srf/i;
@@ -42,8 +42,20 @@ export function mayHoldCredential(header: string, text: string): boolean {
   return secretUrls.test(text.replace(/\?[^\s>]+/g, (query) => (isOnlyPaging(query) ? '' : query)));
 }
 
+/** The search ends at the last "@", so that it takes linear time. */
+const withoutUserInfo = (text: string): string =>
+  text.replace(/^.*@/, (start) => start.replace(/\/\/[^/:]*(:.*)?@/g, '//…@'));
+
 /** Cuts the user info and the query from each URL in a text. A query that only chooses a page stays. */
 export const withoutQueries = (text: string): string =>
+  text.replace(/\/\/[^\s?"]+/g, withoutUserInfo).replace(/\?[^\s"]+/g, (query) => (isOnlyPaging(query) ? query : '?…'));
+
+/**
+ * Removes what HTTP clients put into the message or the stack of an error: the secrets of URLs, and the values of headers. A question
+ * mark begins a query only in a word that has a slash or an equals sign.
+ */
+export const withoutCredentials = (text: string): string =>
   text
-    .replace(/\/\/[^\s/?":]*(:[^\s?"]*)?@/g, '//…@')
-    .replace(/\?[^\s"]+/g, (query) => (isOnlyPaging(query) ? query : '?…'));
+    .replace(/^([^"]*)".*"(?= is an invalid header value)/s, '$1"…"')
+    .replace(/\b(Bearer|Basic) (?![a-z]+\b(?![.~+/=-]\w))[\w.~+/=-]{8,}/g, '$1 …')
+    .replace(/[^\s"]+/g, (word) => (/[/=]/.test(word) ? withoutQueries(word) : word));

@@ -1,7 +1,8 @@
-/** Turns what a handler threw into the text that is stored with the failure, and the one that is printed. Pure. */
+/** Turns what a handler threw into the text that is stored with the failure, and the one that is printed. Neither has credentials. Pure. */
 
 import { asRecord } from '../../protocol/unknown.ts';
 import type { StoredError } from '../types.ts';
+import { withoutCredentials } from '../values/credentials.ts';
 
 /** Nodes store at most 255 bytes, and mark where they cut a text. They need a little more than that to see that it is too long. */
 const maxLength = 256;
@@ -19,39 +20,63 @@ export function readable(thrown: unknown): unknown {
   }
 }
 
+/** A disposal that throws after its block has thrown wraps both errors in one, whose own message names neither. */
+const isSuppressing = (thrown: unknown): boolean =>
+  asRecord(thrown).name === 'SuppressedError' && 'suppressed' in asRecord(thrown);
+
+function causeOf(thrown: unknown): unknown {
+  const { cause, errors, suppressed } = asRecord(thrown);
+  return isSuppressing(thrown) ? suppressed : (cause ?? (Array.isArray(errors) ? errors[0] : undefined));
+}
+
+function messageOf(thrown: unknown, depth: number): string {
+  const { message, error, suppressed } = asRecord(thrown);
+  if (!isSuppressing(thrown) || depth === maxCauses)
+    return withoutCredentials(typeof message === 'string' ? message : textOf(thrown));
+  // A long first reason must leave room for the second.
+  const first = reasonOf(suppressed, depth + 1).slice(0, maxLength / 2);
+  return `${first}; then a disposal failed: ${reasonOf(error, depth + 1)}`;
+}
+
 /** The message, followed by those of its causes. `fetch` says only "fetch failed", and leaves the rest to its cause. */
 export function reasonOf(thrown: unknown, depth = 0): string {
-  const { message, name, cause, errors } = asRecord(thrown);
-  const text = typeof message === 'string' ? message || String(name ?? '') : textOf(thrown);
-  const inner = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
+  const text = messageOf(thrown, depth) || String(asRecord(thrown).name ?? '');
+  const inner = isSuppressing(thrown) ? undefined : causeOf(thrown);
   const more = inner === undefined || depth === maxCauses ? '' : reasonOf(inner, depth + 1);
   return (text.includes(more) ? text : `${text}: ${more}`).slice(0, maxLength);
 }
 
-/** The stack, followed by those of its causes. Other fields are left out, because those of an HTTP error can hold credentials. */
+/**
+ * The stack, followed by those of its causes. Other fields are left out, because those of an HTTP error can hold credentials. The further
+ * lines of a message are indented, so that none can pass for a report of its own.
+ */
 export function stackOf(thrown: unknown, depth = 0): string {
-  const { stack, message, cause, errors } = asRecord(thrown);
-  if (typeof stack !== 'string') return reasonOf(thrown);
+  const { stack, message, error, suppressed } = asRecord(thrown);
+  if (isSuppressing(thrown) && depth < maxCauses)
+    return `${stackOf(suppressed, depth + 1)}\nThen a disposal failed: ${stackOf(error, depth + 1)}`;
+  if (typeof stack !== 'string') return indented(`  ${reasonOf(thrown)}`);
   // A message that was changed after the error was made is not in its stack.
-  const own = (stack.includes(`${message ?? ''}`) ? stack : `${message}\n${stack}`)
+  const own = withoutCredentials(stack.includes(`${message ?? ''}`) ? stack : `  ${message}\n${stack}`)
     .split('\n')
     .map((line) => (line.length < 1_000 ? line : `${line.slice(0, 1_000)}…`))
     .join('\n');
-  const inner = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
+  const inner = causeOf(thrown);
   const more = inner === undefined || depth === maxCauses ? '' : `\nCaused by: ${stackOf(inner, depth + 1)}`;
-  return `${own.slice(0, maxStackLength)}${more}`;
+  return `${indented(own.slice(0, maxStackLength))}${more}`;
 }
+
+const indented = (text: string): string => text.replace(/\n(?! )/g, '\n  ');
 
 /** What a job's attempt keeps of an error. As in `stackOf`, other fields are left out. The nodes cut it further. */
 export function storedErrorOf(thrown: unknown, depth = 0): StoredError {
-  const { name, message, stack, cause, errors } = asRecord(thrown);
-  const inner = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
+  const { name, stack } = asRecord(thrown);
+  const inner = causeOf(thrown);
   // Many subclasses of Error do not set their name.
   const className = name === 'Error' && typeof stack === 'string' ? asRecord(thrown).constructor?.name : name;
   return {
     name: typeof className === 'string' && className !== '' ? className.slice(0, maxLength) : 'Error',
-    message: (typeof message === 'string' ? message : textOf(thrown)).slice(0, maxStackLength),
-    ...(typeof stack === 'string' && { stack: stack.slice(0, maxStackLength) }),
+    message: messageOf(thrown, depth).slice(0, maxStackLength),
+    ...(typeof stack === 'string' && { stack: withoutCredentials(stack).slice(0, maxStackLength) }),
     ...(inner !== undefined && depth < maxCauses && { cause: storedErrorOf(inner, depth + 1) }),
   };
 }

@@ -13,6 +13,7 @@ import { LogError } from '../common/errors.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import { warnUser } from '../streams/warning.ts';
 import { roundedIntegerIn } from '../values/longNumbers.ts';
+import { visible } from '../values/visible.ts';
 import type { WorkPlan } from './plan.ts';
 import { originOf, reasonOf, stackOf } from './reasons.ts';
 
@@ -107,7 +108,8 @@ export class Reporter {
     const kind = this.#kindOf(`${text.replace(/\d+/g, '')} ${cause === undefined ? '' : originOf(cause)}`);
     if (kind.printed < maxPrintedOfKind || this.#hasEnded) {
       kind.printed++;
-      this.#write(cause === undefined ? whole : `${whole}:\n${stackOf(cause)}${hintOf(cause)}`);
+      if (cause === undefined) this.#write(whole);
+      else this.#write(`${whole}:`, `\n${stackOf(cause)}${hintOf(cause)}`);
     } else {
       kind.counted++;
       kind.newest = cause === undefined ? whole : `${whole}: ${reasonOf(cause)}`;
@@ -130,7 +132,8 @@ export class Reporter {
     this.#hasEnded = true;
     this.#cancelSummary?.();
     this.#summarise();
-    if (error) this.print(`the worker has stopped: ${error.message}${hintOf(error)}`);
+    if (error && !this.#source.nodes.options.notice)
+      this.#write(`the worker has stopped: ${error.message}`, hintOf(error));
   }
 
   /** Beyond the limit, all further kinds count as one. */
@@ -159,7 +162,9 @@ export class Reporter {
     }
   }
 
-  #write(text: string): void {
-    this.#source.runtime.warn(`distributed-log: ${this.#plan.title}: ${text}`);
+  /** Both parts may quote a job's id or value. Only the details keep their line breaks. */
+  #write(text: string, details = ''): void {
+    const lines = details.split(/\r?\n/).map((line) => visible(line));
+    this.#source.runtime.warn(`distributed-log: ${this.#plan.title}: ${visible(text)}${lines.join('\n')}`);
   }
 }

@@ -7,7 +7,7 @@
  */
 
 import { asRecord } from '../../../protocol/unknown.ts';
-import { mayHoldCredential, withoutQueries } from '../../values/credentials.ts';
+import { mayHoldCredential, withoutCredentials, withoutQueries } from '../../values/credentials.ts';
 import { define, lossOf, withLoss } from './losses.ts';
 import { classOf, hasMethod, isField, isObject, isPrivate, membersOf, peek } from './shapes.ts';
 
@@ -103,7 +103,7 @@ export function errorFieldOf(error: object, key: string, field: unknown): unknow
   if (field && (key === 'rawPacket' || (key === 'data' && peek(error, 'name') === 'HTTPParserError')))
     return withheld(asRecord(field));
   if (typeof field === 'string') {
-    if (key === 'message') return harmlessMessageOf(error, field);
+    if (key === 'message') return withoutCredentials(field);
     return /^(url|input|base|request)$/.test(key) && isHttpError(error) ? withoutQueries(field) : field;
   }
   if (!isObject(field) || isOpaque(field) || lossOf(field)) return field;
@@ -112,19 +112,4 @@ export function errorFieldOf(error: object, key: string, field: unknown): unknow
     return Object.fromEntries(Object.keys(field).map((each) => [each, responseFieldOf(each, peek(field, each))]));
   const isRequest = (key === 'url' || requestFields.includes(key)) && isHttpError(error);
   return isRequest ? withheld(field) : field;
-}
-
-const maxCauses = 5;
-
-/** An error often repeats the message of its cause. */
-function comesFromHttp(error: unknown, depth = 0): boolean {
-  if (!isObject(error) || depth > maxCauses) return false;
-  const inner = [peek(error, 'cause'), peek(error, 'errors')].flat();
-  return isHttpError(error) || inner.some((each) => comesFromHttp(each, depth + 1));
-}
-
-/** A URL with a user name is cut in any message. Other URLs are cut only where an HTTP client may have put them. */
-function harmlessMessageOf(error: object, message: string): string {
-  const text = message.replace(/".*"(?= is an invalid header value)/s, '"…"');
-  return comesFromHttp(error) ? withoutQueries(text) : text.replace(/\/\/[^\s/?"]*@[^\s"]*/g, withoutQueries);
 }
