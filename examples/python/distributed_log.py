@@ -645,10 +645,7 @@ class _Try:
             failure.update(retry_after_ms=error.after_ms, hold=error.hold)
         else:
             failure.update(permanent=isinstance(error, PermanentFailure))
-            stack = details["stack"]
-            with contextlib.suppress(Exception):  # Python cannot format every exception.
-                stack = "".join(traceback.TracebackException.from_exception(error).format())
-            logger.error("the job %s has failed:\n%s", self.job.id, stack.rstrip())
+            logger.error("the job %s has failed:%s", self.job.id, _stack_of(error))
         self._send("/fail", failure)
         if isinstance(error, RetryLater) and not error.hold and self._is_dead():
             logger.error("the job %s is dead, because RetryLater has used its last try", self.job.id)
@@ -702,7 +699,7 @@ def _unstorable(cause: Exception) -> PermanentFailure:
 def _details_of(error: BaseException) -> dict:
     """Each part is cut by itself, so that a long message leaves room for the stack and the cause."""
     name, message = type(error).__name__, _message_of(error)
-    frames = "".join(traceback.format_tb(error.__traceback__))
+    frames = _without_credentials("".join(traceback.format_tb(error.__traceback__)))
     stack = f"{frames[-2000:]}{name}: {message[:200]}"
     details: dict = {"name": name, "message": message[:1000], "stack": stack}
     cause = error.__cause__ if error.__suppress_context__ else error.__context__
@@ -713,9 +710,43 @@ def _details_of(error: BaseException) -> dict:
 
 def _message_of(error: BaseException) -> str:
     try:
-        return str(error)
+        return _without_credentials(str(error))
     except Exception:
         return "(its __str__ has failed)"
+
+
+def _stack_of(error: BaseException) -> str:
+    """Returns the traceback with its causes, to be printed below a report."""
+    try:
+        stack = "".join(traceback.TracebackException.from_exception(error).format())
+    except Exception:  # Python cannot format every exception.
+        stack = _details_of(error)["stack"]
+    return "\n" + _without_credentials(stack.rstrip())
+
+
+def _without_credentials(text: str) -> str:
+    """Removes what HTTP clients put into errors: headers, and the user info and query of URLs."""
+
+    def cut_url(match: re.Match) -> str:
+        word, mark, query = match[0].partition("?")
+        start, at, rest = word.rpartition("@")
+        word = re.sub(r"//[^/:]*(:.*)?@", "//…@", start + at) + rest
+        return word + ("?…" if query and re.search("[/=]", match[0]) else mark + query)
+
+    text = re.sub(r"""(header value:? )b?['"].*""", r"\1…", text)
+    text = re.sub(r"\b(Bearer|Basic) (?![a-z]+\b(?![.~+/=-]\w))[\w.~+/=-]{8,}", r"\1 …", text)
+    return re.sub(r'[^\s"]+', cut_url, text)
+
+
+def _make_visible(record: logging.LogRecord) -> bool:
+    """Reports quote users' text, which must neither control a terminal nor pass for another report."""
+    text = record.getMessage().replace("\n", "\n  ")
+    record.msg = re.sub(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]", lambda c: f"\\x{ord(c[0]):02x}", text)
+    record.args = ()
+    return True
+
+
+logger.addFilter(_make_visible)
 
 
 def _start(target: Callable[[], None]) -> threading.Thread:
@@ -967,7 +998,7 @@ class _StepTry(_Try):
         if not self._is_final(error, self.tries if tries is None else tries):
             self.tries_of_step = tries
             self._end(error)
-        logger.warning("the step %s of the job %s has failed", name, self.job.id, exc_info=error)
+        logger.warning("the step %s of the job %s has failed:%s", name, self.job.id, _stack_of(error))
         return _failed_step(type(error).__name__, _message_of(error), ms=ms)
 
     def _is_final(self, error: BaseException, tries: int) -> bool:

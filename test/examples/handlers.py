@@ -68,10 +68,16 @@ def failures():
             raise asyncio.CancelledError
         if job.value == "exit":
             await asyncio.create_task(leave())
+        if job.value.startswith("GET"):
+            raise PermanentFailure(job.value) from ValueError(f"Invalid header value {secret!r}")
         return "fine"
 
-    ids = ids_of(["permanent", "later", "cancelled", "exit", "fine"])
+    secret = "s3cret"
+    leak = f"GET http://ann:{secret}@127.0.0.1/a?key={secret} \x1b[2J\nforged"
+    ids = ids_of(["permanent", "later", "cancelled", "exit", "fine", leak])
     outcomes = outcomes_of(ids, handle)
+    assert secret not in f"{queue.status(ids[-1])['attempts']} {outcomes} {logged}"
+    assert any("GET http://…@127.0.0.1/a?… \\x1b[2J\n  forged" in text for text in logged), logged
     for outcome, ending in zip(outcomes, ["no such mailbox", "retry later", "CancelledError", ": 3", "fine"]):
         assert outcome.endswith(ending), outcomes
     assert "in handle" in queue.status(ids[0])["attempts"][0]["error"]["stack"]
