@@ -5,6 +5,7 @@
 
 export { LogError } from './common/errors.ts';
 export { InstanceFailed, RetryLater } from './common/handlerErrors.ts';
+export { checkOptions } from './common/options.ts';
 export { bindContext } from './runtime/asyncContext.ts';
 export { nodeRuntime } from './runtime/nodeRuntime.ts';
 export { isRealSetImmediate, type Runtime } from './runtime/runtime.ts';

@@ -1,7 +1,7 @@
 /** `distributed-log/testing`: a real node in memory, for the tests of applications. See docs/guides/testing.md. */
 import { hostname } from 'node:os';
 import { workerListenerKey } from '../client/copies.ts';
-import { connectIn, type Runtime } from '../client/host.ts';
+import { checkOptions, connectIn, type Runtime } from '../client/host.ts';
 import type { Codec, Session } from '../client/node.ts';
 import { FakeTimerWatcher } from './fakeTimers.ts';
 import { HandlerErrors, warn } from './handlerErrors.ts';
@@ -65,9 +65,10 @@ export async function testLog({ handlerWaitMs, onHandlerError, ...options }: Tes
     return Object.assign(log, {
       url,
       handlerErrors: errors.list,
-      advance: (ms, options) => {
+      advance: async (ms, options = {}) => {
+        checkOptions('advance', options, ['handlerWaitMs']);
         fakes.shareDate();
-        return time.advance(ms, options?.handlerWaitMs ?? handlerWaitMs);
+        return time.advance(ms, options.handlerWaitMs ?? handlerWaitMs);
       },
       close: async (options) => {
         errors.isClosing = true;

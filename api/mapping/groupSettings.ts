@@ -16,6 +16,11 @@ export function streamsError(group: string, streams: string): string | null {
   return error && `"streams" is invalid: ${error}`;
 }
 
+export function backoffError({ backoff_ms: first, max_backoff_ms: longest }: GivenSettings): string | null {
+  if (first == null || longest == null || first <= longest) return null;
+  return `the first back-off of ${first} ms is longer than the maximum of ${longest} ms; lower the first, or raise the maximum`;
+}
+
 export const putRequestOf = (
   name: string,
   streams: string,

@@ -3,17 +3,9 @@
 import { queueNamePattern } from '../../database/schema/jobNames.ts';
 import { asRecord } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
+import { isThenable } from '../common/options.ts';
 import { tagOf } from '../runtime/realms.ts';
 import type { StandardSchema, Validation } from './types.ts';
-
-export const callOptions: readonly string[] = ['signal', 'timeoutMs'];
-
-export function checkOptions(call: string, options: object, known: readonly string[]): void {
-  if (isThenable(options) || typeof options !== 'object' || !options)
-    throw new TypeError(`the options of ${call} must be a plain object`);
-  for (const name in options)
-    if (!known.includes(name)) throw new TypeError(`${call} has no option "${name}"; it has ${known.join(', ')}`);
-}
 
 export function checkKey(what: string, key: unknown): asserts key is string {
   if (typeof key !== 'string' || key === '') throw new TypeError(`${what} must be a string that is not empty`);
@@ -49,9 +41,6 @@ export function validated(schema: Schema, value: unknown): unknown {
   const validation = schema['~standard'].validate(value);
   return isThenable(validation) ? Promise.resolve(validation).then(outputOf) : outputOf(validation);
 }
-
-/** A program may have replaced the global `Promise`, and a schema may use the promises of another library. */
-export const isThenable = (value: unknown): value is PromiseLike<unknown> => typeof asRecord(value).then === 'function';
 
 function outputOf(validation: Validation<unknown>): unknown {
   if (!validation.issues) return validation.value;

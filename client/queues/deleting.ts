@@ -2,11 +2,12 @@
 
 import { asRecord, errorCode } from '../../protocol/unknown.ts';
 import { InvalidAnswer, LogError } from '../common/errors.ts';
+import { callOptions, checkOptions } from '../common/options.ts';
 import { sourceOf } from '../copies.ts';
 import { jsonType, keyFor, type StreamSource, write } from '../streams/calls.ts';
 import type { CallOptions, DeleteQueueOptions, QueueContents, Session } from '../types.ts';
 import type { QueueDeletionBody, QueueDeletionStep } from '../wire.ts';
-import { callOptions, checkOptions, checkQueueName } from './checks.ts';
+import { checkQueueName } from './checks.ts';
 import { forgetDeclaration } from './declaring.ts';
 
 /**

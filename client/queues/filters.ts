@@ -1,6 +1,8 @@
 /** Checks the filters of the calls on many jobs. A mistake in one must never choose more jobs than were meant. Pure. */
+
 import { choicesFor, jobStates } from '../../database/schema/jobNames.ts';
-import { checkKey, checkOptions } from './checks.ts';
+import { checkOptions } from '../common/options.ts';
+import { checkKey } from './checks.ts';
 import type { JobFilter } from './types.ts';
 
 export function checkFilter(call: 'jobs' | 'retry' | 'cancel', filter: JobFilter & { readonly ids?: unknown }): void {

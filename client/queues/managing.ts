@@ -7,13 +7,13 @@
 
 import { jobStates } from '../../database/schema/jobNames.ts';
 import { hintForSeveral, LogError } from '../common/errors.ts';
+import { callOptions, checkOptions } from '../common/options.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';
 import { sleep } from '../runtime/waiting.ts';
 import { keyFor } from '../streams/calls.ts';
 import type { CallOptions } from '../types.ts';
 import type { CountedQueue, JobCount, JobFilterBody, JobPage } from '../wire.ts';
-import { callOptions, checkOptions } from './checks.ts';
 import type { QueueContext } from './context.ts';
 import { declareIfUsed } from './declaring.ts';
 import { checkFilter } from './filters.ts';

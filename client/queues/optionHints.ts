@@ -1,5 +1,5 @@
 /** Explains common mistakes in a queue's options, such as those of users who come from BullMQ. Only the full client has this. */
-import { callOptions, checkOptions, isThenable } from './checks.ts';
+import { callOptions, checkOptions, isThenable } from '../common/options.ts';
 
 /** What our options are called, by their names in BullMQ. */
 const bullNames: Readonly<Record<string, string>> = {
@@ -28,10 +28,10 @@ function findHint(call: string, name: string): string | undefined {
 
 /** Like `checkOptions`, but for a common mistake, the error says what to do instead. */
 export function checkWithHints(call: string, options: object, known: readonly string[]): void {
-  if (isThenable(options)) {
-    const hint = call === 'a job' ? 'addAll does not await them, so its function cannot be async' : 'await it first';
-    throw new TypeError(`the options of ${call} are a promise; ${hint}`);
-  }
+  if (call === 'a job' && isThenable(options))
+    throw new TypeError(
+      'the options of a job are a promise; addAll does not await them, so its function cannot be async',
+    );
   for (const name in options) {
     if (known.includes(name)) continue;
     const hint = findHint(call, name);

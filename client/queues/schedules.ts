@@ -1,11 +1,12 @@
 /** Implements `schedules()`. A schedule is the timer of a stream, so this needs only the listing of streams. */
+
 import { keyOf, ownTimer } from '../../database/schema/jobNames.ts';
 import { asRecord } from '../../protocol/unknown.ts';
+import { callOptions, checkOptions } from '../common/options.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions, ListedStream } from '../types.ts';
 import type { TimerJson } from '../wire.ts';
 import { defaultPriority } from './adding/appends.ts';
-import { callOptions, checkOptions } from './checks.ts';
 import type { QueueContext } from './context.ts';
 import type { ListedSchedule, Stored } from './types.ts';
 

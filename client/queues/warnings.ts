@@ -47,7 +47,12 @@ export async function checkSchedule(source: StreamSource, append: Append, option
   if (append.tenant !== undefined) return;
   // A token may lack the right to read the stream.
   const [listed] = await listings
-    .listStreams(source, { ...options, prefix: append.stream, limit: 1, timeoutMs: lookupMs })
+    .listStreams(source, {
+      ...(options.signal && { signal: options.signal }),
+      prefix: append.stream,
+      limit: 1,
+      timeoutMs: lookupMs,
+    })
     .catch(() => []);
   const { stream, tenant } = asRecord(listed);
   if (stream === append.stream && tenant !== undefined)

@@ -1,5 +1,6 @@
 /** Builds a client from the caller's options. */
 
+import { checkOptions } from '../common/options.ts';
 import { Nodes } from '../connection/nodes.ts';
 import { Sockets } from '../connection/sockets.ts';
 import type { Busy } from '../messages/writer.ts';
@@ -30,6 +31,7 @@ export const connectBy =
     urls: string | readonly string[],
     { codec, bookmark, ...options }: Options & { readonly codec?: Codec<T> } = {},
   ): Log<T> => {
+    checkOptions('connect', options, ['auth', 'bookmark', 'codec', 'timeoutMs', 'bufferBytes', 'fetch', 'notice']);
     const { timeoutMs = 30_000, bufferBytes = 16 * 2 ** 20 } = options;
     // A custom `fetch` must see every request, and the requests of a Cloudflare Worker cannot share a connection.
     const sockets = options.fetch || isWorker ? undefined : new Sockets(platform.runtime);

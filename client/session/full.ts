@@ -7,7 +7,6 @@ import { newUnreached } from '../connection/unreachedNodes.ts';
 import { type WorkerListener, workerListenerKey } from '../copies.ts';
 import type { Adder } from '../queues/adding/adder.ts';
 import { flushJobs } from '../queues/adding/submit.ts';
-import { isThenable } from '../queues/checks.ts';
 import { queueExtras } from '../queues/extras.ts';
 import { listSchedules } from '../queues/schedules.ts';
 import { workOnQueue } from '../queues/working/worker.ts';
@@ -38,7 +37,6 @@ const announcing =
   };
 
 const appendAll: Adder['appendAll'] = async (source, appends, options) => {
-  if (isThenable(options)) throw new TypeError('the options of an append are a promise; await it first');
   const offsets = await queueExtras.adder.appendAll(source, appends, options);
   if (appends.some(({ timers }) => timers)) await warnOfSchedules(source, appends, options);
   return offsets;

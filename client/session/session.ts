@@ -2,6 +2,14 @@
 
 import { asRecord } from '../../protocol/unknown.ts';
 import { InvalidAnswer, LogError } from '../common/errors.ts';
+import {
+  appendOptions,
+  callOptions,
+  checkAppend,
+  checkOptions,
+  streamSettings,
+  timerOptions,
+} from '../common/options.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { Nodes, Reach } from '../connection/nodes.ts';
 import { SessionPosition } from '../connection/sessionPosition.ts';
@@ -95,6 +103,10 @@ export interface Shared<T> extends Platform {
   readonly closing: AbortController;
 }
 
+const readOptions = ['after', 'last', 'limit', 'linearizable', ...callOptions];
+const streamAppendOptions = ['expected', 'timers', 'expectedTimers', ...appendOptions];
+const streamFollowOptions = ['after', 'since', ...callOptions];
+
 class ClientSession<T> implements Session<T> {
   readonly #shared: Shared<T>;
   readonly #memory: SessionPosition;
@@ -125,11 +137,13 @@ class ClientSession<T> implements Session<T> {
     return position as Position;
   }
   async appendBatch(values: readonly T[], options: AppendOptions = {}): Promise<Position[]> {
+    checkOptions('append', options, appendOptions);
     const source = this.#source();
     source.full?.flushJobs(source);
     return this.#writer().append(values.map((value) => source.codec.encode(value)), options); // biome-ignore format: one line
   }
   async appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally> {
+    checkOptions('appendFrom', options, ['session', 'from', 'progress', ...callOptions]);
     const { busy } = this.#shared;
     const stream = new Stream(this.#source(), source, options);
     busy.add(stream);
@@ -141,10 +155,10 @@ class ClientSession<T> implements Session<T> {
   }
 
   read(options: ReadOptions = {}): AsyncIterable<Message<T>> {
-    return new Reader(this.#source(), options, false).messages();
+    return new Reader(this.#source(), checkOptions('read', options, readOptions), false).messages();
   }
   follow(options: ReadOptions = {}): AsyncIterable<Message<T>> {
-    return new Reader(this.#source(), options, true).messages();
+    return new Reader(this.#source(), checkOptions('follow', options, readOptions), true).messages();
   }
 
   queue<Value, Result, Delivered>(
@@ -179,35 +193,49 @@ class ClientSession<T> implements Session<T> {
   async deleteStreams(options: DeleteOptions): Promise<number> {
     return this.#full().deleteStreams(() => this.#source(), options);
   }
-  stream<V>(name: string, { keep, ttlSeconds, tenant, priority }: StreamSettings = {}): NamedStream<V> {
-    const append = async (fields: Partial<Append>, options?: AppendOptions): Promise<string> =>
-      (await this.appendAll([{ stream: name, keep, ttlSeconds, tenant, priority, ...fields }], options))[0] as string;
+  stream<V>(name: string, settings: StreamSettings = {}): NamedStream<V> {
+    const { keep, ttlSeconds, tenant, priority } = checkOptions('stream', settings, streamSettings);
+    const append = async (fields: Partial<Append>, options: AppendOptions): Promise<string> =>
+      (await this.#append([{ stream: name, keep, ttlSeconds, tenant, priority, ...fields }], options))[0] as string;
     return {
-      append: (values, options = {}) => {
-        const { expected, timers, expectedTimers } = options;
+      append: async (values, options = {}) => {
+        const { expected, timers, expectedTimers } = checkOptions('append', options, streamAppendOptions);
         return append({ values, expected, timers, expectedTimers }, options);
       },
       schedule: async (value: V, options: AppendOptions & (Due | Schedule) & { readonly name?: string }) => {
+        checkOptions('schedule', options, ['name', ...timerOptions, ...appendOptions]);
         // A repeat under the same key must have the same body.
-        const timer = options.name ?? options.key ?? this.#shared.nodes.newKey();
-        await append({ timers: { [timer]: { ...options, value } } }, options);
+        const { name: _, key, signal, timeoutMs, ...due } = options;
+        const timer = options.name ?? key ?? this.#shared.nodes.newKey();
+        await append({ timers: { [timer]: { ...due, value } } }, options);
         return timer;
       },
-      cancel: async (timer, options = {}) => cancelTimer(this.#source(), name, timer, options),
+      cancel: async (timer, options = {}) =>
+        cancelTimer(this.#source(), name, timer, checkOptions('cancel', options, appendOptions)),
       timers: async (options) => this.#full().listTimers(this.#source(), name, options),
-      read: (options = {}) => readStream(this.#source(), name, options, false),
-      follow: (options = {}) => readStream(this.#source(), name, options, true),
+      read: (options = {}) => {
+        checkOptions('read', options, ['until', 'last', 'before', ...streamFollowOptions]);
+        return readStream(this.#source(), name, options, false);
+      },
+      follow: (options = {}) =>
+        readStream(this.#source(), name, checkOptions('follow', options, streamFollowOptions), true),
       configure: async (options) => this.#full().configureStream(this.#source(), name, options),
-      truncate: async (options) => truncateStream(this.#source(), name, options),
-      delete: async (options = {}) => deleteStream(this.#source(), name, options),
+      truncate: async (options) =>
+        truncateStream(this.#source(), name, checkOptions('truncate', options, ['before', ...callOptions])),
+      delete: async (options = {}) => deleteStream(this.#source(), name, checkOptions('delete', options, callOptions)),
     };
   }
   async appendAll(appends: readonly Append[], options: AppendOptions = {}): Promise<string[]> {
+    return this.#append(appends, checkOptions('appendAll', options, appendOptions));
+  }
+  #append(appends: readonly Append[], options: AppendOptions): Promise<string[]> {
+    appends.forEach(checkAppend);
     return (this.#shared.full ?? directAdder).appendAll(this.#source(), appends, options);
   }
 
-  async state<S, E>(stream: string, logic: Logic<S, E>, options?: StreamSettings): Promise<Replica<S, E>> {
-    return new StreamReplica(this.#source(), stream, logic, options?.ttlSeconds).open();
+  async state<S, E>(stream: string, logic: Logic<S, E>, options: StreamSettings = {}): Promise<Replica<S, E>> {
+    const { ttlSeconds } = checkOptions('state', options, ['ttlSeconds']);
+    return new StreamReplica(this.#source(), stream, logic, ttlSeconds).open();
   }
   async sendAll<S, E>(
     sends: readonly (readonly [Replica<S, E>, Command<S, E>])[],
@@ -239,7 +267,7 @@ class ClientSession<T> implements Session<T> {
 
   async #ask<R>(path: string, options: CallOptions | undefined, resultOf: (body: unknown) => R): Promise<R> {
     const source = this.#source();
-    return tracked(source, options ?? {}, (bounds) =>
+    return tracked(source, checkOptions('this call', options ?? {}, callOptions), (bounds) =>
       source.nodes.ask({
         ...bounds,
         memory: this.#memory,
@@ -283,7 +311,8 @@ export class Client<T> extends ClientSession<T> implements Log<T> {
     return new ClientSession(this.#shared, bookmark);
   }
 
-  async close({ signal, timeoutMs = this.#shared.timeoutMs }: CallOptions = {}): Promise<void> {
+  async close(options: CallOptions = {}): Promise<void> {
+    const { signal, timeoutMs = this.#shared.timeoutMs } = checkOptions('close', options, callOptions);
     const { runtime, busy, closing, full, nodes } = this.#shared;
     const until = runtime.now() + timeoutMs;
     // Without workers, the reads end before this call returns.

@@ -16,6 +16,7 @@ import {
   modificationChecks,
   repeatWindow,
 } from '../common/limits.ts';
+import { appendOptions, checkOptions } from '../common/options.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { ReplyHeaders } from '../connection/request.ts';
 import type { InContext } from '../runtime/asyncContext.ts';
@@ -118,7 +119,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     sends: readonly (readonly [Replica<S, E>, Command<S, E>])[],
     options: AppendOptions,
   ): Promise<S[]> {
-    const { key, signal } = options;
+    const { key, signal } = checkOptions('send', options, appendOptions);
     const replicas = sends.map(([replica]) => {
       const own = replica as StreamReplica<S, E>;
       if (own.#source.nodes === source.nodes) return own;

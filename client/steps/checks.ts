@@ -1,9 +1,11 @@
 /** Checks the arguments and the results of steps. Pure. */
+
 import { stepLimits } from '../../database/schema/stepEntries.ts';
 import { asRecord } from '../../protocol/unknown.ts';
 import { PermanentFailure } from '../common/handlerErrors.ts';
+import { checkOptions } from '../common/options.ts';
 import { byteLength } from '../messages/write.ts';
-import { checkJson, checkKey, checkOptions } from '../queues/checks.ts';
+import { checkJson, checkKey } from '../queues/checks.ts';
 import type { Due } from '../types.ts';
 import { reasonOf } from '../workers/reasons.ts';
 

@@ -1,11 +1,11 @@
 /** What a handler with steps gets. Each call says what to store if its step is new, and how to read its outcome. */
+
 import { queueNameOf } from '../../database/schema/jobNames.ts';
 import { outcomeOfChild, type StepOutcome, stepKeyOf } from '../../database/schema/stepEntries.ts';
 import { asRecord } from '../../protocol/unknown.ts';
-import { checkOptions } from '../queues/checks.ts';
+import { checkOptions } from '../common/options.ts';
 import type { RunningJob } from '../queues/types.ts';
-import { ownIdWarning, streamsAfterAttaching } from '../queues/working/attachments.ts';
-import { partsOf } from '../queues/working/run.ts';
+import { streamsAfterAttaching } from '../queues/working/attachments.ts';
 import type { Append, Due } from '../types.ts';
 import { checkedDue, checkedEvents, checkTries, storedCopyOf } from './checks.ts';
 import { writeOfCall, writesOfCallAll } from './children.ts';
@@ -108,10 +108,7 @@ async function perform(
     attach(...more) {
       if (hasReturned)
         throw new TypeError('attach was called after its step had returned; await the work that calls it');
-      if (!more.every((append) => typeof append?.stream === 'string'))
-        throw new TypeError("attach takes appends, such as what a queue's prepare returns");
-      if (more.some(({ stream, ifNew }) => ifNew && stream === run.record)) partsOf(job).lease.warn(ownIdWarning);
-      streams = streamsAfterAttaching(streams, more);
+      streams = streamsAfterAttaching(run.record, streams, more);
       appends.push(...more);
     },
   };

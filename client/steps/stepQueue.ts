@@ -1,10 +1,12 @@
 /** Implements `stepQueue()`. It is an ordinary queue, whose worker wraps the handler in a `StepRun`. */
+
 import { streamOf } from '../../database/schema/jobNames.ts';
 import { asRecord } from '../../protocol/unknown.ts';
 import { InvalidAnswer, LogError } from '../common/errors.ts';
+import { callOptions, checkOptions } from '../common/options.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { sourceOf } from '../copies.ts';
-import { callOptions, checkJson, checkKey, checkOptions } from '../queues/checks.ts';
+import { checkJson, checkKey } from '../queues/checks.ts';
 import { jobNotFound } from '../queues/responses.ts';
 import type { QueueOptions, RunningJob, Stored } from '../queues/types.ts';
 import { knowsStepsKey, partsOf } from '../queues/working/run.ts';

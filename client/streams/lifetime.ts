@@ -2,13 +2,17 @@
 
 import { asRecord, isInteger } from '../../protocol/unknown.ts';
 import { hintForSeveral, InvalidAnswer, LogError } from '../common/errors.ts';
+import { callOptions, checkOptions, streamSettings } from '../common/options.ts';
 import type { ConfigureOptions, DeleteOptions } from '../types.ts';
 import type { DeletionBody, DeletionStep, StreamChangeBody } from '../wire.ts';
 import { confirmed, forJson, jsonType, pathOf, type StreamSource, write } from './calls.ts';
 
 function configureStream(source: StreamSource, name: string, options: ConfigureOptions): Promise<void> {
   const path = pathOf(name);
-  const { keep, ttlSeconds, tenant, priority } = options;
+  const { keep, ttlSeconds, tenant, priority } = checkOptions('configure', options, [
+    ...streamSettings,
+    ...callOptions,
+  ]);
   const body = JSON.stringify({ keep, ttl_seconds: forJson(ttlSeconds), tenant, priority } satisfies StreamChangeBody);
   return write(source, options, {
     overHttp: true,
@@ -34,6 +38,7 @@ export function createExpiring(source: StreamSource, name: string, ttlSeconds: n
 }
 
 async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptions): Promise<number> {
+  checkOptions('deleteStreams', options, ['prefix', 'idleMs', 'dryRun', 'progress', ...callOptions]);
   const { prefix, dryRun, timeoutMs = sourceNow().timeoutMs } = options;
   // An idle time that is present but undefined is a mistake, and must not choose every stream. The node refuses it as null.
   const fields: DeletionBody = {

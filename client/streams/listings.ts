@@ -1,6 +1,7 @@
 /** Lists streams, timers and consumer groups. Only the full client has these calls. */
 
 import { LogError } from '../common/errors.ts';
+import { callOptions, checkOptions } from '../common/options.ts';
 import type {
   CallOptions,
   GroupStatus,
@@ -16,6 +17,7 @@ import { pathOf, type StreamSource } from './calls.ts';
 import { askLines } from './lines.ts';
 
 function listStreams(source: StreamSource, options: ListOptions = {}): Promise<(ListedStream | ListedFolder)[]> {
+  checkOptions('listStreams', options, ['prefix', 'delimiter', 'after', 'limit', ...callOptions]);
   const { prefix = '', after = '', limit = 1_000, delimiter } = options;
   const query = new URLSearchParams({ prefix, after, limit: `${limit}`, ...(delimiter && { delimiter }) });
   return askLines(source, `/v1/streams?${query}`, options, 'stream', 'folder');
@@ -45,6 +47,7 @@ async function listTimers<V>(
   stream: string,
   options: CallOptions = {},
 ): Promise<PendingTimer<V>[]> {
+  checkOptions('timers', options, callOptions);
   const path = pathOf(stream).replace('stream', 'timers');
   const timers: PendingTimer<V>[] = [];
   for (;;) {
@@ -56,9 +59,10 @@ async function listTimers<V>(
 }
 
 const listGroups = (source: StreamSource, options: CallOptions = {}): Promise<GroupSummary[]> =>
-  askLines(source, '/v1/groups', options, 'group');
+  askLines(source, '/v1/groups', checkOptions('listGroups', options, callOptions), 'group');
 
 async function describeGroup(source: StreamSource, name: string, options: CallOptions = {}) {
+  checkOptions('describeGroup', options, callOptions);
   const [group] = await askLines<GroupStatus>(source, groupPathOf(name), options, 'group');
   if (group?.group === name) return group;
   throw new LogError('UNREACHABLE', `the answer does not describe the group ${name}`);

@@ -1,11 +1,12 @@
 /** Starts the workers of a plan as one consumer, and stops all workers of a client when it closes. */
 
 import type { LogError } from '../common/errors.ts';
+import { checkOptions } from '../common/options.ts';
 import { within } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
 import { Callbacks } from './callbacks.ts';
-import { checkGroupOptions, checkOwnOptions, unknownOptionsIn, workerOptions } from './options.ts';
+import { checkGroupOptions, checkOwnOptions, workerOptions } from './options.ts';
 import type { StartWorkers, WorkerSource, WorkPlan } from './plan.ts';
 import { Reporter } from './reporter.ts';
 import { Worker } from './worker.ts';
@@ -13,11 +14,11 @@ import { startWorkerSet } from './workerSet.ts';
 
 export function consume<V>(source: WorkerSource, group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
   if (typeof handle !== 'function') throw new TypeError('consume needs a handler');
+  checkOptions('consume', options, workerOptions);
   return source.startWorkers({
     title: `group ${group}`,
     isPlainGroup: true,
     groups: [{ group, options, handle: (delivery) => (handle as Handler<unknown>)(delivery) }],
-    warnings: unknownOptionsIn(options, workerOptions),
   });
 }
 
@@ -27,7 +28,6 @@ export const startWorkersAs =
   (source, plan) => {
     for (const { options } of plan.groups) checkOwnOptions(options);
     const reporter = new Reporter(source, plan);
-    for (const warning of plan.warnings ?? []) reporter.warn(warning);
     return refusedIn(plan, reporter) ?? startWorkerSet(source, plan, reporter, nameOf);
   };
 

@@ -2,6 +2,7 @@
 
 import { asRecord, isInteger } from '../../protocol/unknown.ts';
 import { InvalidAnswer } from '../common/errors.ts';
+import { callOptions, checkOptions } from '../common/options.ts';
 import { confirmed, jsonType, keyFor, type StreamSource, write } from '../streams/calls.ts';
 import { envelopeOf } from '../streams/envelope.ts';
 import { askLines } from '../streams/lines.ts';
@@ -15,6 +16,8 @@ const bodyOf = (choice: LetterChoice): string =>
     name === '' ? value : /^(stream|letter)$/.test(name) ? (value ?? null) : undefined,
   );
 
+const streamOptions = ['stream', ...callOptions];
+
 export function groupOf(sourceNow: () => StreamSource, name: string): Group {
   const path = groupPathOf(name);
 
@@ -22,7 +25,7 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
     (action: string) =>
     async (options: LetterChoice = {}): Promise<void> => {
       const source = sourceNow();
-      const body = bodyOf(options);
+      const body = bodyOf(checkOptions(action, options, streamOptions));
       return write(source, options, {
         key: keyFor(source),
         call: (tryMs) => ({ path: `${path}/${action}?timeout=${tryMs}`, headers: jsonType, body }),
@@ -33,6 +36,7 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
   const take =
     (action: string) =>
     async (options: LetterChoice = {}): Promise<number> => {
+      checkOptions(action, options, ['letter', ...streamOptions]);
       const source = sourceNow();
       const { timeoutMs = source.timeoutMs } = options;
       return write(source, options, {
@@ -47,9 +51,8 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
     };
 
   async function retry(options: CallOptions = {}): Promise<void> {
-    // A `stream` that is misspelt or undefined must not choose all streams.
-    if ('stream' in options || Object.keys(options).some((name) => name !== 'signal' && name !== 'timeoutMs'))
-      return control('retry')(options);
+    // A `stream` that is undefined must not choose all streams.
+    if ('stream' in checkOptions('retry', options, streamOptions)) return control('retry')(options);
     const source = sourceNow();
     const { timeoutMs = source.timeoutMs } = options;
     return write(source, options, {
@@ -63,6 +66,7 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
   }
 
   async function* deadLetters<V>(options: LetterChoice = {}): AsyncIterable<DeadLetter<V>> {
+    checkOptions('deadLetters', options, streamOptions);
     const query = new URLSearchParams(options.stream === undefined ? {} : { stream: options.stream });
     for (;;) {
       const page = await askLines<DeadLetter<V> & Pick<LetterJson, 'base64'>>(

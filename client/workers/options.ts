@@ -21,14 +21,6 @@ export const workerOptions: readonly (keyof WorkerOptions)[] = [
 
 const dayMs = 86_400_000;
 
-/** A program may pass an object that has further fields, so these are only worth a warning. */
-export const unknownOptionsIn = (options: object, known: readonly string[]): string[] =>
-  Object.keys(options)
-    .filter((name) => !known.includes(name))
-    .map(
-      (name) => `the option ${JSON.stringify(name)} is unknown, and has no effect; the options are ${known.join(', ')}`,
-    );
-
 /** Throws for the options that the nodes never see. */
 export function checkOwnOptions({ concurrency = 1, handlerMs = 1 }: WorkerOptions): void {
   if (!(Number.isInteger(concurrency) && concurrency > 0))

@@ -16,8 +16,6 @@ export interface WorkPlan {
   /** Puts an error of the nodes into a queue's words. Only a queue has this. */
   reword?(error: LogError): LogError;
   readonly groups: readonly GroupWork[];
-  /** Mistakes in the options that do not keep the workers from starting. */
-  readonly warnings?: readonly string[];
   /** The test kit shows the errors of handlers itself. And its node ends with the client, so no lease needs to be released. */
   readonly isInTestKit?: boolean;
   readonly host?: LeaseHost | undefined;

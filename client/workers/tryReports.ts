@@ -1,6 +1,6 @@
 /** Notifies the application of how a try has gone: in reports (reporter.ts), and through the callbacks of its observer. */
 import { streamOf } from '../../database/schema/jobNames.ts';
-import { cutWaitWarning, RetryLater } from '../common/handlerErrors.ts';
+import { RetryLater } from '../common/handlerErrors.ts';
 import type { Held } from './context.ts';
 import type { Failure } from './settlement.ts';
 
@@ -43,8 +43,6 @@ export function reportFailure(held: Held): void {
   const subject = held.lease.messages[0]?.job ? `the job ${stream}` : `a message of ${stream}`;
   reporter.noticeFailure(work.group, `${subject} failed: ${fields.error}`, cause);
   const isLast = isLastTry(held, failure);
-  const warning = cutWaitWarning(cause);
-  if (warning && !isLast) reporter.warn(warning, stream);
   const isOnPurpose = cause instanceof RetryLater && cause.cause === undefined && !isLast;
   if (isOnPurpose || observer?.failed) return;
   const what = hasRun ? 'was handled, but its results cannot be written. It has failed' : 'has failed';

@@ -2,12 +2,11 @@
 
 import { errorCode } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
+import { callOptions, checkOptions } from '../common/options.ts';
 import { deleteStream, isMissing, lacksRight } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
-import { warnUser } from '../streams/warning.ts';
 import type { CallOptions } from '../types.ts';
 import { groupOf } from '../workers/group.ts';
-import { unknownOptionsIn } from '../workers/options.ts';
 import { type Bounds, beforeWriting, notStarted } from './calls.ts';
 import { instanceStreamOf, taskStreamOf } from './dispatch.ts';
 import type { History } from './history.ts';
@@ -48,11 +47,8 @@ export class Operator {
   async *list({ status, ...options }: ListInstancesOptions = {}): AsyncIterable<InstanceSummary> {
     if (status !== undefined && !instanceStatuses.includes(status))
       throw new TypeError(`the status must be one of ${instanceStatuses.join(', ')}, not ${JSON.stringify(status)}`);
-    // Jobs are filtered by `state`. A caller that mixes the two up may go on to cancel all that it gets.
-    if ('state' in options) throw new TypeError('list has no filter "state"; use status');
+    checkOptions('list', options, ['status', ...callOptions]);
     const instances = this.#instances;
-    for (const text of unknownOptionsIn(options, ['status', 'signal', 'timeoutMs']))
-      warnUser(instances.source, `workflow ${instances.name}: list: ${text}`);
     const prefix = `${instances.name}/`;
     for (let after = ''; ;) {
       const page = await listings.listStreams(instances.source, { ...instances.boundsOf(options)(), prefix, after });

@@ -3,6 +3,7 @@
 import type { AnyEventObject, AnyMachineSnapshot } from 'xstate';
 import { asRecord, errorCode } from '../../protocol/unknown.ts';
 import { LogError, withOutcome } from '../common/errors.ts';
+import { appendOptions, checkOptions } from '../common/options.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { InContext } from '../runtime/asyncContext.ts';
 import { deadlineOf } from '../runtime/deadline.ts';
@@ -58,7 +59,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
   }
 
   async send(command: MachineCommand, options: AppendOptions = {}): Promise<AnyMachineSnapshot> {
-    const bounds = this.#instances.boundsOf(options);
+    const bounds = this.#instances.boundsOf(checkOptions('send', options, appendOptions));
     const turn = this.#queue;
     const sending = this.#sendAfter(turn, command, bounds, options.key);
     this.#queue = this.#instances.source.runtime.detached(() => Promise.allSettled([turn, sending]).then(() => []));

@@ -6,9 +6,9 @@
  */
 
 import { RetryLater } from '../common/handlerErrors.ts';
+import { checkOptions } from '../common/options.ts';
 import { sourceOf } from '../copies.ts';
 import type { Consumer } from '../types.ts';
-import { unknownOptionsIn } from '../workers/options.ts';
 import type { GroupWork, WorkerSource } from '../workers/plan.ts';
 import { instanceStreamOf } from './dispatch.ts';
 import { choicesOf, isMismatch } from './mismatch.ts';
@@ -31,7 +31,7 @@ const workOptions = ['concurrency', 'crashes', 'taskMs', 'leaseMs', 'worker'];
 const handOverMsAfter = (failures: number): number => Math.min(10 * 1.15 ** failures, maxHandOverMs);
 
 export function work(workflow: Workflow, options: WorkOptions): Consumer {
-  const { concurrency = 8, crashes = 5, taskMs, leaseMs, worker } = options;
+  const { concurrency = 8, crashes = 5, taskMs, leaseMs, worker } = checkOptions('work', options, workOptions);
   if (!Number.isInteger(crashes) || crashes < 3) throw new TypeError('crashes must be a whole number, at least 3');
   const { log, instances } = workflow;
   const { name } = instances;
@@ -64,6 +64,5 @@ export function work(workflow: Workflow, options: WorkOptions): Consumer {
       workOf(name, recorder, `${name}/*`),
       { ...workOf(`${name}.tasks`, tasks, `tasks/${name}/*`, taskMs), takers: instances.takers },
     ],
-    warnings: unknownOptionsIn(options, workOptions),
   });
 }

@@ -1,6 +1,7 @@
 /** Implements `workflows()`. An instance is a kept stream of events, and each event carries the record of its step (history.ts). */
 
 import type { AnyStateMachine } from 'xstate';
+import { appendOptions, callOptions, checkOptions } from '../common/options.ts';
 import { sourceOf } from '../copies.ts';
 import { randomName, standardRuntime } from '../runtime/runtime.ts';
 import type { StreamSource } from '../streams/calls.ts';
@@ -69,8 +70,10 @@ export function workflows(
   log: Session<unknown>,
   name: string,
   machine: AnyStateMachine,
-  { version, older = {}, finishedTtlSeconds, classes, values = 'typed' }: WorkflowOptions,
+  options: WorkflowOptions,
 ): Workflows<AnyStateMachine> {
+  checkOptions('workflows', options, ['version', 'older', 'finishedTtlSeconds', 'classes', 'values']);
+  const { version, older = {}, finishedTtlSeconds, classes, values = 'typed' } = options;
   const machines = new Map<string, AnyStateMachine>([...Object.entries(older), [version, machine]]);
   function machineOf(wanted: string): AnyStateMachine {
     const found = machines.get(wanted);
@@ -100,7 +103,8 @@ export function workflows(
   const turns = sendTurns.get(source.nodes) ?? new Turns('the instance is busy with earlier sends of this client');
   sendTurns.set(source.nodes, turns);
 
-  async function start(id: string, input: unknown, options?: CallOptions): Promise<boolean> {
+  async function start(id: string, input: unknown, options: CallOptions = {}): Promise<boolean> {
+    checkOptions('start', options, callOptions);
     const stream = instances.streamOf(id);
     if (id.startsWith(structurePrefix))
       throw new TypeError(`the id of an instance cannot begin with "${structurePrefix}", which the library uses`);
@@ -123,7 +127,7 @@ export function workflows(
     start: (id, ...[input, options]) => start(id, input, options),
     async send(id, command, options = {}) {
       const stream = instances.streamOf(id);
-      const bounds = instances.boundsOf(options);
+      const bounds = instances.boundsOf(checkOptions('send', options, appendOptions));
       return turns.run(source, [stream], { ...options, ...bounds() }, async () => {
         const history = await beforeWriting(instances.read(stream, bounds), options.key);
         return send({ instances, program, stream, command, bounds, key: options.key }, history);
@@ -138,13 +142,14 @@ export function workflows(
         await beforeWriting(instances.read(stream, instances.boundsOf())),
       );
     },
-    result: async (id, options = {}) => resultOf(instances, program, instances.streamOf(id), options),
+    result: async (id, options = {}) =>
+      resultOf(instances, program, instances.streamOf(id), checkOptions('result', options, callOptions)),
     list: (options) => operator.list(options),
-    describe: (id, options) => operator.describe(id, options),
-    retry: (id, options) => operator.retry(id, options),
-    cancel: (id, options) => operator.cancel(id, options),
-    match: (id, choice, options) => operator.match(id, choice, options),
-    delete: (id, options) => operator.delete(id, options),
+    describe: async (id, options = {}) => operator.describe(id, checkOptions('describe', options, callOptions)),
+    retry: async (id, options = {}) => operator.retry(id, checkOptions('retry', options, callOptions)),
+    cancel: async (id, options = {}) => operator.cancel(id, checkOptions('cancel', options, callOptions)),
+    match: async (id, choice, options = {}) => operator.match(id, choice, checkOptions('match', options, callOptions)),
+    delete: async (id, options = {}) => operator.delete(id, checkOptions('delete', options, callOptions)),
     work(options = {}) {
       const consumer = work({ ...program, log, instances, finishedTtlSeconds }, options);
       const ended = new AbortController();

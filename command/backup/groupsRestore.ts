@@ -135,8 +135,16 @@ export class GroupsRestore {
     for (const group of this.#adopted) await this.#calls.send('POST', `${groupPathOf(group)}/pause`, {});
     if (this.#stage !== 'new') return;
     for (const { group, paused, letters, queue, ...settings } of this.#groups) {
+      const { streams, backoff_ms, max_backoff_ms = backoff_ms } = settings;
+      // The maximum can be below the first back-off, but nodes refuse the two in one call.
+      const isCapped = max_backoff_ms < backoff_ms;
       try {
-        await this.#calls.send('PUT', groupPathOf(group), { ...noLimits, ...settings });
+        await this.#calls.send('PUT', groupPathOf(group), {
+          ...noLimits,
+          ...settings,
+          ...(isCapped && { max_backoff_ms: null }),
+        });
+        if (isCapped) await this.#calls.send('PUT', groupPathOf(group), { streams, max_backoff_ms });
         await this.#calls.send('POST', `${groupPathOf(group)}/pause`, {});
       } catch (error) {
         if (!(error instanceof LogError)) throw error;

@@ -2,7 +2,7 @@
 
 import { HttpError, invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/groups.ts';
-import { putRequestOf, settingsOf, streamsError } from '../../api/mapping/groupSettings.ts';
+import { backoffError, putRequestOf, settingsOf, streamsError } from '../../api/mapping/groupSettings.ts';
 import { queueOfDeadGroup } from '../../database/decide/jobs/migration/deadGroup.ts';
 import type { ControlRequest, PutGroupRequest } from '../../database/schema/groupRequests.ts';
 import type { GroupId } from '../../database/schema/groupRows.ts';
@@ -19,7 +19,7 @@ import { requireResumable } from './resumeGuard.ts';
 import { retryAll } from './retryAll.ts';
 
 export const putGroup = route(api.putGroup, async ({ edge, ctx, params: { name }, body, write }) => {
-  const error = streamsError(name, body.streams);
+  const error = streamsError(name, body.streams) ?? backoffError(body);
   if (error) throw invalid(error);
   const request = putRequestOf(name, body.streams, body, body.from === 'now');
   const { head, at } = await commit(edge, ctx, [{ head: request, messages: [] }], write);

@@ -1,7 +1,8 @@
 /** Declaring, changing, pausing and resuming a queue. */
 
 import type { BodyOf } from '../../api/call.ts';
-import { putRequestOf } from '../../api/mapping/groupSettings.ts';
+import { invalid } from '../../api/errors.ts';
+import { backoffError, putRequestOf } from '../../api/mapping/groupSettings.ts';
 import { queueSettingsOf } from '../../api/mapping/queueSettings.ts';
 import * as api from '../../api/queueControls.ts';
 import { prefixOf } from '../../database/schema/jobNames.ts';
@@ -14,6 +15,8 @@ import { changeQueue, declareQueue, findQueue } from './calls.ts';
 
 export const putQueue = route(api.putQueue, async ({ edge, ctx, params: { name }, body, write }) => {
   try {
+    const error = backoffError(body);
+    if (error) throw invalid(error);
     let queue = await declareQueue(edge, ctx, name, write, true);
     for (const change of changesOf(name, body)) queue = await changeQueue(edge, name, change, write);
     setHeaders(ctx, { 'Lamport-Time': nextToken(write.lamportTime, queue.view.commit) });

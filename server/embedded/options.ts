@@ -1,5 +1,6 @@
 /** The options of `openLog`, and their checks. Pure. */
 
+import { checkOptions as checkNames } from '../../client/host.ts';
 import type { Options } from '../../client/node.ts';
 import type { Keep } from '../../protocol/membership/changes.ts';
 import { blockedPortWarning } from '../portAdvice.ts';
@@ -62,12 +63,6 @@ export function checkOptions(options: OpenLogOptions): void {
   checkBoolean('compaction', compaction);
   if (port !== undefined) checkPort(port);
   if (retention !== undefined) checkRetention(retention);
-}
-
-function checkNames(owner: string, options: object, known: readonly string[]): void {
-  const unknown = Object.keys(options).find((name) => !known.includes(name));
-  if (unknown !== undefined)
-    throw new TypeError(`${owner} has no option ${shown(unknown)}. Its options are ${known.join(', ')}`);
 }
 
 function checkBoolean(option: string, value: unknown): void {

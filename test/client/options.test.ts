@@ -29,16 +29,17 @@ Options("an append's key can be inherited", async () => {
 });
 
 Options('notice can be a method that uses the other options', async () => {
+  const lines: string[] = [];
   const options = {
     fetch: fakeNodes(refuses, takes()).fetch,
-    lines: [] as string[],
+    timeoutMs: 9_000,
     notice(line: string) {
-      this.lines.push(line);
+      lines.push(`${this.timeoutMs}: ${line}`);
     },
   };
   const log = connect(url, options);
   await log.append('text').finally(() => log.close());
-  assert.match(`${options.lines}`, 'refused');
+  assert.match(`${lines}`, /^9000: .*refused/);
 });
 
 Options("a delayed job's options can be getters of private fields", async () => {

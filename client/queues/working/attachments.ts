@@ -1,15 +1,26 @@
-/** Notifies a handler at once if its attachments cannot fit in the write that stores its result. Pure. */
+/** Notifies a handler at once if its attachments cannot go into the write that stores its result. Pure. */
+
 import { PermanentFailure } from '../../common/handlerErrors.ts';
+import { checkAppend } from '../../common/options.ts';
 import type { Append } from '../../types.ts';
 import { changesNothing, maxStreams } from '../../workers/results.ts';
 
-export const ownIdWarning =
-  'has attached a job with its own id. That id is taken, so nothing is added; give each round a new id';
-
-/** The streams that the attachments write to, with these appends added. Another try would fail in the same way, so the error is permanent. */
-export function streamsAfterAttaching(earlier: readonly string[], appends: readonly Append[]): string[] {
+/**
+ * The streams that the attachments of the job in `record` write to, with these appends added. An error is permanent if another
+ * try would fail in the same way.
+ */
+export function streamsAfterAttaching(
+  record: string,
+  earlier: readonly string[],
+  appends: readonly Append[],
+): string[] {
   const streams = new Set(earlier);
   for (const append of appends) {
+    if (typeof append?.stream !== 'string')
+      throw new TypeError("attach takes appends, such as what a queue's prepare returns");
+    checkAppend(append);
+    if (append.ifNew && append.stream === record)
+      throw new PermanentFailure('a job cannot attach a job with its own id, which is taken; give each round a new id');
     if (append.ifNew && streams.has(append.stream)) continue;
     for (const each of [append, ...(append.also ?? [])]) if (!changesNothing(each)) streams.add(each.stream);
   }

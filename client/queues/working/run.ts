@@ -13,7 +13,7 @@ import { asJobError } from '../failures.ts';
 import { type JobMessage, lastAppend } from '../layout.ts';
 import { jobCancelled } from '../responses.ts';
 import type { RunningJob } from '../types.ts';
-import { ownIdWarning, streamsAfterAttaching } from './attachments.ts';
+import { streamsAfterAttaching } from './attachments.ts';
 import { storeLateProgress } from './lateProgress.ts';
 
 /** A job that has run this long, and has asked for its signal, begins to watch its record for a cancellation. */
@@ -115,12 +115,8 @@ export class Run {
   #attach(appends: readonly Append[]): void {
     if (this.#isOver)
       throw new TypeError('attach was called after the handler had returned; await the work that calls it');
-    if (!appends.every((append) => typeof append?.stream === 'string'))
-      throw new TypeError("attach takes appends, such as what a queue's prepare returns");
-    const others = appends.filter(({ stream, ifNew }) => !(ifNew && stream === this.#record));
-    if (others.length < appends.length) this.#lease.warn(ownIdWarning);
-    this.#attachedStreams = streamsAfterAttaching(this.#attachedStreams, others);
-    this.attached.push(...others);
+    this.#attachedStreams = streamsAfterAttaching(this.#record, this.#attachedStreams, appends);
+    this.attached.push(...appends);
   }
 
   /** It never throws or rejects. Progress is often reported from a callback, where that would end the process. */

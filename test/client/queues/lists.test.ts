@@ -1,9 +1,10 @@
 /** `addAll` refuses what it can before it writes, and a call of several writes tells the truth when a later one fails. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { checkOptions } from '../../../client/common/options.ts';
 import { connect, type Log } from '../../../client/node.ts';
 import { failureOfList } from '../../../client/queues/adding/submit.ts';
-import { checkOptions } from '../../../client/queues/checks.ts';
 import { asRecord } from '../../../protocol/unknown.ts';
 import { fakeNodes, says } from '../falseNodes.ts';
 import { failureOf } from '../outcomes.ts';
@@ -86,7 +87,7 @@ test('options that are a promise, or in the wrong place, are an error that says 
     [async () => queue.prepare(1, promise), /a promise/],
     [() => log.appendAll([queue.prepare(1)], promise), /a promise/],
     [() => log.stream('s').append([1], promise), /a promise/],
-    [async () => checkOptions('a job', promise, []), /plain object/],
+    [async () => checkOptions('a job', promise, []), /are a promise/],
     [() => queue.addAll([1], { timeoutMs: 1 } as never), /"timeoutMs"; pass it in the third argument/],
     [async () => queue.prepare(1, { signal: undefined } as never), /"signal"; pass it to the call that writes/],
   ];

@@ -77,11 +77,10 @@ test('a job that loops for ever attaches its successor, which has no steps yet',
   assert.equal(await countsOf(queue), { delayed: 1, done: 3 });
 });
 
-printingTests(Rules)("the worker warns if that successor has the job's own id", async ({ log, prints }) => {
+test("the job dies if that successor has the job's own id", async (log) => {
   const queue = stepQueue(log, 'q');
   queue.work(({ id, step }) => step('next', ({ attach }) => attach(queue.prepare(null, { id }))));
-  await queue.add(null);
-  assert.match(await prints(/own id/), 'give each round a new id');
+  assert.match(await deathOf(await queue.add(null)), 'give each round a new id');
 });
 
 printingTests(Rules)('the worker warns if a step attaches after its handler has returned', async ({ log, prints }) => {

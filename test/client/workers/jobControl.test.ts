@@ -12,9 +12,11 @@ import { copyTo, workerTests } from './workers.ts';
 const Control = suite('client: job control');
 const test = workerTests(Control);
 
-Control('RetryLater cuts its wait to what a node accepts, and refuses what is not a number', () => {
-  const waits = [-1, 0.5, Infinity].map((afterMs) => new RetryLater({ afterMs }).afterMs);
+Control('RetryLater rounds its wait, and refuses one that is too long or not a number', () => {
+  const waits = [-1, 0.5, 30 * 86_400_000].map((afterMs) => new RetryLater({ afterMs }).afterMs);
   assert.equal(waits, [0, 1, 30 * 86_400_000]);
+  assert.throws(() => new RetryLater({ afterMs: 31 * 86_400_000 }), /at most 30 days/);
+  assert.throws(() => new RetryLater({ afterMs: '5' as never }), /not the string "5"/);
   assert.throws(() => new RetryLater({ afterMs: Number('soon') }), /afterMs must be a number/);
 });
 

@@ -34,14 +34,6 @@ test('a failure is printed with its stack and its cause, but not with its other 
   assert.not.match(printed.join(), 'secret');
 });
 
-test('a wait that is cut to 30 days is reported', async ({ log, prints }) => {
-  const queue = log.queue('q');
-  queue.work(() => Promise.reject(new RetryLater({ afterMs: 40 * 86_400_000 })));
-  await queue.add(1, { id: 'a' });
-  assert.match(await prints(/more than 30 days/), 'jobs/q/a');
-  assert.throws(() => new RetryLater({ afterMs: '5' as never }), /not the string "5"/);
-});
-
 test('a flood is counted, and another error still shows', async ({ log, printed, prints }) => {
   await log.appendAll(numbers(100).map((n) => ({ stream: `flood/${n}`, values: [n] })));
   const worker = log.consume<number>('flood', { streams: 'flood/*', backoffMs: 600_000 }, ({ value }) => {
@@ -60,6 +52,7 @@ test('a worker that ends says why, and creates no group from a bad option', asyn
     [{ tries: Number.NaN }, /tries must be .* it is NaN/],
     [{ backoffMs: '5' }, /backoffMs must be .* it is the string "5"/],
     [{ maxBackoffMs: Infinity }, /maxBackoffMs must be .* it is Infinity/],
+    [{ backoffMs: 9_000, maxBackoffMs: 2_000 }, /is longer than/],
     [{ limit: 5 }, /limit must be an object/],
     [{ tenantLimit: { rate: { max: 5 } } }, /tenantLimit.rate.perMs must be/],
   ] as const;
@@ -70,14 +63,6 @@ test('a worker that ends says why, and creates no group from a bad option', asyn
   assert.throws(() => log.queue('q').work(() => {}, { handlerMs: '5000' as never }), /it is the string "5000"/);
   assert.throws(() => log.queue('q').work(() => {}, { onDone: true as never }), /onDone must be a function/);
   assert.equal(await log.listGroups(), []);
-});
-
-test('an unknown option and a back-off that is cut short get a warning', async ({ log, prints }) => {
-  log.consume('g', { streams: 's', leaseMS: 5, backoffMs: 9_000, maxBackoffMs: 2_000 } as never, () => {});
-  workflows(log, 'w', createMachine({}), { version: '1' }).work({ handlerMs: 5 } as never);
-  await prints(/group g: the option "leaseMS" is unknown/);
-  await prints(/workflow w: the option "handlerMs" is unknown/);
-  await prints(/group g: backoffMs is 9000, but no wait is longer than maxBackoffMs/);
 });
 
 test('a name that clashes is named', async ({ log, prints }) => {
@@ -151,9 +136,9 @@ test('a round with the same id, bad progress and a result that JSON cannot store
     { onFailed: () => {} },
   );
   const [round, progress, fetched] = await queue.addAll(['round', 'progress', 'fetch'], (id) => ({ id }));
-  assert.equal([await round!.result(), await progress!.result()], ['round', 'progress']);
+  assert.is(await progress!.result(), 'progress');
+  assert.match((await failureOf(round!.result())).message, 'cannot attach a job with its own id');
   assert.is((await failureOf(fetched!.result())).code, 'JOB_DEAD');
-  await prints(/jobs\/q\/round has attached a job with its own id/);
   await prints(/jobs\/q\/progress goes on, but its progress was not stored:\nTypeError: progress.frames is NaN/);
   await prints(/jobs\/q\/progress goes on, but its progress was not stored:\nLogError/);
   await prints(

@@ -98,7 +98,7 @@ Operating('the library lists, describes, retries and cancels', (user) =>
 Operating('a mistaken filter or name does not pass for an answer', (user) =>
   withLog(user, async (log) => {
     const { orders } = await aShop(log);
-    assert.match(await all(orders.list({ state: 'failed' } as never)).then(String, String), 'use status');
+    assert.match(await all(orders.list({ state: 'failed' } as never)).then(String, String), 'it has status');
     assert.match((await user.succeeds('workflows odrers --status failed')).err, 'Check its name');
     assert.match((await user.succeeds('workflows orders --status cancelled')).err, 'has no cancelled instances.');
     assert.match((await user.succeeds('jobs mials --pause')).err, 'Check its name');
