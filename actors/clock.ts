@@ -32,6 +32,8 @@ const quiet: ReadonlySet<FrameKind> = new Set([
   'recall',
   'recalled',
   'doubled',
+  'sighted',
+  'holding',
 ]);
 
 export interface ClockInput {

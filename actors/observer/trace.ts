@@ -32,6 +32,8 @@ const groups: Readonly<Record<FrameKind, { readonly group: Group; readonly sampl
   recall: null,
   recalled: null,
   doubled: null,
+  sighted: null,
+  holding: null,
   probe: { group: 'election', sampled: false },
   probeOk: { group: 'election', sampled: false },
   probeNo: { group: 'election', sampled: false },

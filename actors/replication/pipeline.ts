@@ -25,6 +25,7 @@ import { Donor } from './donor.ts';
 import { Follower } from './follower.ts';
 import { Leading } from './leader/leading.ts';
 import { Role } from './role.ts';
+import { Witness } from './witness.ts';
 
 export interface PipelineInput extends CoreInput {
   readonly recovered: Recovered;
@@ -36,6 +37,7 @@ export class Pipeline {
   readonly core: Core;
   role: Role;
   readonly #donor: Donor;
+  readonly #witness: Witness;
   /** The peers whose handshake has been accepted. */
   readonly #connected = new Set<NodeId>();
 
@@ -46,6 +48,7 @@ export class Pipeline {
     this.core = new Core(input, log, recovered, scope);
     this.role = new Role(this.core);
     this.#donor = new Donor(this.core);
+    this.#witness = new Witness(this.core, recovered);
   }
 
   receive(event: PipelineEvent): void {
@@ -69,6 +72,7 @@ export class Pipeline {
       case 'ping.fill':
         // Each heartbeat counts for its interval, so a pause of this node does not count as elapsed time.
         if (event.hasLeader && role.kind !== 'halted' && !core.diskFull) core.tick(event.intervalMs);
+        this.#witness.tick();
         break;
       case 'ping.noted':
         core.noteStart(event.ping.start);
@@ -77,11 +81,17 @@ export class Pipeline {
         break;
       case 'peer.connected':
         this.#connected.add(event.peer);
+        this.#witness.connected(event.peer, event.hello);
         break;
       case 'peer.disconnected':
         this.#connected.delete(event.peer);
         core.room.forget(event.peer);
+        this.#witness.disconnected(event.peer);
         break;
+      case 'sighted.received':
+        return this.#witness.check(event.peer, event.frame);
+      case 'holding.received':
+        return this.#witness.note(event.peer, event.frame);
       case 'disk.filled':
       case 'disk.freed':
         core.diskFull = event.type === 'disk.filled';

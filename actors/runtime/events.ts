@@ -26,7 +26,7 @@ import type {
   OrderAnswer,
   Ping,
 } from '../../protocol/formats/frames.ts';
-import type { Identity } from '../../protocol/formats/identityRecord.ts';
+import type { Identity, Sighting } from '../../protocol/formats/identityRecord.ts';
 import type { RecoveredLog } from '../../protocol/logicalLog.ts';
 import type { Order } from '../../protocol/membership/changes.ts';
 import type { Configuration, Founding, Incarnation } from '../../protocol/membership/configuration.ts';
@@ -265,6 +265,8 @@ export type PipelineEvent =
       | 'withdraw'
       | 'readIndex'
       | 'ask'
+      | 'sighted'
+      | 'holding'
     >
   /** An admin request that was made at this node. */
   | { readonly type: 'order.asked'; readonly nonce: number; readonly order: Order }
@@ -395,6 +397,10 @@ export type WriterEvent =
   | { readonly type: 'promise.persist'; readonly epoch: Epoch; readonly to: Incarnation | null }
   | ({ readonly type: 'roster.persist' } & Founding)
   | { readonly type: 'voice.lost' }
+  /** The index of a sighting is saved with the identity's next change. A new boot is saved at once. */
+  | { readonly type: 'disks.sighted'; readonly sightings: readonly Sighting[]; readonly isNewBoot: boolean }
+  /** This folder is an older copy: the witness has met its disk in a later state, during this boot (R25a). */
+  | { readonly type: 'copy.found'; readonly witness: NodeId; readonly boot: number }
   | { readonly type: 'damage.clear' }
   /** Reads batches that are no longer in the pipeline's memory. */
   | { readonly type: 'log.read'; readonly after: Index; readonly maxBytes: number; readonly reply: ReadReply }
@@ -585,6 +591,8 @@ export interface Violation {
 
 export interface Recovered {
   readonly identity: Identity;
+  /** The boot number that was on the disk, before this boot raised it. */
+  readonly previousBoot: number;
   readonly log: RecoveredLog;
   /** The idempotency keys of the committed log. */
   readonly keys: KeyTable;

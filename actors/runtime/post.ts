@@ -45,6 +45,8 @@ const deliveredTo = {
   recall: 'observer',
   recalled: 'observer',
   doubled: 'doubles',
+  sighted: 'pipeline',
+  holding: 'pipeline',
 } as const satisfies Record<Exclude<FrameKind, 'greeted'>, string>;
 
 /** Event names, built once. Using each as a property key interns it, so V8 compares it by address instead of by content. */

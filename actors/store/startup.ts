@@ -245,6 +245,7 @@ function recoverLog(
     streams.completeAt = Math.max(streams.completeAt, outcome.log.asOf ?? 0);
     const recovered = {
       identity: saved,
+      previousBoot: identity.boot,
       log: outcome.log,
       keys,
       streams,

@@ -10,9 +10,9 @@
  *   copying a lost log passes through outdated voters, so it keeps the ones that it knew until it has healed.
  */
 
-import type { Epoch, Index } from '../../protocol/epoch.ts';
+import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
 import { extentVersion } from '../../protocol/formats/encodingVersions.ts';
-import type { Extent, Identity } from '../../protocol/formats/identityRecord.ts';
+import type { Extent, Identity, Sighting } from '../../protocol/formats/identityRecord.ts';
 import { frameBytes } from '../../protocol/formats/record.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
 import type { Founding, Incarnation, Roster } from '../../protocol/membership/configuration.ts';
@@ -26,12 +26,16 @@ type QueuedWrite =
   | { readonly kind: 'promise'; readonly epoch: Epoch; readonly to: Incarnation | null; readonly orderedAt: number }
   | { readonly kind: 'roster'; readonly founding: Founding }
   | { readonly kind: 'voters'; readonly voters: Roster }
+  | { readonly kind: 'sightings'; readonly sightings: readonly Sighting[]; readonly isNewBoot: boolean }
   | { readonly kind: 'damage' }
+  | { readonly kind: 'olderCopy'; readonly witness: NodeId; readonly boot: number }
   | { readonly kind: 'format'; readonly format: number }
   | { readonly kind: 'heal' };
 export type IdentityUpdate = Exclude<QueuedWrite, { kind: 'batch' }>;
 
 const maxGroupBytes = 4 * 1024 * 1024;
+/** An older copy skips this many boot numbers, which are hundreds of restarts. So no other peer's sighting can accuse it a second time. */
+const skippedBoots = 2 ** 24;
 
 export class WriteQueue implements ExtentKeeper {
   readonly segments: SegmentedLog;
@@ -162,6 +166,12 @@ export class WriteQueue implements ExtentKeeper {
         return !identity.damaged;
       case 'damage':
         this.identity = { ...identity, damaged: true };
+        return true;
+      case 'sightings':
+        this.identity = { ...identity, sightings: order.sightings };
+        return order.isNewBoot;
+      case 'olderCopy':
+        this.identity = { ...identity, damaged: true, boot: Math.max(identity.boot, order.boot) + skippedBoots };
         return true;
       case 'heal': {
         const isDiskOutdated = this.#isInMemory && this.segments.last.index > 0;

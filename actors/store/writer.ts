@@ -147,6 +147,12 @@ export class Writer {
         if (queue.identity.clusterId === null || queue.identity.damaged) return;
         queue.addSave({ kind: 'damage' });
         return this.#next();
+      case 'disks.sighted':
+        queue.addSave({ kind: 'sightings', sightings: event.sightings, isNewBoot: event.isNewBoot });
+        return this.#next();
+      case 'copy.found':
+        queue.addSave({ kind: 'olderCopy', witness: event.witness, boot: event.boot });
+        return this.#next();
       case 'damage.clear':
         queue.addSave({ kind: 'heal' });
         return this.#next();
@@ -435,7 +441,13 @@ export class Writer {
         return tell(this.#scope, 'formation', { type: 'roster.persisted' });
       case 'format':
       case 'voters':
+      case 'sightings':
         return;
+      case 'olderCopy':
+        return this.#fail(
+          `OLDER_COPY: node ${order.witness} has met this node in a later state, so its folder is an older copy, and may lack ` +
+            'acknowledged writes. Start the node again: it then catches up, and votes only once it has',
+        );
       case 'damage':
         return; // The node has no connection on which it could vote. The flag is for its next startup.
       case 'heal':

@@ -548,6 +548,20 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
       toSecond: from.bool(),
     }),
   },
+  sighted: {
+    code: 45,
+    write: (out, f) => {
+      out.varint(f.boot).varint(f.index);
+    },
+    read: (from) => ({ boot: from.varint(), index: from.varint() }),
+  },
+  holding: {
+    code: 46,
+    write: (out, f) => {
+      out.varint(f.index);
+    },
+    read: (from) => ({ index: from.varint() }),
+  },
 };
 
 const kindByCode = new Map(Object.entries(codecs).map(([kind, codec]) => [codec.code, kind as FrameKind]));

@@ -350,6 +350,18 @@ export interface Doubled {
   readonly toSecond: boolean;
 }
 
+/** What the sender last knew of the recipient's disk: its boot, and the committed index that it held. Both are 0 if it knows nothing (R25a). */
+export interface Sighted {
+  readonly kind: 'sighted';
+  readonly boot: number;
+  readonly index: Index;
+}
+/** The sender's disk holds the committed log up to this index. It is sent only after the recipient's SIGHTED has been checked. */
+export interface Holding {
+  readonly kind: 'holding';
+  readonly index: Index;
+}
+
 export type Frame =
   | Hello
   | Proposal
@@ -383,6 +395,8 @@ export type Frame =
   | View
   | RecallAsked
   | Recalled
-  | Doubled;
+  | Doubled
+  | Sighted
+  | Holding;
 export type FrameKind = Frame['kind'];
 export type FrameOf<K extends FrameKind> = Extract<Frame, { kind: K }>;

@@ -5,13 +5,13 @@
  *
  * The version is the log format. A release that does not know it leaves the data directory alone (R41).
  *
- * - A slot is 4 KiB. The largest identity (seven voters, all being replaced) takes a third of that, so the file never has to grow.
+ * - A slot is 4 KiB. The largest identity (seven voters, all being replaced) takes two thirds of that, so the file never has to grow.
  * - `crc` covers everything after it up to the end of the JSON, so a partly written slot is invalid.
  * - A 'blank' slot is all zeros and was never written. An 'unsupported' slot is valid but comes from a newer release.
  */
 
 import { crc32 } from 'node:zlib';
-import { type Epoch, isNodeId, type NodeId } from '../epoch.ts';
+import { type Epoch, type Index, isNodeId, type NodeId } from '../epoch.ts';
 import { invariant } from '../logicalLog.ts';
 import { type Incarnation, maxMembers, maxVoters, type Roster } from '../membership/configuration.ts';
 import { asRecord } from '../unknown.ts';
@@ -25,6 +25,14 @@ const headerBytes = 24;
 /** A place up to which the log was durable, and the least length of that segment's file. Truncating entries only appends frames. */
 export interface Extent extends Place {
   readonly fileBytes: number;
+}
+
+/** The newest boot of another voter's disk that this node has met, and the committed index that the disk then held (R25a). */
+export interface Sighting {
+  readonly id: NodeId;
+  readonly disk: Incarnation;
+  readonly boot: number;
+  readonly index: Index;
 }
 
 export interface Identity {
@@ -47,6 +55,7 @@ export interface Identity {
   readonly voters?: Roster | undefined;
   /** The node has copied a leader's log into memory, so any segments on its disk lack entries that it has acknowledged (R113). */
   readonly isDiskOutdated?: boolean | undefined;
+  readonly sightings?: readonly Sighting[] | undefined;
   /** The log format that a release must know to read this folder. Absent for the first format. */
   readonly format?: number;
   /** The ids that a rescue skipped. Kept here until the log itself records the gap (R42). */
@@ -94,6 +103,7 @@ export function encodeSlot({ sequence, identity }: Slot): Buffer {
       extent: identity.extent,
       voters: identity.voters && [...identity.voters],
       isDiskOutdated: identity.isDiskOutdated,
+      sightings: identity.sightings,
       rescue,
     }),
   );
@@ -170,12 +180,18 @@ function identityOf(value: unknown): Identity | null {
     ...(extent && { extent }),
     ...(voters && { voters }),
     ...(fields.isDiskOutdated === true && { isDiskOutdated: true }),
+    ...(Array.isArray(fields.sightings) && { sightings: fields.sightings.filter(isSighting) }),
   };
   if (rescue === undefined) return read;
   const { firstId, nextId, wallTime } = asRecord(rescue);
   return isCount(firstId) && isCount(nextId) && isCount(wallTime)
     ? { ...read, rescue: { firstId, nextId, wallTime } }
     : null;
+}
+
+function isSighting(value: unknown): value is Sighting {
+  const { id, disk, boot, index } = asRecord(value);
+  return isNodeId(id) && isName(disk) && isCount(boot) && isCount(index);
 }
 
 function extentOf(value: unknown): Extent | null {

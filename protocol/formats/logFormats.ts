@@ -17,3 +17,6 @@ export const floorRelease = '0.13.0';
 
 /** The newest format that this release knows. It is at most one above the floor. */
 export const newestFormat = 11;
+
+/** A peer must know this format to understand sightings of its disk (R25a). The log may still be in an older one. */
+export const formatOfSightings = 11;

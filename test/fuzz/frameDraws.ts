@@ -208,6 +208,8 @@ const draws: Draws = {
     bytes: fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes)),
   }),
   doubled: record({ node: nodeId, first: name, second: name, toSecond: bool }),
+  sighted: record({ boot: whole, index: whole }),
+  holding: record({ index: whole }),
 };
 export const kinds = Object.keys(draws) as FrameKind[];
 

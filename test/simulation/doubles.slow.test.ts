@@ -40,6 +40,15 @@ for (const doubled of [3, 2])
     assertAgrees(scenario, 'the second one has ended');
   });
 
+/** A folder that another process has overtaken is an older copy. Its node stops once, and catches up after its restart. */
+function returnsAsOlderCopy(scenario: Scenario, id: NodeId): void {
+  const { cluster } = scenario;
+  cluster.start(id);
+  scenario.waitFor(() => !cluster.isUp(id), 5000, `node ${id} does not stop`);
+  assert.match(cluster.failures.pop()?.reason ?? '', /OLDER_COPY/);
+  cluster.start(id);
+}
+
 Doubles('a node that joined later also learns of the duplicate', () => {
   const scenario = busy();
   const { cluster } = scenario;
@@ -129,6 +138,7 @@ Doubles('the duplicate stays out while the original is down, and replaces it onl
     // Node 3 has now failed twice, so it cools down for 30 s first (R100).
     scenario.waitFor(hasVoice, 50_000, `seed ${seed}: it never leads`);
     cluster.kill(copy);
+    returnsAsOlderCopy(scenario, 3);
     assertAgrees(scenario, `seed ${seed}`);
   }
 });
@@ -151,6 +161,7 @@ Doubles('the duplicate cannot help to lose entries that the original acknowledge
     assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.withLogLines(`seed ${seed}: no leader`));
     scenario.run(1000);
     cluster.kill(copy);
+    returnsAsOlderCopy(scenario, 3);
     assertAgrees(scenario, `seed ${seed}`);
   }
 });
@@ -160,6 +171,8 @@ Doubles('a node that is restored from a snapshot does not take an old write for 
   const { cluster } = scenario;
   scenario.written(1);
   scenario.run(500);
+  // Node 2 will be the leader, and has not met the boot that follows. So nobody can tell node 1 that it is an older copy.
+  cluster.kill(2);
   const snapshot = cluster.copy(1);
   const idAfterStart = (): number | string => {
     cluster.start(1);
@@ -170,6 +183,9 @@ Doubles('a node that is restored from a snapshot does not take an old write for 
   cluster.kill(1);
   assert.is(idAfterStart(), 2);
   cluster.kill(1);
+  cluster.start(2);
+  scenario.waitFor(() => cluster.node(2).facade.status().lastId === 2, 10_000, 'node 2 does not catch up');
+  cluster.kill(3);
   cluster.wipe(1);
   cluster.disk(1).copyFrom(cluster.disk(snapshot));
   assert.is(idAfterStart(), 3);

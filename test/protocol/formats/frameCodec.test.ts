@@ -144,6 +144,8 @@ const makers: Makers = {
     bytes: Buffer.from(list(d, 60, () => d.int(256))),
   }),
   doubled: (d) => ({ node: id(d), first: 'here, process 1', second: 'there', toSecond: bool(d) }),
+  sighted: (d) => ({ boot: d.int(1e12), index: d.int(1e9) }),
+  holding: (d) => ({ index: d.int(1e9) }),
 };
 const kinds = Object.keys(makers) as FrameKind[];
 
