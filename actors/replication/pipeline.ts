@@ -73,6 +73,7 @@ export class Pipeline {
         // Each heartbeat counts for its interval, so a pause of this node does not count as elapsed time.
         if (event.hasLeader && role.kind !== 'halted' && !core.diskFull) core.tick(event.intervalMs);
         this.#witness.tick();
+        this.#ageKeys();
         break;
       case 'ping.noted':
         core.noteStart(event.ping.start);
@@ -125,6 +126,14 @@ export class Pipeline {
 
   stop(): void {
     this.role.stop();
+  }
+
+  /** The keys of the last commits must grow old even if no commit follows. */
+  #ageKeys(): void {
+    const { keys, keyAge, log, clock } = this.core;
+    const now = clock.now();
+    keyAge.note({ index: log.commit, lamport: log.commitLamport }, now);
+    keys.keepMarksAfter(keyAge.oldTo(now).index);
   }
 
   #replaceRole(next: Role): void {

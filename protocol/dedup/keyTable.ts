@@ -128,6 +128,19 @@ export class KeyTable {
     return batch > this.floorFor(span.stem).index ? batch : 0;
   }
 
+  /**
+   * Full disks can make a trim drop keys that are not old yet (R33). Their marks stay in this node's memory until they are, so that
+   * a retry is refused instead of being written again. Call this as keys grow old.
+   */
+  keepMarksAfter(oldTo: Index): void {
+    const { keptAfter } = this.#lasting;
+    this.#lasting.keptAfter = Math.max(oldTo, Number.isFinite(keptAfter) ? keptAfter : this.floor.index);
+  }
+  /** The base index of a batch whose key in this span was dropped in that way, or 0. `findAny` must have found none. */
+  findDropped(span: Span): Index {
+    return this.#lasting.findDropped(this.#digest(span.stem), span);
+  }
+
   /** The floor that applies to this key or stem. */
   floorFor(key: string): LogPlace {
     return isShortLived(key) ? later(this.floor, this.#shortLived.floor) : this.floor;

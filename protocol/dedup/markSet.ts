@@ -29,11 +29,16 @@ export class MarkSet {
   readonly #parts: (KeyDigests | undefined)[] = Array(parts);
   #volumes: Volume[] = [];
   #floor: LogPlace;
+  /** The floor before any `raiseFloor`, or since the last eviction of a volume. */
+  #evictedTo: Index;
+  /** `raiseFloor` hides the marks of later batches from `find`, but they stay in memory for `findDropped`. */
+  keptAfter: Index = Number.POSITIVE_INFINITY;
 
   /** `expected` is the number of marks to reserve capacity for. */
   constructor(size: MarkSetSize, floor: LogPlace, expected = 0) {
     this.#size = size;
     this.#floor = floor;
+    this.#evictedTo = floor.index;
     this.#expectedInPart = Math.min(expected, size.volumes * size.marks) / parts;
   }
 
@@ -53,9 +58,21 @@ export class MarkSet {
   }
 
   /** The base index of the newest batch above the floor that has a key of the span, or 0. `digest` is that of its stem. */
-  find(digest: Uint32Array, { from, to }: Span): Index {
+  find(digest: Uint32Array, span: Span): Index {
+    const batch = this.#findKept(digest, span);
+    return batch > this.#floor.index ? batch : 0;
+  }
+  /** Like `find`, for a span of which that knows no key. It looks among the marks that are kept below the floor. */
+  findDropped(digest: Uint32Array, span: Span): Index {
+    return this.#freedTo < this.#floor.index ? this.#findKept(digest, span) : 0;
+  }
+  #findKept(digest: Uint32Array, { from, to }: Span): Index {
     const part = this.#parts[(digest[2] as number) % parts];
-    return part?.find(digest[0] as number, digest[1] as number, from, to, this.#floor.index) ?? 0;
+    return part?.find(digest[0] as number, digest[1] as number, from, to, this.#freedTo) ?? 0;
+  }
+  /** The memory of the marks up to this index may be used again. */
+  get #freedTo(): Index {
+    return Math.max(this.#evictedTo, Math.min(this.#floor.index, this.keptAfter));
   }
 
   /** Adds the marks of the next batch, unless the floor has passed it. They are the words from `from` to `to`. */
@@ -76,7 +93,7 @@ export class MarkSet {
         marks = new KeyDigests(this.#expectedInPart);
         this.#parts[part] = marks;
       }
-      marks.add(words[at] as number, words[at + 1] as number, words[at + 3] as number, baseIndex, this.#floor.index);
+      marks.add(words[at] as number, words[at + 1] as number, words[at + 3] as number, baseIndex, this.#freedTo);
     }
   }
 
@@ -92,7 +109,10 @@ export class MarkSet {
     if (newest && newest.count < this.#size.marks) return newest;
     const next = { count: 0, end: this.#floor };
     this.#volumes.push(next);
-    if (this.#volumes.length > this.#size.volumes) this.#floor = (this.#volumes.shift() as Volume).end;
+    if (this.#volumes.length > this.#size.volumes) {
+      this.#floor = (this.#volumes.shift() as Volume).end;
+      this.#evictedTo = this.#floor.index;
+    }
     return next;
   }
 }

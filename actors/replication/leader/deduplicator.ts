@@ -84,12 +84,14 @@ export class Deduplicator {
   }
 
   #obstacle({ firstTry }: Submission, spans: readonly Span[]): Reservation | KeyJudgement | null {
-    const { keys, keyRoom, clock } = this.#core;
+    const { keys, keyAge, keyRoom, clock } = this.#core;
     for (const span of spans) {
       const reservation = this.#reservations.get(span.stem)?.find(({ from, to }) => from <= span.to && to >= span.from);
       if (reservation) return reservation;
       const batch = keys.findAny(span);
       if (batch > 0) return { kind: 'known', batch };
+      const dropped = keys.findDropped(span);
+      if (dropped > 0 && dropped > keyAge.oldTo(clock.now()).index) return { kind: 'expired' };
     }
     if (keys.mayHaveForgotten(firstTry, spans[0]?.stem)) return { kind: 'expired' };
     return keyRoom.isLeft(this.#marks + this.#taken.length + spans.length - 1, clock.now()) ? null : { kind: 'full' };

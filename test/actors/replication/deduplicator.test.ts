@@ -1,7 +1,9 @@
 /** How a leader deduplicates writes by idempotency key (PROTOCOL §8, R24). */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Batch } from '../../../protocol/formats/batch.ts';
+import { encodeBatch } from '../../../protocol/formats/batch.ts';
 import { triedAt } from '../../../protocol/formats/frames.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import {
@@ -217,6 +219,31 @@ Keys('a key that may have been evicted since its first try is refused as unknown
   assert.is(done(world).at(-1)?.earlier?.seen, 0, 'what is known is told however long ago it was');
   write(world, 33, 'new', triedAt(floor.lamport));
   assert.is(done(world).at(-1)?.earlier, null);
+});
+
+Keys('a key that a trim on full disks has dropped early is refused as unknown, until it is old', () => {
+  const world = withFewKeys('dropped');
+  const { keys, log } = world.pipeline.core;
+  world.beat();
+  const floor = { index: log.commit, lamport: log.commitLamport };
+  const header = {
+    epoch: e1,
+    type: 'keys',
+    baseIndex: floor.index + 1,
+    baseLamport: floor.lamport + 1,
+    firstId: 2,
+    count: 1,
+  } as const;
+  keys.commit(encodeBatch(header, [], { memory: { ...keys.remembered(e1), floor }, batches: [] }));
+  // The client gives no time, so the write seems to be tried for the first time.
+  write(world, 2, 'dropped', log.commit);
+  write(world, 3, 'new', log.commit);
+  assert.equal([reasons(world), done(world).map(({ n }) => n)], [[['keyExpired', false]], [3]]);
+  world.turn(100);
+  world.beat();
+  world.turn(1000);
+  write(world, 4, 'dropped', log.commit);
+  assert.is(done(world).at(-1)?.n, 4);
 });
 
 Keys('the original write is read from disk if it has left memory, once for all duplicates', () => {
