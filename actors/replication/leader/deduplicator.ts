@@ -40,7 +40,7 @@ interface KeyedBatch {
 const nobody: readonly Submission[] = [];
 
 export class Deduplicator {
-  readonly #core: Pick<Core, 'keys' | 'keyRoom' | 'clock'>;
+  readonly #core: Pick<Core, 'keys' | 'keyAge' | 'keyRoom' | 'clock'>;
   /** The reservations by key stem, oldest first. */
   readonly #reservations = new Map<string, Reservation[]>();
   /** The uncommitted batches with keys, in order, and the number of key digests that they will add to the table. */
@@ -50,7 +50,7 @@ export class Deduplicator {
   #taken: Reservation[] = [];
 
   /** `uncommitted` holds the batches after the commit index at the time when this node becomes leader. */
-  constructor(core: Pick<Core, 'keys' | 'keyRoom' | 'clock'>, uncommitted: readonly Batch[]) {
+  constructor(core: Pick<Core, 'keys' | 'keyAge' | 'keyRoom' | 'clock'>, uncommitted: readonly Batch[]) {
     this.#core = core;
     for (const batch of uncommitted.filter(({ hasKeys }) => hasKeys)) {
       for (const { write } of batch.writes()) {
