@@ -1,11 +1,15 @@
 /** The node behind one `testLog()`. It lives in the kit's thread, and does the node's half of `advance()` (timeTravel.ts). */
 
 import { type Appended, isError, type RequestError, type StreamsView } from '../actors/facade.ts';
+import { orThrow } from '../api/errors.ts';
+import { repeatTimeOf } from '../database/decide/jobs/repeats.ts';
 import { waitOf } from '../database/reading/limitStatus.ts';
 import type { GroupRequest } from '../database/schema/groupRequests.ts';
 import type { GroupRow } from '../database/schema/groupRows.ts';
 import { streamSizes } from '../database/schema/limits.ts';
 import { rangeBelow } from '../database/table/streams/streamMap.ts';
+import { OpenLetters } from '../http/deadLetters/letters.ts';
+import { readWith } from '../http/streams/reader.ts';
 import { TestCluster } from './cluster.ts';
 import { PastTimers } from './pastTimers.ts';
 
@@ -65,16 +69,19 @@ export class KitNode {
    * was granted between two calls would run out in the jump.
    */
   async step({ groups, skipped, running, maxMs }: StepRequest): Promise<StepResult> {
-    const { lastId, lastIndex, commitIndex } = this.#facade.status();
+    const readAt = this.#facade.status().commitIndex;
+    const repeatAt = await this.#findNextRepeat();
+    const nextDueMs = (): number => Math.min(this.#nextDueMs, repeatAt - this.#view.wallClock.now());
+    const { lastId, lastIndex } = this.#facade.status();
     const work = [...this.#workOf(groups)].filter(({ group, lease }) => !skipped.includes(lease ?? group));
-    if (work.length > 0 || this.#nextDueMs <= 0 || commitIndex !== lastIndex) {
+    if (work.length > 0 || nextDueMs() <= 0 || readAt !== lastIndex) {
       // Not every commit is progress: a worker goes on renewing the lease of a handler that hangs.
       const { count } = this.#view.table.streams.totalsOf(rangeBelow(''));
       return { kind: 'busy', work, progress: `${lastId} ${count}` };
     }
     if (maxMs === 0) return { kind: 'jumped', ms: 0 };
     const extended = running.length > 0 ? await this.#extendLeases(running) : [];
-    const ms = Math.max(0, Math.min(maxMs, this.#nextDueMs));
+    const ms = Math.max(0, Math.min(maxMs, nextDueMs()));
     // The settings go back in the same tick as the jump. A worker's own renewal in between would shorten its lease again.
     const restoring = extended.map((row) => this.#restore(row, ms));
     this.#cluster.jump(ms);
@@ -102,6 +109,20 @@ export class KitNode {
         if (isBackingOff && backoff) dueAt = Math.min(dueAt, backoff.until);
     const limitsEndAt = table.groups.all.map((group) => waitOf(group, clock)?.until ?? Infinity);
     return Math.min(dueAt - wallClock.now(), Math.ceil(Math.min(...limitsEndAt) - clock));
+  }
+
+  /** The wall time at which the node next repeats a call of `onDead`. Calls that it has repeated already wait for a worker instead. */
+  async #findNextRepeat(): Promise<number> {
+    const { streams } = this.#facade;
+    const view = this.#view;
+    let first = Infinity;
+    for (const group of [...view.table.groups.shortlists.get('ofDeaths')]) {
+      if (group.letters.replaying > 0) continue;
+      for (const open = new OpenLetters(streams, view, group, { stream: null, letters: null }); !open.isDone;)
+        for (const { message } of orThrow(await readWith(streams, open.next())))
+          first = Math.min(first, repeatTimeOf(message));
+    }
+    return first;
   }
 
   *#workOf(groups: readonly string[]): Iterable<Work> {

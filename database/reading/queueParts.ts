@@ -5,6 +5,8 @@ import { deathsGroupOf, type Folder, legacyDeadGroupName, prefixOf, streamOf, st
 import type { StreamRow } from '../schema/rows.ts';
 import type { Group } from '../table/groups/group.ts';
 import { rangeBelow } from '../table/streams/streamMap.ts';
+import { findDeathsGroup } from './deaths.ts';
+import { findDeadLetterRow } from './groupState.ts';
 import type { Table } from './jobState.ts';
 
 export interface QueueParts {
@@ -13,6 +15,8 @@ export interface QueueParts {
   /** That group, and those that read the dead letters. */
   readonly groups: readonly Group[];
   readonly deadLetters: StreamRow | undefined;
+  /** The stream with the calls of `onDead` that have been set aside. */
+  readonly deferredCalls?: StreamRow | undefined;
 }
 
 /** If a workflow or a consumer has the queue's name, the dead letters are its own, and so are the groups that read them. */
@@ -23,14 +27,21 @@ export function partsOf(table: Table, queue: string): QueueParts {
     .flatMap((name) => table.groups.named(name) ?? [])
     .filter(({ row }) => row.streams === deadLettersOf(queue));
   const dead = table.named(deadLettersOf(queue));
-  return { own, groups: own ? [own, ...readers] : readers, deadLetters: dead?.isDeleted ? undefined : dead };
+  const deathsGroup = findDeathsGroup(table, queue);
+  return {
+    own,
+    groups: own ? [own, ...readers] : readers,
+    deadLetters: dead?.isDeleted ? undefined : dead,
+    deferredCalls: deathsGroup && findDeadLetterRow(table, deathsGroup),
+  };
 }
 
 /** The queue's streams by name, and then its dead letters. The table must not change while they are being read. */
 export function* streamsIn(table: Table, queue: string): Iterable<StreamRow> {
   for (const { row } of table.streams.within(rangeBelow(prefixOf(queue)))) if (!row.isDeleted) yield row;
-  const { deadLetters } = partsOf(table, queue);
+  const { deadLetters, deferredCalls } = partsOf(table, queue);
   if (deadLetters) yield deadLetters;
+  if (deferredCalls) yield deferredCalls;
 }
 
 export interface QueueSize {
@@ -43,7 +54,7 @@ export interface QueueSize {
 
 /** It counts streams, so it needs no states of jobs, and takes little time for any number of them. */
 export function sizeOf(table: Table, queue: string): QueueSize {
-  const { own, groups, deadLetters } = partsOf(table, queue);
+  const { own, groups, deadLetters, deferredCalls } = partsOf(table, queue);
   const countIn = (folder?: Folder | 'steps'): number =>
     table.streams.totalsOf(rangeBelow(streamOf(queue, '', folder))).streams;
   const streams = countIn();
@@ -53,7 +64,7 @@ export function sizeOf(table: Table, queue: string): QueueSize {
     jobs: streams - schedules - countIn('sequences') - countIn('progress') - countIn('attempts') - countIn('steps'),
     deadLetters: own ? own.letters.countOpenIn(deadLetters) : storedLetters,
     schedules,
-    streams: streams + (deadLetters ? 1 : 0),
+    streams: streams + (deadLetters ? 1 : 0) + (deferredCalls ? 1 : 0),
     groups: groups.length,
   };
 }

@@ -27,7 +27,7 @@ export interface JobMetadata {
   readonly line?: Lamport | undefined;
   /** The job's copy in that stream. */
   readonly copy?: MessagePlace | undefined;
-  /** The letter of a dead job. If the job is open, this letter is being replayed. */
+  /** The letter of a dead job. If the job is open, this letter is being replayed, and if it has ended otherwise, it was. */
   readonly letter?: MessagePlace | undefined;
   /** The key that the job holds until its first lease. */
   readonly unique?: string | undefined;
@@ -79,7 +79,7 @@ export const withFields = (metadata: JobMetadata, fields: Partial<JobMetadata>):
 export function withOutcome(
   metadata: JobMetadata | null | undefined,
   state: OutcomeState,
-  letter?: MessagePlace,
+  letter = isOpen(metadata) ? metadata?.letter : undefined,
 ): JobMetadata {
   const ties = stepFieldsOf(metadata);
   if (!letter && !metadata?.hasProgress && !metadata?.hasAttempts && !metadata?.isRun && !ties)

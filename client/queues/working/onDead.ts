@@ -3,25 +3,30 @@
  * a consumer group on them, so one of those workers is notified of each death, even if it starts much later.
  *
  * The callback's `job` is like a handler's, without `signal`, `progress` and `attach`. Its `error` has the stored `name`, `message`,
- * `stack` and `cause` of the last try. After ten calls that have failed, the worker reports that it gives up, and goes on to the next
- * death.
+ * `stack` and `cause` of the last try.
+ *
+ * A call that fails, or whose job is being replayed, is set aside as a dead letter of that group. So later deaths go on, and the leader
+ * repeats the call until it succeeds (R91).
  */
 import { deathsGroupOf, folderOf, keyOf } from '../../../database/schema/jobNames.ts';
-import { asRecord } from '../../../protocol/unknown.ts';
+import { asRecord, errorCode } from '../../../protocol/unknown.ts';
+import { PermanentFailure } from '../../common/handlerErrors.ts';
 import type { DeadLetter, Delivery } from '../../types.ts';
-import type { AttemptJson } from '../../wire.ts';
+import type { AttemptJson, JobJson } from '../../wire.ts';
 import type { GroupWork, LeaseControl } from '../../workers/plan.ts';
 import { reasonOf } from '../../workers/reasons.ts';
 import { validated } from '../checks.ts';
 import type { WorkerContext } from '../context.ts';
 import { isJob, type JobMessage } from '../layout.ts';
+import { askQueue } from '../requests.ts';
 import type { DeadJob, QueueWorkerOptions } from '../types.ts';
 import { crashError } from './crashes.ts';
 
-/** Later deaths wait for a call that fails, so the worker gives up after this many. Their back-offs add up to eight and a half minutes. */
-const maxCalls = 10;
+/** Sets a death aside until the replay of its job has ended. */
+class ReplayUnderWay extends PermanentFailure {}
 
 interface Letter extends DeadLetter<JobMessage & { readonly replay_of?: string }> {
+  readonly stream: string;
   /** A letter lacks this if its job died before the queue was ready. */
   readonly job?: {
     readonly id: string;
@@ -33,7 +38,7 @@ interface Letter extends DeadLetter<JobMessage & { readonly replay_of?: string }
 }
 
 /** Anybody may append to a stream of dead letters, and an erased letter names no stream. */
-function isLetterFrom(prefix: string, value: unknown): value is Letter & { readonly stream: string } {
+function isLetterFrom(prefix: string, value: unknown): value is Letter {
   const { stream } = asRecord(value);
   return typeof stream === 'string' && stream.startsWith(prefix);
 }
@@ -48,31 +53,60 @@ export function deathsWork(
   const { layout, schema } = context;
   const handle = async (message: Delivery<unknown>, lease: LeaseControl): Promise<void> => {
     const letter = message.value;
-    const job = isLetterFrom(layout.prefix, letter) && jobIn(letter, letter.stream);
+    const job = isLetterFrom(layout.prefix, letter) && jobIn(letter);
     if (!job) return; // It has been erased, or never was a job.
-    if (lease.isFirst(message) && message.failures >= maxCalls)
-      return lease.warn(
-        `still holds the dead job ${job.id}, but onDead has failed ${maxCalls} times, and gives up on it`,
-      );
+    const warn = (error: unknown): void => {
+      if (!(error instanceof ReplayUnderWay))
+        lease.warn(`holds the dead job ${job.id}, whose onDead will be called again`, error);
+    };
+    lease.observe({ failed: warn });
+    lease.clearDeadline();
+    const state = await findState(context, letter, message.signal);
+    lease.restartDeadline();
+    if (state === 'done') return;
+    if (state !== 'dead' && state !== 'cancelled') throw new ReplayUnderWay(`the job ${job.id} is being replayed`);
     // The schema may be what the job has died of.
     const value = schema ? await (async () => validated(schema, job.value))().catch(() => job.value) : job.value;
     try {
       await onDead({ ...job, value: value as never }, errorIn(letter));
     } catch (cause) {
-      throw new Error(`onDead has failed for the job ${job.id}: ${reasonOf(cause)}`, { cause });
+      // A worker of 0.13.0 takes the limit on tries away when it starts.
+      throw new PermanentFailure(`onDead has failed for the job ${job.id}: ${reasonOf(cause)}`, { cause });
     }
   };
-  // With `tries`, the group would get dead letters of its own, and erasing a job would miss the copy in those.
-  const options = { streams: `dead/${layout.name}`, tries: 0, leaseMs, handlerMs, worker };
+  const options = { streams: `dead/${layout.name}`, tries: 1, leaseMs, handlerMs, worker };
   return { group: deathsGroupOf(layout.name), options, handle };
 }
 
-function jobIn({ value: stored, time, failures = 0, job }: Letter, stream: string): DeadJob<unknown> | undefined {
-  if (!isJob(stored)) return undefined;
+/**
+ * The present state of the letter's job. A newer job may have taken its id, and a replay then gives it another, so the time at which it
+ * was added identifies it. A job without a record is still dead, because the nodes keep the record of a successful replay for us.
+ */
+async function findState(context: WorkerContext, letter: Letter, signal: AbortSignal): Promise<JobJson['state']> {
+  const own = recordIdIn(letter);
+  const suffix = `~${Number.parseInt(letter.offset ?? '', 10)}`;
+  for (const id of [own, own + suffix, suffix]) {
+    try {
+      const job = await askQueue<JobJson>(context, { route: '/job', query: { id }, expects: 'state' }, { signal });
+      if (job.added_at === (letter.job?.added_at ?? letter.time)) return job.state;
+    } catch (error) {
+      // An id with a suffix may be too long.
+      if (!['JOB_NOT_FOUND', 'PARAMETER_INVALID'].includes(errorCode(error))) throw error;
+    }
+  }
+  return 'dead';
+}
+
+function recordIdIn({ stream, value, time, job }: Letter): string {
   const key = keyOf(stream);
-  const idInStream = folderOf(stream) === 'schedules' ? `${key}@${time}` : (stored.id ?? key);
+  return job?.id ?? (folderOf(stream) === 'schedules' ? `${key}@${time}` : (value?.id ?? key));
+}
+
+function jobIn(letter: Letter): DeadJob<unknown> | undefined {
+  const { value: stored, time, failures = 0, job } = letter;
+  if (!isJob(stored)) return undefined;
   return {
-    id: stored.replay_of ?? job?.id ?? idInStream,
+    id: stored.replay_of ?? recordIdIn(letter),
     value: stored.value,
     headers: stored.headers ?? {},
     tenant: job?.tenant,

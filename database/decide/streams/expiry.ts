@@ -10,6 +10,7 @@
  */
 
 import { Heap } from '../../collections/heap.ts';
+import { isNeededForOnDead } from '../../reading/deaths.ts';
 import { isBeingRestored, isNeededForReplay, limitsOf, queueOfRecord, raisedLimits } from '../../reading/jobCleanup.ts';
 import type { Table } from '../../reading/jobState.ts';
 import { type FinishLimits, finishGraceMs } from '../../schema/finish.ts';
@@ -28,13 +29,14 @@ export const canExpire = ({ isDeleted, settings: { ttlSeconds, expiresAt } }: St
   !isDeleted && (ttlSeconds !== null || expiresAt !== null);
 
 /**
- * Whether the stream holds something that would be lost with it: a pending timer (R71), a job that is being replayed (R91), a dead job's
+ * Whether the stream holds something that would be lost with it: a pending timer (R71), a replay or its success (R91), a dead job's
  * steps or parent (R166), or a group's pause (R73).
  */
 function isPinned(table: Table, row: StreamRow): boolean {
   const { timers, groups } = table;
   const { id, name, job } = row;
   if (timers.hasAny(id) || (job?.letter && isOpen(job)) || isNeededForReplay(table, row)) return true;
+  if (isNeededForOnDead(table, row)) return true;
   return groups.covering(name).some((group) => group.held.get(id)?.isPaused);
 }
 

@@ -40,6 +40,7 @@ export interface BackgroundTaskPorts {
   readonly sizes: StreamSizes;
   readonly limits: StreamLimits;
   readonly read: ReadMessages;
+  wallNow(): number;
   /** Calls `write` when the next batch is formed, and waits until the log is committed up to there. */
   write(write: (journal: Journal) => void): Task;
   /** Gives peers and clients a turn (R76). */

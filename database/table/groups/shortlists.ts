@@ -5,7 +5,8 @@
  */
 
 import type { Limiter } from '../../schema/groupLimits.ts';
-import { type GroupId, type GroupRow, isUnsweptQueue } from '../../schema/groupRows.ts';
+import { deadLettersOf, type GroupId, type GroupRow, isUnsweptQueue } from '../../schema/groupRows.ts';
+import { queueOfDeathsGroup } from '../../schema/jobNames.ts';
 import type { Letters } from './letters.ts';
 
 /** What the lists need to know of a group. */
@@ -19,11 +20,18 @@ interface Listed {
   readonly readyTimes: ReadonlyMap<unknown, unknown>;
 }
 
+/** Whether the workers with a queue's `onDead` share this group. A name alone does not make it so. */
+export function isDeathsGroup({ name, streams, queue }: GroupRow): boolean {
+  const owner = queue ? undefined : queueOfDeathsGroup(name);
+  return owner !== undefined && streams === deadLettersOf(owner);
+}
+
 export const shortlistConditions = {
   leasing: (group) => group.leased > 0,
   dying: (group) => group.dying.size > 0,
   unswept: (group) => group.needsSweep,
   unsweptQueues: ({ row }) => isUnsweptQueue(row),
+  ofDeaths: ({ row }) => isDeathsGroup(row),
   withWindows: (group) => group.limiter.hasWindows,
   withLetters: (group) => group.letters.stream > 0,
   withTakenLetters: (group) => group.letters.taken.size > 0,

@@ -228,19 +228,82 @@ test('onDead hears of a job that has crashed its workers, although no worker was
   }
 });
 
+const hourMs = 3_600_000;
+const die = (): Promise<never> => Promise.reject(new PermanentFailure('no use'));
+
 queueTests(Callbacks)(
-  'onDead is called again if it throws, and gives way to later deaths after ten calls',
+  'a call of onDead that throws waits aside, is counted, and is repeated every hour',
   async (log) => {
     const queue = log.queue<string>('q');
     const calls: string[] = [];
+    let isDown = true;
     const onDead = ({ value }: { value: string }): void => {
       calls.push(value);
-      if (value === 'hopeless' || calls.length === 1) throw new Error('the database is down');
+      if (value === 'refund' && isDown) throw new Error('the bank is down');
     };
-    await queue.addAll(['flaky', 'hopeless', 'last'], { sequence: 's' });
-    queue.work(() => Promise.reject(new PermanentFailure('no use')), { onDead });
-    await log.advance(3_600_000);
-    assert.equal(calls, ['flaky', 'flaky', ...numbers(10).map(() => 'hopeless'), 'last']);
+    const waiting = async () => (await log.describeGroup('q.died')).dead;
+    await queue.addAll(['refund', 'later'], { sequence: 's' });
+    queue.work(die, { onDead });
+    await log.advance(0);
+    assert.equal([calls, await waiting()], [['refund', 'later'], 1]);
+    await log.advance(5 * hourMs);
+    calls.length = 0;
+    await log.advance(3 * hourMs);
+    assert.equal(calls, ['refund', 'refund', 'refund']);
+    isDown = false;
+    await log.advance(3 * hourMs);
+    assert.equal([calls.length, await waiting()], [4, 0]);
+  },
+);
+
+queueTests(Callbacks)('onDead waits for a replay, and skips one that has succeeded long ago', async (log) => {
+  const queue = log.queue<string>('q', { keepFinished: { seconds: 60 } });
+  const heard: string[] = [];
+  const first = queue.work(die, { onDead: () => Promise.reject(new Error('the bank is down')) });
+  for (const id of ['shipped', 'cancelled', 'discarded']) await queue.add(id, { id });
+  await log.advance(hourMs);
+  await first.stop();
+  // The records are gone, and a newer job takes one of the ids.
+  await queue.add('newer', { id: 'shipped', afterMs: 100 * hourMs });
+  await log.group('q').discard({ stream: 'jobs/q/discarded' });
+  await queue.retry({ state: 'dead' });
+  const retryLater = () => Promise.reject(new RetryLater({ afterMs: 3 * hourMs }));
+  const second = queue.work(retryLater, { onDead: ({ id }) => heard.push(id) });
+  await log.advance(2 * hourMs);
+  assert.equal(heard, ['discarded']);
+
+  await second.stop();
+  await queue.job('cancelled').cancel();
+  queue.work(() => {});
+  await log.advance(24 * hourMs);
+  queue.work(() => {}, { onDead: ({ id }) => heard.push(id) });
+  await log.advance(2 * hourMs);
+  assert.equal(heard, ['discarded', 'cancelled']);
+});
+
+queueTests(Callbacks)(
+  'a new onDead skips the earlier deaths that have been discarded, but no later one',
+  async (log) => {
+    const queue = log.queue<string>('q');
+    const heard: string[] = [];
+    const listen = async (): Promise<void> => {
+      const worker = queue.work(die, { onDead: ({ id }) => heard.push(id) });
+      await log.advance(0);
+      await worker.stop();
+    };
+    const bury = async (id: string): Promise<void> => {
+      await queue.add(id, { id });
+      await log.advance(0);
+      if (id !== 'open') await log.group('q').discard({ stream: `jobs/q/${id}` });
+    };
+    queue.work(die);
+    await bury('open');
+    await bury('earlier');
+    await listen();
+    await bury('later');
+    await log.advance(100 * hourMs);
+    await listen();
+    assert.equal(heard, ['open', 'later']);
   },
 );
 

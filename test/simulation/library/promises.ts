@@ -51,7 +51,7 @@ export const promises = {
   L43: 'no work waits for a lease to run out because the answer that brought the lease was lost',
   L44: 'a token that lacks the rights for a shortcut gets none, and its write succeeds without',
   L45: "a client's jobs for one sequence or replaced key are added in the order of its calls, whichever calls and handles it uses",
-  L46: 'onDead is called at least once for each death, and never for a job that has not died',
+  L46: 'onDead is called for each death until it returns, without holding up other deaths, but never for a job that runs again or has succeeded',
   L47: 'the leases of an opening that is gone end at once, and as a crash exactly if it was not stopping',
   L48: 'a living opening keeps each lease that it has reported until leaseMs and handlerMs after its last renewal, and no longer',
   L49: "on an embedded node, a lease that nobody reports, such as an outside worker's, runs out as it does in a cluster",

@@ -1,6 +1,6 @@
 /**
- * Runs the leader's background tasks: writing dead letters (R90), measuring them (R74), sweeping queues (R93), and cancelling
- * the children of cancelled jobs (R165). Each has one batch in flight at a time.
+ * Runs the leader's background tasks: writing dead letters (R90), measuring them (R74), repeating calls of `onDead` (R91), sweeping
+ * queues (R93), and cancelling the children of cancelled jobs (R165). Each has one batch in flight at a time.
  *
  * A task goes on after a write or a pause only when the leader asks for its next entry. So it ends with the leader's term, and the next
  * leader finds what is left in its table.
@@ -10,6 +10,7 @@ import { recordDeaths } from '../../../../database/decide/jobs/deaths.ts';
 import { measureLetters } from '../../../../database/decide/jobs/measuring.ts';
 import { migrationOfQueues } from '../../../../database/decide/jobs/migration/deadGroup.ts';
 import { cancelOrphans } from '../../../../database/decide/jobs/orphans.ts';
+import { repeatCalls } from '../../../../database/decide/jobs/repeats.ts';
 import { Sweep } from '../../../../database/decide/jobs/sweep.ts';
 import type { BackgroundTaskPorts, Journal } from '../../../../database/decide/streams/journal.ts';
 import {
@@ -30,7 +31,7 @@ import type { Core } from '../../core.ts';
 
 type Write = (journal: Journal) => void;
 /** A sweep is named by its queue's group. */
-type BackgroundTaskName = 'deaths' | 'measuring' | 'orphans' | GroupId;
+type BackgroundTaskName = 'deaths' | 'measuring' | 'orphans' | 'repeats' | GroupId;
 
 export class BackgroundTasks {
   readonly #core: Core;
@@ -48,6 +49,7 @@ export class BackgroundTasks {
       sizes: core.applier.streamSizes,
       limits: core.applier.streamLimits,
       read: (id, after, maxBytes) => this.#read(id, after, maxBytes),
+      wallNow: () => core.wallClock.now(),
       write: (write) => wait((resume) => this.#write(write, resume)),
       pause: (ms) => wait((resume) => this.#pause(ms, resume)),
     };
@@ -73,6 +75,7 @@ export class BackgroundTasks {
     const { shortlists } = this.#ports.committed.groups;
     if (shortlists.get('dying').size > 0) this.#start('deaths', () => recordDeaths(this.#ports));
     if (shortlists.get('withLetters').size > 0) this.#start('measuring', () => measureLetters(this.#ports));
+    if (shortlists.get('ofDeaths').size > 0) this.#start('repeats', () => repeatCalls(this.#ports));
     if (this.#ports.committed.jobs.hasOrphans) this.#start('orphans', () => cancelOrphans(this.#ports));
     for (const group of shortlists.get('unsweptQueues'))
       this.#start(group.row.id, () => new Sweep(this.#ports, group).run());

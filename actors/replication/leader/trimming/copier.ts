@@ -8,6 +8,7 @@
  */
 
 import { type CopyWrite, needsCopy, StreamCopy } from '../../../../database/decide/streams/streamCopy.ts';
+import { awaitsOnDead } from '../../../../database/reading/deaths.ts';
 import { hasGapBefore, isOutdated, upToGap } from '../../../../database/reading/reading.ts';
 import type { StreamChunk } from '../../../../database/schema/chunks.ts';
 import { erasedLetter } from '../../../../database/schema/letters.ts';
@@ -162,12 +163,14 @@ export class Copier {
   }
 
   #withoutFinishedLetters({ id, name }: StreamRow, chunks: readonly StreamChunk[]): readonly StreamChunk[] {
-    const groups = this.#core.applier.table.groups.covering(name);
-    const letters = groups.find((group) => group.letters.stream === id)?.letters;
-    if (!letters) return chunks;
+    const { table } = this.#core.applier;
+    const group = table.groups.covering(name).find(({ letters }) => letters.stream === id);
+    if (!group) return chunks;
+    const mayGo = (count: number): boolean =>
+      group.letters.isFinished(count) && !awaitsOnDead(table, group.row.name, count);
     return chunks.map((chunk) => ({
       ...chunk,
-      messages: chunk.messages.map((value, i) => (letters.isFinished(chunk.earlier + 1 + i) ? erasedLetter : value)),
+      messages: chunk.messages.map((value, i) => (mayGo(chunk.earlier + 1 + i) ? erasedLetter : value)),
     }));
   }
 }

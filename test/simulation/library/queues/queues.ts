@@ -199,6 +199,7 @@ export class Queues implements QueueWorld {
     this.board.wrote(steps);
     this.model.wrote(write);
     this.#regainedKeys.wrote(write);
+    this.#callbacks.wrote(write);
     // A declined shortcut is logged as a reply without a message, and answers no call of the operator.
     if (!batchKindOf(steps))
       for (const { head, messages } of steps)
@@ -236,6 +237,7 @@ export class Queues implements QueueWorld {
 
   granted(lease: Lease): void {
     if (lease.group === queueName) this.board.granted(lease);
+    this.#callbacks.granted(lease);
   }
 
   leaseEnded(lease: EndedLease): void {
@@ -275,10 +277,19 @@ export class Queues implements QueueWorld {
     for (const filter of [{}, { state: process.random.pick(states) }]) await checkListing(this, process, filter);
     this.#producer.check();
     checkRuns(this, this.#lost);
-    if (this.plan.hasCallbacks) this.#callbacks.check();
-    if (this.plan.hasCallbacks) await this.#until(process, 'L46', () => this.#callbacks.untoldDeath());
+    if (this.plan.hasCallbacks) await this.#checkCallbacks(process);
     this.#count();
     await this.#until(process, 'L26', () => leftOver(this));
+  }
+
+  async #checkCallbacks(process: AppProcess): Promise<void> {
+    const callbacks = this.#callbacks;
+    callbacks.check();
+    // The waits between the calls for one death grow with its age, and a call may fail by chance several times in a row.
+    const isTold = () => this.#until(process, 'L46', () => callbacks.untoldDeath(), 3 * patienceMs);
+    if (!(await isTold())) return;
+    callbacks.hasOutage = false;
+    await isTold();
   }
 
   /** Waits until no job lacks an outcome, and the queue's group has no work. */
@@ -323,8 +334,9 @@ export class Queues implements QueueWorld {
     { host }: AppProcess,
     promise: PromiseId,
     complaint: () => string | false | Promise<string | false>,
+    waitMs = patienceMs,
   ): Promise<boolean> {
-    for (const end = this.journal.now + patienceMs; ; await host.sleep(500)) {
+    for (const end = this.journal.now + waitMs; ; await host.sleep(500)) {
       const words = await complaint();
       if (!words) return true;
       if (this.journal.now < end) continue;
