@@ -2,6 +2,8 @@
  * The WebSocket used on Node. It corks the socket so that frames sent in the same tick share one write. A system call per frame
  * would cost more than everything else that the client does with the frame.
  */
+import http from 'node:http';
+import https from 'node:https';
 import { type ClientOptions, WebSocket } from 'ws';
 import { userAgentHeader } from '../connection/userAgent.ts';
 import type { OpenSocket } from './webSocket.ts';
@@ -12,12 +14,15 @@ const maxHeld = 64;
 /** A node that has gone silent never answers a close frame, and `ws` would wait 30 s for that. Its types lack this option. */
 const closing = { closeTimeout: 0 };
 
+/** Without an agent, `ws` connects directly. Node's global ones use the proxy that `fetch` uses, if NODE_USE_ENV_PROXY asks for one. */
+const globalAgentFor = (url: string): ClientOptions => ({ agent: (url.startsWith('wss:') ? https : http).globalAgent });
+
 /** `options` can replace the way in which `ws` connects. */
 export const socketOpener =
   (options?: ClientOptions): OpenSocket =>
   (url, headers, isShared) => {
     const webSocket = new WebSocket(url, {
-      ...options,
+      ...(options ?? globalAgentFor(url)),
       ...closing,
       headers: { ...userAgentHeader, ...headers },
       perMessageDeflate: false,

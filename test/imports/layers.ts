@@ -87,7 +87,7 @@ const rules: readonly Rule[] = [
   { of: 'http/metrics/processMetrics.ts', may: ['http/metrics/', 'http/health/', 'package.json'] },
   { of: 'http/', may: ['http/', 'api/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
-  { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
+  { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws', 'node:http', 'node:https'] },
   { of: 'client/runtime/reloads.ts', may: ['client/', 'node:fs'] },
   { of: 'client/runtime/nodeRuntime.ts', may: ['client/', 'node:async_hooks'] },
   { of: 'client/node.ts', may: ['client/', 'node:os'] },
