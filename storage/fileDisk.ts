@@ -37,6 +37,7 @@ import { type Failure, failure, report, success } from './diskOutcomes.ts';
 import { type Done, type Fence, noFence, unfinishedName } from './fence.ts';
 import { cannotSync, type FileSystem, fileSystemAt, spaceOf, syncNames } from './fileSystem.ts';
 import { FileUses } from './fileUses.ts';
+import { privateFolder } from './modes.ts';
 import { OpenFile } from './openFile.ts';
 import { open } from './retryingOpen.ts';
 import { SpareFiles } from './spareFiles.ts';
@@ -67,10 +68,10 @@ export function makeFolder(folder: string): void {
 /** Returns the first folder that was created. */
 function makeAll(folder: string): string | undefined {
   try {
-    return mkdirSync(folder, { recursive: true });
+    return mkdirSync(folder, { recursive: true, mode: privateFolder });
   } catch (error) {
     // On a read-only file system, a recursive mkdir reports ENOENT. A plain mkdir throws the real error.
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') mkdirSync(folder);
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') mkdirSync(folder, privateFolder);
     throw error;
   }
 }

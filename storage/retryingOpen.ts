@@ -3,6 +3,7 @@
  * with the disk in that case, and reporting a failure would stop the node (R-D2).
  */
 import { open as openAtOnce } from 'node:fs';
+import { privateFile } from './modes.ts';
 
 const retryForMs = 30_000;
 const retryEveryMs = 50;
@@ -20,7 +21,7 @@ export function open(
   const giveUpAt = performance.now() + retryForMs;
   let failures = 0;
   const attempt = (): void =>
-    openAtOnce(path, flags, (error, fd) => {
+    openAtOnce(path, flags, privateFile, (error, fd) => {
       const isShortage = error?.code === 'EMFILE' || error?.code === 'ENFILE';
       if (isShortage && ++failures === failuresBeforeWarning) waiting(error);
       if (isShortage && performance.now() < giveUpAt) setTimeout(attempt, retryEveryMs);

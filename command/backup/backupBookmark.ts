@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { messageOf } from '../../server/messageOf.ts';
 import { decodeFile } from '../../server/textFile.ts';
+import { privateFile } from '../../storage/modes.ts';
 import { ExitError } from '../shared/exitError.ts';
 import type { BackupFile } from './backupFile.ts';
 import type { Checksums } from './checksums.ts';
@@ -21,7 +22,10 @@ export const fingerprintOf = ({ firstLine }: NamedFile): string => createHash('s
 
 export function saveBookmark(file: NamedFile, bookmark: string, sums?: Checksums): Promise<void> {
   const more = sums ? [sums.count, sums.plain, sums.header, sums.streams] : [];
-  return writeFile(bookmarkPathOf(file), `${[bookmark, fingerprintOf(file), ...more].join(' ')}\n`, { flush: true });
+  return writeFile(bookmarkPathOf(file), `${[bookmark, fingerprintOf(file), ...more].join(' ')}\n`, {
+    flush: true,
+    mode: privateFile,
+  });
 }
 
 interface Loaded {

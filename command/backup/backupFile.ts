@@ -10,6 +10,7 @@ import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Message } from '../../client/node.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
+import { privateFile } from '../../storage/modes.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { InputFault, LineSplitter } from '../shared/lines.ts';
 import { BackupParser, lineOf, mayFollow, type Trailer, trailerLineOf } from './record.ts';
@@ -44,7 +45,7 @@ export class BackupFile {
   /** Creates the file if it is missing. A new file is removed again if the backup fails before it has saved anything. */
   static async open(path: string): Promise<BackupFile> {
     const isNew = !existsSync(path);
-    const handle = await open(path, constants.O_RDWR | constants.O_CREAT);
+    const handle = await open(path, constants.O_RDWR | constants.O_CREAT, privateFile);
     const file = new BackupFile(path, handle, isNew);
     try {
       if (!(await handle.stat()).isFile()) throw new ExitError('failed', `${path} is not a regular file`);

@@ -4,10 +4,9 @@
  * The token itself is printed once, to standard output, and is never stored.
  */
 import { appendFileSync, existsSync } from 'node:fs';
-import { prefixWarning } from '../../api/covers.ts';
 import { nameAccepted, namePattern } from '../../api/names.ts';
 import { rights } from '../../api/rights.ts';
-import { makeToken, rightsAccepted, rightsIn, tokensIn } from '../../http/auth/tokenFile.ts';
+import { formatGrant, makeToken, rightsAccepted, rightsIn, tokensIn } from '../../http/auth/tokenFile.ts';
 import { messageOf } from '../../server/messageOf.ts';
 import { readTextFile } from '../../server/textFile.ts';
 import { Arguments, reportFaults } from '../shared/arguments.ts';
@@ -24,7 +23,7 @@ export const token: Command = {
 Prints a new token, which is shown only once. For nodes to accept it, add its line to the file named by their TOKENS_FILE.
 
   --may RIGHTS          one or more of ${rights.join(', ')}, separated by commas, or of these:
-                          read:PREFIX, write:PREFIX   only the streams whose names begin with PREFIX, such as orders/
+                          read:PREFIX, write:PREFIX   only the streams whose names begin with PREFIX, such as orders/ or orders-*
                           read=NAME, write=NAME       only this stream; write=dead/GROUP opens one consumer group
                           key:PREFIX/                 reserves the idempotency keys that begin with PREFIX/
                           no-fork                     may fork only the streams that it may write
@@ -54,14 +53,16 @@ Prints a new token, which is shown only once. For nodes to accept it, add its li
         return exitCodes.failed;
       }
     }
-    const error = await print(io, given.has('json') ? JSON.stringify({ name: who, may, token, line }) : token);
+    const error = await print(
+      io,
+      given.has('json') ? JSON.stringify({ name: who, may: may.map(formatGrant), token, line }) : token,
+    );
     if (error) {
       const toDo = file === undefined ? '' : ` Remove the last line of ${file}, and run the command again.`;
       io.stderr.write(`The token could not be shown, and is lost: ${messageOf(error)}.${toDo}\n`);
       return exitCodes.failed;
     }
     io.stderr.write(`This token will not be shown again. ${where}\n`);
-    for (const warning of may.map(prefixWarning)) if (warning) io.stderr.write(`Warning: ${warning}.\n`);
     return exitCodes.done;
   },
 };

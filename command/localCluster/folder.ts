@@ -13,6 +13,7 @@ import { explainDiskError } from '../../storage/diskErrors.ts';
 import { unfinishedPrefix } from '../../storage/fence.ts';
 import { makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemAt } from '../../storage/fileSystem.ts';
+import { privateFile, privateFolder } from '../../storage/modes.ts';
 import type { ClusterOptions, Plan } from './plan.ts';
 
 interface ClusterRecord {
@@ -57,8 +58,8 @@ export function warningsOf(plan: Plan, options: ClusterOptions): readonly string
   if (forgets !== null && !options.memory)
     said.push(`warning: a power cut may lose the data in ${options.dataDir}: ${forgets}`);
   try {
-    mkdirSync(plan.logDir, { recursive: true });
-    for (const { id } of plan.started) closeSync(openSync(join(plan.logDir, `node_${id}.log`), 'a'));
+    mkdirSync(plan.logDir, { recursive: true, mode: privateFolder });
+    for (const { id } of plan.started) closeSync(openSync(join(plan.logDir, `node_${id}.log`), 'a', privateFile));
   } catch (error) {
     said.push(`log files cannot be written: ${explainDiskError(error as NodeJS.ErrnoException, plan.logDir)}`);
   }
@@ -109,11 +110,11 @@ function prepare(plan: Plan, options: ClusterOptions): Preparation {
       said.push(`kept the archive in ${archiveDir}; the new cluster starts its own timeline there`);
   }
 
-  mkdirSync(dirname(plan.secretFile), { recursive: true });
+  mkdirSync(dirname(plan.secretFile), { recursive: true, mode: privateFolder });
   // Only in a directory that we created. In an existing one, git would ignore the user's own files too.
   if (isNew && plan.launcher.ignoredByGit) writeFileSync(join(options.dataDir, '.gitignore'), '*\n');
   if (!existsSync(plan.secretFile)) {
-    writeFileSync(plan.secretFile, `${randomBytes(32).toString('base64url')}\n`, { mode: 0o600, flag: 'wx' });
+    writeFileSync(plan.secretFile, `${randomBytes(32).toString('base64url')}\n`, { mode: privateFile, flag: 'wx' });
   }
   const next: ClusterRecord = { version: 1, ids, memory: options.memory };
   writeFileSync(plan.recordFile, `${JSON.stringify(next)}\n`);

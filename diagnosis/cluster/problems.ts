@@ -237,7 +237,7 @@ const certificate: Kind = ({ nodeId }, { certificateValidity }) => {
 const reloadProblems: Readonly<Record<Credential, HealthProblem>> = {
   tokens: {
     code: 'TOKENS_NOT_RELOADED',
-    hint: 'TOKENS_FILE is invalid or unreadable, so this node still uses its previous tokens: revoked ones work, and new ones do not. Correct the file before you restart the node. The event settings_refused in its log says what is wrong.',
+    hint: 'TOKENS_FILE is invalid or unreadable, so this node may refuse some or all of its tokens. Correct the file before you restart the node. The event settings_refused in its log says what is wrong.',
   },
   certificate: {
     code: 'CERTIFICATE_NOT_RELOADED',

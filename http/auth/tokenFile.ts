@@ -10,25 +10,35 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { nameAccepted, namePattern } from '../../api/names.ts';
-import { type Grant, rights } from '../../api/rights.ts';
+import { type Grant, type Right, rights } from '../../api/rights.ts';
 import type { NamedToken } from './access.ts';
 
 const digestPattern = /^sha256:([\da-f]{64})$/i;
-/** A key prefix ends in a slash, so that it never matches a key that the library generates. */
-const grantPattern = /^(?:(?:read|write)[:=][^*\p{Cc}]{1,255}|key:[!-~]{1,99}\/|no-fork)$/u;
-export const rightsAccepted = `one or more of ${rights.join(', ')}, read:PREFIX, write:PREFIX, read=NAME, write=NAME, key:PREFIX/, no-fork`;
+/**
+ * A prefix of streams ends in a slash, or says with a `*` that it does not: `read:tenants/1*` also opens `tenants/10`. A key prefix
+ * always ends in a slash, so that it never matches a key that the library generates.
+ */
+const grantPattern =
+  /^(?:(?:read|write)(?:=[^*\p{Cc}]{1,255}|:[^*\p{Cc}]{1,255}(?:\*|(?<=\/)))|key:[!-~]{1,99}\/|no-fork)$/u;
+export const rightsAccepted = `one or more of ${rights.join(', ')}, read:PREFIX/, write:PREFIX/, read=NAME, write=NAME, key:PREFIX/, no-fork. A prefix that does not end in a slash must end in *, as in read:tenants/1*, which also opens tenants/10`;
 
 /** Returns undefined if the list is empty or contains an unknown right. */
 export function rightsIn(text: string): readonly Grant[] | undefined {
   const words = text.split(/[\s,]+/).filter((word) => word !== '');
   const known = rights.filter((right) => words.includes(right));
-  const limited = [...new Set(words)].filter((word): word is Grant => grantPattern.test(word));
-  const all: readonly Grant[] = [...known, ...limited];
-  return words.length > 0 && words.every((word) => all.includes(word as Grant)) ? all : undefined;
+  const limited = words.filter((word) => !known.includes(word as Right));
+  if (words.length === 0 || !limited.every((word) => grantPattern.test(word))) return undefined;
+  return [...known, ...new Set(limited.map((word) => word.replace(/\*$/, '') as Grant))];
 }
 
-/** Throws an error that lists every invalid line by number. */
-export function tokensIn(text: string): readonly NamedToken[] {
+/** The spelling of a right that `rightsIn` reads. */
+export const formatGrant = (grant: Grant): string => (/^(?:read|write):.*[^/]$/.test(grant) ? `${grant}*` : grant);
+
+/** Returns the tokens of the valid lines, and a fault with the number of each invalid one. */
+export function parseTokens(text: string): {
+  readonly tokens: readonly NamedToken[];
+  readonly faults: readonly string[];
+} {
   const tokens = new Map<string, NamedToken>();
   const faults: string[] = [];
   for (const [at, line] of text.split(/\r\n|\r|\n/).entries()) {
@@ -39,8 +49,14 @@ export function tokensIn(text: string): readonly NamedToken[] {
     else if (tokens.has(token.digest)) faults.push(`line ${at + 1}: this digest already appears on an earlier line`);
     else tokens.set(token.digest, token);
   }
+  return { tokens: [...tokens.values()], faults };
+}
+
+/** Throws an error that lists every invalid line by number. */
+export function tokensIn(text: string): readonly NamedToken[] {
+  const { tokens, faults } = parseTokens(text);
   if (faults.length > 0) throw new Error(faults.join('; '));
-  return [...tokens.values()];
+  return tokens;
 }
 
 function tokenIn(words: string): NamedToken | string {
@@ -57,5 +73,5 @@ function tokenIn(words: string): NamedToken | string {
 export function makeToken(name: string, may: readonly Grant[]): { readonly token: string; readonly line: string } {
   const token = `dlog_${randomBytes(32).toString('base64url')}`;
   const digest = createHash('sha256').update(token).digest('hex');
-  return { token, line: `${name}  ${may.join(',')}  sha256:${digest}` };
+  return { token, line: `${name}  ${may.map(formatGrant).join(',')}  sha256:${digest}` };
 }

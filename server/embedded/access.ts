@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { asRecord } from '../../protocol/unknown.ts';
 import { unlinkIfShared } from '../../storage/fileSystem.ts';
 import { giveToFolderOwner } from '../../storage/folderOwner.ts';
+import { privateFile } from '../../storage/modes.ts';
 
 /** Whom the node lets in: the threads of its process, or all processes that say `shared`. These wait for the end of a command. */
 export type Sharing = 'threads' | 'processes' | 'command';
@@ -43,13 +44,12 @@ export const servesPort = ({ url, token }: Access, port: number): boolean =>
 /** It holds JSON, but with that extension, watchers such as nodemon would restart the program each time that it is written. */
 export const accessFileIn = (dir: string): string => join(dir, 'access');
 
-const ownerOnly = 0o600;
 /** The file is overwritten in place and always has this size, so that a node can start on a full disk. */
 const fileBytes = 512;
 
 export function writeAccess(dir: string, access: Access | Starting): void {
   unlinkIfShared(accessFileIn(dir));
-  const fd = openSync(accessFileIn(dir), constants.O_WRONLY | constants.O_CREAT, ownerOnly);
+  const fd = openSync(accessFileIn(dir), constants.O_WRONLY | constants.O_CREAT, privateFile);
   try {
     restrict(fd);
     giveToFolderOwner(accessFileIn(dir));
@@ -62,7 +62,7 @@ export function writeAccess(dir: string, access: Access | Starting): void {
 /** A copy of the folder may have given the file wider permissions. Some shared folders have none to change. */
 function restrict(fd: number): void {
   try {
-    fchmodSync(fd, ownerOnly);
+    fchmodSync(fd, privateFile);
   } catch (error) {
     if (!['EPERM', 'ENOTSUP'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
   }

@@ -4,7 +4,7 @@
  *
  * They find each other through `globalThis`, which outlives a hot reload and is the same for every copy of this release.
  */
-import { existsSync, mkdirSync, realpathSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { release } from '../../client/copies.ts';
 import { type LeaseHost, nodeRuntime } from '../../client/host.ts';
@@ -12,6 +12,8 @@ import { LogError } from '../../client/node.ts';
 import { identityName } from '../../protocol/formats/fileNames.ts';
 import type { Keep } from '../../protocol/membership/changes.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
+import { giveToFolderOwner } from '../../storage/folderOwner.ts';
+import { privateFolder } from '../../storage/modes.ts';
 import { problemsOnStderr } from '../logging/problemsOnStderr.ts';
 import { messageOf } from '../messageOf.ts';
 import { programFile } from '../packageFile.ts';
@@ -38,12 +40,25 @@ const registry = (): Map<string, SharedNode> =>
 /** Creates the folder so that only this user can enter it, and returns the one path that all its names lead to. */
 export function folderAt(dir: string): string {
   try {
-    mkdirSync(dirname(resolve(dir)), { recursive: true });
-    mkdirSync(dir, { recursive: true, mode: 0o700 });
+    // Under `node --permission`, the program may have no right to the parent folder, and needs none if the folder exists.
+    if (!existsSync(dir)) mkdirSync(dirname(resolve(dir)), { recursive: true });
+    mkdirSync(dir, { recursive: true, mode: privateFolder });
+    hideFromGit(dir);
     return realpathSync.native(dir);
   } catch (cause) {
     const reason = explainDiskError(cause as NodeJS.ErrnoException, dir);
     throw new LogError('NODE_FAILED', `the log in ${dir} cannot be opened: ${reason}`, { cause });
+  }
+}
+
+/** A folder that has files already may have some of the user's own, so there git ignores only the token. */
+function hideFromGit(dir: string): void {
+  const path = join(dir, '.gitignore');
+  try {
+    writeFileSync(path, readdirSync(dir).length === 0 ? '*\n' : '/access\n', { flag: 'wx' });
+    giveToFolderOwner(path);
+  } catch {
+    // The file exists, or the disk takes no writes, which the node reports.
   }
 }
 

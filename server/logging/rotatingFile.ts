@@ -12,6 +12,7 @@
 import { closeSync, fstatSync, mkdirSync, openSync, readSync, renameSync, rmSync, write, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { explainDiskError } from '../../storage/diskErrors.ts';
+import { privateFile, privateFolder } from '../../storage/modes.ts';
 
 export interface RotatingFileOptions {
   readonly path: string;
@@ -140,13 +141,13 @@ export class RotatingFile {
     const { path, maxBytes } = this.#options;
     if (this.#descriptor !== undefined && this.#bytes > 0 && this.#bytes + nextBytes > maxBytes) this.#rotate();
     if (this.#descriptor === undefined) {
-      mkdirSync(dirname(path), { recursive: true });
-      this.#descriptor = openSync(path, 'a+');
+      mkdirSync(dirname(path), { recursive: true, mode: privateFolder });
+      this.#descriptor = openSync(path, 'a+', privateFile);
       this.#bytes = fstatSync(this.#descriptor).size;
       if (isCut(this.#descriptor, this.#bytes)) this.#bytes += writeSync(this.#descriptor, '\n');
       if (this.#bytes > 0 && this.#bytes + nextBytes > maxBytes) {
         this.#rotate();
-        this.#descriptor = openSync(path, 'a');
+        this.#descriptor = openSync(path, 'a', privateFile);
         this.#bytes = 0;
       }
     }

@@ -1,9 +1,10 @@
 /** Loads the certificate and the tokens of the HTTP server from their files, and reloads them when they change. */
+import { readFile } from 'node:fs/promises';
 import type { LogLines } from '../../actors/ports.ts';
 import type { Credential } from '../../diagnosis/cluster/problems.ts';
 import { describeValidity, isValidAt } from '../../diagnosis/cluster/validity.ts';
 import type { NamedToken } from '../../http/auth/access.ts';
-import { tokensIn } from '../../http/auth/tokenFile.ts';
+import { parseTokens, tokensIn } from '../../http/auth/tokenFile.ts';
 import { type Certificate, validityOf } from '../../http/connections/certificate.ts';
 import type { HttpServer } from '../../http/server.ts';
 import { isLoopback } from '../config/reader.ts';
@@ -18,17 +19,21 @@ export class CredentialFiles {
   readonly #followed = new Map<Credential, Following>();
 
   /** Throws if a file is invalid. */
-  constructor({ tls, tokensFile }: Pick<Config, 'tls' | 'tokensFile'>, log: LogLines) {
+  constructor({ tls, tokensFile }: Pick<Config, 'tls' | 'tokensFile'>, log: LogLines, everyMs?: number) {
     if (tls) {
       const take = ([cert = '', key = '']: readonly string[]): string => this.#takeCertificate({ cert, key });
       this.#followed.set(
         'certificate',
-        followFiles({ what: 'certificate (TLS_CERT, TLS_KEY)', paths: [tls.cert, tls.key], take }, log),
+        followFiles({ what: 'certificate (TLS_CERT, TLS_KEY)', paths: [tls.cert, tls.key], take }, log, everyMs),
       );
     }
     if (tokensFile) {
       const take = ([text = '']: readonly string[]): string => this.#takeTokens(tokensIn(text));
-      this.#followed.set('tokens', followFiles({ what: 'tokens (TOKENS_FILE)', paths: [tokensFile], take }, log));
+      const salvage = (): Promise<string> => this.#salvageTokens(tokensFile);
+      this.#followed.set(
+        'tokens',
+        followFiles({ what: 'tokens (TOKENS_FILE)', paths: [tokensFile], take, salvage }, log, everyMs),
+      );
     }
   }
 
@@ -53,6 +58,16 @@ export class CredentialFiles {
     const ended = this.server?.useTokens(tokens) ?? 0;
     const names = [...new Set(tokens.map(({ name }) => name))].join(', ') || 'none';
     return `${names}${ended > 0 ? `; ${ended} connections with revoked tokens were closed` : ''}`;
+  }
+
+  /** A mistake in the file must not keep a revoked token alive. A file that is missing or forbidden has no valid line. */
+  async #salvageTokens(path: string): Promise<string> {
+    const text = await readFile(path, 'utf8').catch((error) =>
+      ['ENOENT', 'EACCES'].includes(error.code) ? '' : undefined,
+    );
+    // Other errors, such as a lack of file descriptors, say nothing about the file.
+    if (text === undefined) return 'the current tokens stay in use';
+    return `only its valid lines are in use (${this.#takeTokens(parseTokens(text).tokens)})`;
   }
 
   stop(): void {

@@ -1,7 +1,7 @@
 /**
  * Settings in files that are read again when they change: certificates, tokens.
  *
- * Files that are refused change nothing, and the log says so once. They are offered again at every check, because a certificate
+ * Files that are refused change nothing unless they can be salvaged, and the log says so once. They are offered again at every check, because a certificate
  * that is not valid yet becomes valid without being touched.
  *
  * A file, or a pair of them, may be half written. So a change counts only when the next check finds the same contents.
@@ -20,16 +20,22 @@ export interface Followed {
   readonly paths: readonly string[];
   /** Applies the contents and returns a summary for the log. If they are invalid, it throws and changes nothing. */
   take(texts: readonly string[]): string;
+  /** Applies what is valid in files that were refused on a reload, and says what is in use now. Default: the previous version stays. */
+  salvage?(): Promise<string>;
 }
 
 export interface Following {
-  /** Whether the files were refused at the last check, so that an earlier version is still in use. */
+  /** Whether the files were refused at the last check. */
   isRefused(): boolean;
   stop(): void;
 }
 
 /** Applies the current contents, or throws. */
-export function followFiles({ what, paths, take }: Followed, log: LogLines, everyMs = checkEveryMs): Following {
+export function followFiles(
+  { what, paths, take, salvage }: Followed,
+  log: LogLines,
+  everyMs = checkEveryMs,
+): Following {
   const judged = (texts: readonly string[]): void => {
     log.write('info', 'settings_read', `${what}: ${take(texts)}`, { files: [...paths] });
   };
@@ -60,8 +66,11 @@ export function followFiles({ what, paths, take }: Followed, log: LogLines, ever
       known = now;
     } catch (error) {
       refused = now;
+      // After a salvage, the last good contents are no longer in use, and must be applied again if they come back.
+      if (salvage) known = '';
+      const outcome = (await salvage?.()) ?? 'the previous version stays in use';
       if (isReported) return;
-      const message = `${what} could not be reloaded, so the previous version stays in use: ${messageOf(error)}`;
+      const message = `${what} could not be reloaded, so ${outcome}: ${messageOf(error)}`;
       log.write('warn', 'settings_refused', message, { files: [...paths] });
     }
   };

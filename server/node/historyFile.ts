@@ -12,6 +12,7 @@ import type { LogLines } from '../../actors/ports.ts';
 import { isHistoryOf } from '../../diagnosis/incidents/historyFormat.ts';
 import type { HistoryFile } from '../../diagnosis/incidents/incidentHistory.ts';
 import { giveToFolderOwner } from '../../storage/folderOwner.ts';
+import { privateFile } from '../../storage/modes.ts';
 import { messageOf } from '../messageOf.ts';
 
 /** The name of the incident history in the data directory. */
@@ -51,14 +52,14 @@ export class HistoryInFolder implements HistoryFile {
 
   append(text: string): void {
     this.#then(async () => {
-      await appendFile(this.#path, text);
+      await appendFile(this.#path, text, { mode: privateFile });
       giveToFolderOwner(this.#path);
     });
   }
   replace(text: string): void {
     const next = `${this.#path}.new`;
     this.#then(async () => {
-      await writeFile(next, text);
+      await writeFile(next, text, { mode: privateFile });
       giveToFolderOwner(next);
       await rename(next, this.#path);
       this.hasLost = false;

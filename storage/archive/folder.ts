@@ -8,6 +8,7 @@ import { randomUUID } from 'node:crypto';
 import { link, mkdir, open, readdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { explainDiskError } from '../diskErrors.ts';
+import { privateFile, privateFolder } from '../modes.ts';
 import { absent, type Backend, bytesIn, closed, type Page, StoreFailure, taken } from './backend.ts';
 import { CallQueue } from './callQueue.ts';
 
@@ -34,7 +35,7 @@ async function syncFolder(path: string): Promise<void> {
 }
 
 async function writeSynced(path: string, parts: readonly Uint8Array[]): Promise<void> {
-  const file = await open(path, 'wx');
+  const file = await open(path, 'wx', privateFile);
   try {
     const { bytesWritten } = await file.writev(parts as Uint8Array[]);
     // A write that fails halfway reports only its length. Writing the rest either succeeds or gives the reason.
@@ -60,11 +61,11 @@ export class FolderBackend implements Backend {
   create(name: string, parts: readonly Uint8Array[]): Promise<void> {
     return this.#call(bytesIn(parts), async () => {
       const temporary = join(this.#root, incoming, randomUUID());
-      await mkdir(dirname(temporary)).catch(ignoring('EEXIST'));
+      await mkdir(dirname(temporary), privateFolder).catch(ignoring('EEXIST'));
       await this.#sweep();
       const folders = [this.#root];
       for (const part of name.split('/').slice(0, -1)) folders.push(join(folders.at(-1) as string, part));
-      for (const folder of folders.slice(1)) await mkdir(folder).catch(ignoring('EEXIST'));
+      for (const folder of folders.slice(1)) await mkdir(folder, privateFolder).catch(ignoring('EEXIST'));
       try {
         await writeSynced(temporary, parts);
         const isNew = await link(temporary, join(this.#root, name)).then(() => true, ignoring('EEXIST'));

@@ -1,5 +1,6 @@
 /** Copies a file of the log, durably and with its mode and owner. */
 import { type FileHandle, open } from 'node:fs/promises';
+import { privateFile } from '../modes.ts';
 
 const pieceBytes = 1024 * 1024;
 
@@ -8,7 +9,7 @@ export const copyFile = (from: string, to: string): Promise<void> =>
   withFile(from, 'r', (original) => withFile(to, 'wx', (copy) => fill(original, copy)));
 
 async function withFile(path: string, flags: string, use: (file: FileHandle) => Promise<void>): Promise<void> {
-  const file = await open(path, flags);
+  const file = await open(path, flags, privateFile);
   await use(file).finally(() => file.close());
 }
 

@@ -81,8 +81,7 @@ Door("exposes neither messages nor tokens over HTTPS, and enforces each token's 
     save('tokens', `${watcher.line}\n${token}\n`);
     await node.logged('settings_refused');
     assert.is((await call(node.port, '/health', { ca: certificate.cert })).status, 200);
-    assert.match((await command(['status'])).err, /^TOKENS_NOT_RELOADED: \[node 1\] .* revoked ones work/m);
-    save('tokens', `${watcher.line}\n`);
+    assert.match((await command(['status'])).err, /^TOKENS_NOT_RELOADED: \[node 1\] .* may refuse some/m);
     assert.match((await tail.ended).err, 'Token required');
     const text = readFileSync(node.logFile, 'utf8');
     for (const secret of [message, token, watcher.token]) assert.not.match(text, secret);

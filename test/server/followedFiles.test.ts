@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { makeToken } from '../../http/auth/tokenFile.ts';
+import { CredentialFiles } from '../../server/node/credentialFiles.ts';
 import { followFiles } from '../../server/node/followedFiles.ts';
 import { until } from '../support/httpWorld.ts';
 
@@ -86,5 +88,31 @@ Files('that are invalid at startup are refused', () => {
   assert.throws(() => followFiles({ what: 'x', paths: [], take }, { write: () => {} }), /line 3/);
   const paths = ['/nowhere/at/all'];
   assert.throws(() => followFiles({ what: 'x', paths, take: () => '' }, { write: () => {} }), /nowhere/);
+});
+
+Files('with tokens revoke them even if a line is invalid, the file is not UTF-8, or it is gone', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dlog-followed-'));
+  const tokensFile = join(folder, 'tokens');
+  const [anna, ben] = ['anna', 'ben'].map((name) => makeToken(name, ['read']).line);
+  const both = `${anna}\n${ben}\n`;
+  writeFileSync(tokensFile, both);
+  const files = new CredentialFiles({ tls: null, tokensFile }, { write: () => {} }, 5);
+  const shows = (state: string): Promise<void> =>
+    until(() => `${files.tokens?.map(({ name }) => name)};${files.refused}` === state, state);
+  try {
+    for (const [mistake, state] of [
+      [() => writeFileSync(tokensFile, `// ${anna}\n${ben}\n`), 'ben;tokens'],
+      [() => writeFileSync(tokensFile, `# Ren\xe9 has left\n${anna}\n`, 'latin1'), 'anna;tokens'],
+      [() => rmSync(tokensFile), ';tokens'],
+    ] as const) {
+      mistake();
+      await shows(state);
+      writeFileSync(tokensFile, both);
+      await shows('anna,ben;');
+    }
+  } finally {
+    files.stop();
+    rmSync(folder, { recursive: true });
+  }
 });
 Files.run();

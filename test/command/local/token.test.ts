@@ -46,10 +46,14 @@ Token('says what is wrong with a name or a right', async () => {
   assert.match(err, /--may: all; accepted: one or more of metrics, read, write, admin/);
 });
 
-Token('warns about a prefix that does not end in a slash, and accepts it', async () => {
-  const { code, err } = await make('anna', '--may', 'read:orders,write:orders/,write=dead/billing');
-  assert.is(code, 0);
-  assert.match(err, /^Warning: read:orders opens .* orders-old\. read:orders\/ opens .* read=orders /m);
-  assert.not.match(err, 'Warning: write');
+Token('refuses a prefix that does not end in a slash, unless it ends in a star', async () => {
+  const refused = await make('anna', '--may', 'read:tenants/1,write:tenants/1/');
+  assert.equal([refused.code, refused.out], [2, '']);
+  assert.match(refused.err, 'must end in *');
+  const { may, line } = JSON.parse((await make('anna', '--may', 'read:tenants/1*,write:a/*', '--json')).out);
+  assert.equal(may, ['read:tenants/1*', 'write:a/']);
+  assert.equal(tokensIn(line)[0]?.may, ['read:tenants/1', 'write:a/']);
+  for (const right of ['read:tenants/1', 'read:*', 'read=a*', 'read:a*/'])
+    assert.throws(() => tokensIn(line.replace('read:tenants/1*', right)), /line 1: .*must end in \*/);
 });
 Token.run();

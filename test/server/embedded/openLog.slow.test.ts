@@ -1,4 +1,5 @@
 /** Opening, sharing and closing a log in this process, and the commands that reach it with `--dir`. */
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import {
   appendFileSync,
@@ -16,6 +17,7 @@ import {
 } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import * as assert from 'uvu/assert';
 import { connect, json } from '../../../client/node.ts';
@@ -101,6 +103,28 @@ heavy(test)('another thread shares the node, and takes it over when the first cl
   } finally {
     await thread.terminate();
   }
+});
+
+test("hides a new folder from git, but only the token in a folder with the user's files", async ({
+  open,
+  dir,
+  parent,
+}) => {
+  await open();
+  await open({ dir: parent });
+  const ignored = [dir, parent].map((folder) => readFileSync(join(folder, '.gitignore'), 'utf8'));
+  assert.equal(ignored, ['*\n', '/access\n']);
+});
+
+test('needs no right to the parent folder under `node --permission`', async ({ dir }) => {
+  const root = join(import.meta.dirname, '../../..');
+  const rights = ['worker', 'net', `fs-read=${root}`, `fs-read=${dir}`, `fs-write=${dir}`];
+  const program = `const log = await (await import('./server/index.ts')).openLog({ dir: process.argv[1] });
+    console.log((await log.append('a')).id);
+    await log.close();`;
+  const args = ['--permission', ...rights.map((right) => `--allow-${right}`), '--eval', program, dir];
+  mkdirSync(dir);
+  assert.is((await promisify(execFile)(process.execPath, args, { cwd: root })).stdout, '1\n');
 });
 
 test('`port` opens the API and the dashboard, and `retention` sets the limits', async ({ open, parent }) => {
