@@ -249,8 +249,10 @@ export interface Logic<S, E> {
   reduce(state: S, event: E): S;
   /** Whether `send` may append this event. Events that are already in the stream are not checked. Default: accept all. */
   accepts?(state: S, event: E): boolean;
-  /** Turns snapshots on. Change it whenever `initial`, `reduce` or the saved form changes. Default: no snapshots. */
+  /** Turns snapshots on. Change it whenever a function or a constant that `reduce` uses changes. Default: no snapshots. */
   readonly version?: string | undefined;
+  /** Further functions and data on which the state depends. A snapshot is ignored once they change, as it is once `reduce` does. */
+  readonly code?: unknown;
   /** Converts a state to JSON data for a snapshot. It is needed for states that are not JSON, such as a `Map`. */
   save?(state: S): unknown;
   /** The inverse of `save`. */
@@ -264,7 +266,7 @@ export type Command<S, E> = E | ((state: S) => E);
 
 /** A local copy of a stream's state, as returned by `state()`. */
 export interface Replica<S, E> {
-  /** The state after all events read so far. It may lag behind the sends of other replicas. It is frozen. */
+  /** The state after all events read so far. It may lag behind the sends of other replicas. It is frozen. Once the replica has failed, this throws. */
   readonly state: S;
   /** The offset of the last event in `state`, or `'-1'` while the stream does not exist. */
   readonly offset: string;
@@ -276,7 +278,10 @@ export interface Replica<S, E> {
    * With a `key` of up to 100 characters, a repeat of a committed send appends nothing, and resolves with the newest state.
    */
   send(command: Command<S, E>, options?: AppendOptions): Promise<S>;
-  /** Calls `changed` after each later event, and `failed` once if the replica cannot go on. Returns the function that unsubscribes. */
+  /**
+   * Calls `changed` after each later event, and `failed` once if the replica cannot go on. Without `failed`, that error is uncaught.
+   * Returns the function that unsubscribes.
+   */
   subscribe(changed: (state: S) => void, failed?: (error: Error) => void): () => void;
   /** Stops following. Unfinished and later sends reject with CLOSED, and their `outcome` says whether the event was appended. */
   close(): void;

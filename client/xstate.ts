@@ -2,35 +2,51 @@
  * The entry point `distributed-log/xstate`. It uses the application's own XState, which is a peer dependency. No other entry
  * point loads that.
  */
-import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventFromLogic, SnapshotFrom } from 'xstate';
+import type {
+  AnyEventObject,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  AnyStateNode,
+  EventFromLogic,
+  ExecutableActionObject,
+  SnapshotFrom,
+} from 'xstate';
+import { asRecord } from '../protocol/unknown.ts';
 import type { Logic } from './types.ts';
-import { createActor, initialTransition, transition } from './workflows/xstateVersion.ts';
+import { checkVersionOf, createActor, initialTransition, transition } from './workflows/xstateVersion.ts';
 
 export type * from './workflows/types.ts';
 export { taskOf, workflows } from './workflows/workflows.ts';
 
 /**
- * Turns an XState machine into the logic of a replica, for `log.state(stream, fromMachine(machine))`. Only `assign` and `raise`
- * without a delay take effect. `send` refuses an event that the machine cannot take, and every event once the machine is done.
+ * Turns an XState machine into the logic of a replica, for `log.state(stream, fromMachine(machine))`. `send` refuses an event that
+ * the machine cannot take, and every event once the machine is done. It throws for one that has an effect, such as a delayed `raise`.
  *
  * @param machine A machine that needs no input, and has neither `after` nor `invoke`. Otherwise this function throws.
- * @param version Turns snapshots on. Change it whenever the machine's behaviour changes. Default: no snapshots.
+ * @param version Turns snapshots on. Change it whenever a function that the machine calls changes. Default: no snapshots.
  */
 export function fromMachine<M extends AnyStateMachine>(
   machine: M,
   version?: string,
 ): Logic<SnapshotFrom<M>, EventFromLogic<M>>;
 export function fromMachine(machine: AnyStateMachine, version?: string): Logic<AnyMachineSnapshot, never> {
+  checkVersionOf(machine);
   checkHasNoEffects(machine.root);
   if (version !== undefined && hasHistory(machine.root) && !savesHistory(machine))
     throw new TypeError('this version of XState loses history states in snapshots; update it to 5.19.3 or later');
   const save = (snapshot: AnyMachineSnapshot): unknown => machine.getPersistedSnapshot(snapshot);
   return {
-    initial: checked(initialTransition(machine)[0]),
+    initial: checked(withoutEffects('the start', initialTransition(machine))),
     // On their own, `transition` and `can` still take the events of the root state after the machine is done.
     reduce: (snapshot, event) => (snapshot.status === 'active' ? transition(machine, snapshot, event)[0] : snapshot),
-    accepts: (snapshot, event) => snapshot.status === 'active' && snapshot.can(event),
+    // Effects are refused here and not in `reduce`, so that a stream which already has such an event can still be read.
+    accepts(snapshot, event: AnyEventObject) {
+      if (snapshot.status !== 'active' || !snapshot.can(event)) return false;
+      withoutEffects(`the event ${event.type}`, transition(machine, snapshot, event));
+      return true;
+    },
     version,
+    code: [{ ...machine.config, context: undefined }, machine.implementations.actions, machine.implementations.guards],
     save,
     essence: save,
     // The actor is never started, so it runs no action.
@@ -45,6 +61,19 @@ function checkHasNoEffects(node: AnyStateNode): void {
       `the state ${node.id} uses \`${feature}\`, which a replica cannot run; use workflows() instead`,
     );
   for (const child of Object.values(node.states)) checkHasNoEffects(child);
+}
+
+/** Returns the state after a transition, or throws if XState's own actor would also have done something. */
+function withoutEffects(
+  cause: string,
+  [snapshot, actions]: readonly [AnyMachineSnapshot, readonly ExecutableActionObject[]],
+): AnyMachineSnapshot {
+  const isEffect = ({ type, params, exec }: ExecutableActionObject): boolean =>
+    type === 'xstate.raise' ? asRecord(params).delay !== undefined : !!exec && !/^xstate\.(cancel|log)$/.test(type);
+  const effect = actions.find(isEffect)?.type ?? (Object.keys(snapshot.children).length > 0 && 'spawn');
+  if (!effect) return snapshot;
+  const what = effect === 'xstate.raise' ? 'a delayed `raise`' : `the action ${effect}`;
+  throw new TypeError(`${cause} leads to ${what}, which a replica cannot run; remove that, or use workflows() instead`);
 }
 
 const hasHistory = (node: AnyStateNode): boolean =>

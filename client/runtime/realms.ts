@@ -8,6 +8,7 @@ export const tagOf = (value: unknown): string => Object.prototype.toString.call(
 export const isBytes = (value: unknown): value is Uint8Array =>
   ArrayBuffer.isView(value) && tagOf(value) === 'Uint8Array';
 export const isDate = (value: unknown): value is Date => tagOf(value) === 'Date';
+export const isTemporal = (value: unknown): boolean => tagOf(value).startsWith('Temporal.');
 export const isError = (value: unknown): value is Error => value instanceof Error || tagOf(value) === 'Error';
 
 const ownPrototypes = /* @__PURE__ */ new Map(

@@ -22,13 +22,14 @@ import type { ReplyHeaders } from '../connection/request.ts';
 import type { InContext } from '../runtime/asyncContext.ts';
 import { deadlineOf, withOneDeadline } from '../runtime/deadline.ts';
 import { isBytes } from '../runtime/realms.ts';
-import { onAbort, sleep, whenAborted, within } from '../runtime/waiting.ts';
+import { onAbort, sleep, within } from '../runtime/waiting.ts';
 import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource, unreachedOffset } from '../streams/calls.ts';
 import { type Page, readPages } from '../streams/reader.ts';
 import type { Append, AppendOptions, CallOptions, Command, Logic, Replica, StreamReadOptions } from '../types.ts';
 import { json } from '../values/codec.ts';
 import { Snapshots } from './snapshots.ts';
 import { differenceOf, frozen, modifies } from './states.ts';
+import { Subscribers, throwIfFailed } from './subscribers.ts';
 
 /** What a send appends, and the state that this leads to. */
 type Decision<S> = readonly [Append, S];
@@ -42,7 +43,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   readonly #inContext: InContext;
   /** Aborts when the replica is closed or fails. The reason is the error that later sends reject with. */
   readonly #ended = new AbortController();
-  readonly #subscribers = new Set<(state: S) => void>();
+  readonly #subscribers: Subscribers<S>;
   #state: S;
   #offset = noOffset;
   /** The headers of the first page, which identify the log and the stream. */
@@ -62,6 +63,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     this.#logic = logic;
     this.#ttlSeconds = ttlSeconds;
     this.#inContext = source.runtime.captureContext();
+    this.#subscribers = new Subscribers(source.runtime, this.#ended.signal);
     this.#state = frozen(logic.initial);
     if (logic.version !== undefined)
       this.#snapshots = new Snapshots({ ...source, closing: this.#ended.signal }, stream, logic as Logic<S, never>);
@@ -82,6 +84,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   }
 
   get state(): S {
+    throwIfFailed(this.#ended.signal);
     return frozen(this.#state);
   }
   get offset(): string {
@@ -94,19 +97,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   }
 
   subscribe(changed: (state: S) => void, failed?: (error: Error) => void): () => void {
-    const { signal } = this.#ended;
-    const inContext = this.#source.runtime.captureContext();
-    // Callbacks run in microtasks of their own, so that one that throws cannot disturb the replica.
-    const later = (call: () => void): void =>
-      queueMicrotask(() => this.#subscribers.has(subscriber) && inContext(call));
-    const subscriber = (state: S): void => later(() => changed(state));
-    const onEnd = (): void => later(() => signal.reason.code === 'CLOSED' || failed?.(signal.reason));
-    const unsubscribe = whenAborted(signal, onEnd);
-    this.#subscribers.add(subscriber);
-    return () => {
-      this.#subscribers.delete(subscriber);
-      unsubscribe();
-    };
+    return this.#subscribers.add(changed, failed);
   }
 
   close(): void {
@@ -154,7 +145,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
         if (!isLast) continue;
         for (const [i, each] of replicas.entries())
           if (!(await each.#hasRecently(commands[i] as Command<S, E>, bounds))) throw refusal;
-        return replicas.map(({ state }) => state);
+        return replicas.map((each) => frozen(each.#state));
       }
       return undefined;
     };
@@ -297,14 +288,14 @@ export class StreamReplica<S, E> implements Replica<S, E> {
       }
       this.#offset = offset;
       this.#eventsSinceSnapshot++;
-      for (const subscriber of this.#subscribers) subscriber(this.state);
+      this.#subscribers.notify(() => frozen(this.#state));
     }
     if (next > this.#offset) this.#offset = next; // An empty stream has a tail too.
     this.#wake?.();
     this.#wake = undefined; // It would keep its sender's async context alive.
     if (this.#eventsSinceSnapshot < eventsPerSnapshot || !headers.has('stream-up-to-date')) return;
     this.#eventsSinceSnapshot = 0;
-    this.#snapshots?.save({ state: this.state, offset: this.#offset, headers }, this.#ttlSeconds);
+    this.#snapshots?.save({ state: frozen(this.#state), offset: this.#offset, headers }, this.#ttlSeconds);
   }
 
   /** A tail goes back only when a rescue has lost events that the state already includes. */

@@ -2,7 +2,15 @@
 
 import type { LogError } from '../common/errors.ts';
 import type { ReplyHeaders } from '../connection/request.ts';
-import { appendAll, isOffset, isOvertaken, noOffset, type StreamSource, truncateStream } from '../streams/calls.ts';
+import {
+  appendAll,
+  hashOf,
+  isOffset,
+  isOvertaken,
+  noOffset,
+  type StreamSource,
+  truncateStream,
+} from '../streams/calls.ts';
 import { type Page, readPages } from '../streams/reader.ts';
 import type { Logic } from '../types.ts';
 import { differenceOf } from './states.ts';
@@ -13,8 +21,8 @@ interface Snapshot {
   readonly streamId: string;
   readonly offset: string;
   readonly state: unknown;
-  /** The writer has checked that the state survives saving and loading. A stored snapshot may lack this. */
-  readonly checked?: true;
+  /** A hash of the logic that has computed the state. A stored snapshot may lack this. */
+  readonly code?: number;
 }
 
 /** A state, the offset of its last event, and the headers that identify the log and the stream. */
@@ -62,8 +70,9 @@ export class Snapshots<S> {
     const { headers, next: tail } = await this.#firstPage(this.#stream, 'now');
     const isOurs = saved.logId === headers.get('log-id') && saved.streamId === headers.get('stream-id');
     if (!isOurs || !isOffset(saved.offset) || saved.offset > tail) return undefined;
-    // An unchecked snapshot may have lost a part of its state. It is used only if the events themselves are gone.
-    if (!saved.checked && (await this.#firstPage(this.#stream, noOffset).catch(unlessGone))) return undefined;
+    // Other code may have computed another state. Its snapshot is used only if the events themselves are gone.
+    if (saved.code !== hashOfLogic(this.#logic) && (await this.#firstPage(this.#stream, noOffset).catch(unlessGone)))
+      return undefined;
     return { state: this.#loaded(saved.state), offset: saved.offset, headers };
   }
 
@@ -79,7 +88,7 @@ export class Snapshots<S> {
       );
     const logId = headers.get('log-id');
     const streamId = headers.get('stream-id');
-    const values = [{ version: logic.version, logId, streamId, offset, state: saved, checked: true }];
+    const values = [{ version: logic.version, logId, streamId, offset, state: saved, code: hashOfLogic(logic) }];
     const stream = this.#name;
     const expected = this.#tail;
     const [tail = noOffset] = await appendAll(this.#source, [{ stream, values, expected, ttlSeconds }], {});
@@ -101,6 +110,17 @@ export class Snapshots<S> {
   #notice(error: LogError): void {
     if (error.code !== 'STREAM_NOT_FOUND') this.#source.nodes.notice(`${this.#name}: ${error.message}`, error);
   }
+}
+
+/** It covers the text of the logic's own functions, but not what they call. */
+export function hashOfLogic<S>(logic: Logic<S, never>): number {
+  const { initial, reduce, save, load, code } = logic;
+  function withTexts(_: string, part: unknown): unknown {
+    // XState's actions and guards are functions that hold the application's in their fields.
+    if (typeof part === 'function') return [`${part}`, { ...part }];
+    return typeof part === 'bigint' ? `${part}` : part;
+  }
+  return hashOf(JSON.stringify([logic.save ? logic.save(initial) : initial, reduce, save, load, code], withTexts));
 }
 
 function unlessGone(error: LogError): void {

@@ -1,5 +1,5 @@
 /** Protects the states of replicas from changes, and compares them. Pure. */
-import { isDate, prototypeOf } from '../runtime/realms.ts';
+import { isDate, isTemporal, prototypeOf } from '../runtime/realms.ts';
 
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;
 
@@ -43,7 +43,7 @@ export function differenceOf(one: unknown, other: unknown, path = 'state'): stri
   if (!isObject(one) || !isObject(other) || classOf(one) !== classOf(other))
     return `${path} changes from ${shown(one)} to ${shown(other)}`;
   const [these, those] = [one, other].map((value) =>
-    isDate(value) ? { time: +value } : partsOf(value, (same) => same),
+    isDate(value) || isTemporal(value) ? { time: JSON.stringify(value) } : partsOf(value, (same) => same),
   ) as [Record<string, unknown>, Record<string, unknown>];
   for (const key of new Set([...Object.keys(these), ...Object.keys(those)])) {
     const difference = differenceOf(these[key], those[key], `${path}.${key}`);

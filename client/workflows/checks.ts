@@ -5,7 +5,7 @@ import { Holes } from './holes.ts';
 import { actionListsOf, invokedBy, isMachine, statesOf } from './matching/parts.ts';
 import type { Classes } from './types.ts';
 import { restore, storeExactly } from './values.ts';
-import { initialTransition, transition } from './xstateVersion.ts';
+import { checkVersionOf, initialTransition, transition } from './xstateVersion.ts';
 
 const advice = {
   spawn: 'use `spawnChild` or `invoke`',
@@ -34,6 +34,7 @@ export function checkActor(where: string, logic: AnyActorLogic | undefined): voi
 
 /** The machine comes from the application's copy of XState. An old one does not report its delays and actors, which would never run. */
 export function checkXState(machine: AnyStateMachine): void {
+  checkVersionOf(machine);
   const probe: AnyStateMachine = Reflect.construct(machine.constructor, [{ after: { 1: {} } }]);
   if (!initialTransition(probe)[1].some(({ type }) => type === 'xstate.raise'))
     throw new TypeError(

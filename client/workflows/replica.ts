@@ -8,6 +8,7 @@ import { Attempts } from '../connection/attempts.ts';
 import type { InContext } from '../runtime/asyncContext.ts';
 import { deadlineOf } from '../runtime/deadline.ts';
 import { onAbort, whenAborted } from '../runtime/waiting.ts';
+import { Subscribers, throwIfFailed } from '../state/subscribers.ts';
 import { readStream } from '../streams/reader.ts';
 import type { AppendOptions, Envelope, Replica } from '../types.ts';
 import { type Bounds, beforeWriting, notStarted } from './calls.ts';
@@ -30,7 +31,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
   readonly #inContext: InContext;
   /** Aborts when the replica is closed or fails. The reason is the error that later sends reject with. */
   readonly #ended = new AbortController();
-  readonly #subscribers = new Set<(state: AnyMachineSnapshot) => void>();
+  readonly #subscribers: Subscribers<AnyMachineSnapshot>;
   #instance: Instance;
   #state: AnyMachineSnapshot;
   /** Resolves when all sends so far have settled. */
@@ -44,6 +45,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
     this.#stream = stream;
     this.#history = history;
     this.#inContext = instances.source.runtime.captureContext();
+    this.#subscribers = new Subscribers(instances.source.runtime, this.#ended.signal);
     this.#instance = instance;
     this.#state = this.#snapshotOf(instance);
     const unsubscribe = whenAborted(instances.source.closing, () => this.close());
@@ -52,6 +54,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
   }
 
   get state(): AnyMachineSnapshot {
+    throwIfFailed(this.#ended.signal);
     return this.#state;
   }
   get offset(): string {
@@ -91,20 +94,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
   }
 
   subscribe(changed: (state: AnyMachineSnapshot) => void, failed?: (error: Error) => void): () => void {
-    const { signal } = this.#ended;
-    const inContext = this.#instances.source.runtime.captureContext();
-    // Callbacks run in microtasks of their own, so that one that throws cannot disturb the replica.
-    const later = (call: () => void): void =>
-      queueMicrotask(() => this.#subscribers.has(subscriber) && inContext(call));
-    const subscriber = (state: AnyMachineSnapshot): void => later(() => changed(state));
-    const unsubscribe = whenAborted(signal, () =>
-      later(() => signal.reason.code === 'CLOSED' || failed?.(signal.reason)),
-    );
-    this.#subscribers.add(subscriber);
-    return () => {
-      this.#subscribers.delete(subscriber);
-      unsubscribe();
-    };
+    return this.#subscribers.add(changed, failed);
   }
 
   close(): void {
@@ -132,7 +122,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
       if (!isEvent(asRecord(message.value)) && !diff(viewOf(this.#instance), viewOf(instance))) return;
       this.#instance = instance;
       this.#state = this.#snapshotOf(instance);
-      for (const subscriber of this.#subscribers) subscriber(this.#state);
+      this.#subscribers.notify(() => this.#state);
     } catch (error) {
       this.#fail(error);
     }

@@ -14,10 +14,20 @@ function unsupportedVersion(names: readonly string[]): string | undefined {
   return undefined;
 }
 
-const unsupported = unsupportedVersion(Object.keys(xstate));
-if (unsupported !== undefined)
-  throw new Error(
-    `distributed-log/xstate does not support XState ${unsupported}, which this project has; install xstate@5 (5.19 or later) instead`,
+const refusalOf = (version: string): Error =>
+  new Error(
+    `distributed-log/xstate does not support XState ${version}, which this project has; install xstate@5 (5.19 or later) instead`,
   );
+
+const unsupported = unsupportedVersion(Object.keys(xstate));
+if (unsupported !== undefined) throw refusalOf(unsupported);
+
+/** A package manager can give the library another XState than the application has, as pnpm does for a prerelease. */
+export function checkVersionOf(machine: object): void {
+  if ('implementations' in machine) return;
+  if ('sources' in machine) throw refusalOf('6 or later');
+  if ('withConfig' in machine) throw refusalOf('4 or earlier');
+  throw new TypeError('expected a machine, as `createMachine` of XState returns it');
+}
 
 export const { createActor, initialTransition, spawnChild, toPromise, transition } = xstate;

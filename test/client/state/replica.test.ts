@@ -196,12 +196,24 @@ test('fails at the event for which reduce throws, and never skips it', async (lo
   const offset = await log.stream('poisoned').append([2, 13]);
   await log.stream('poisoned').append([4]);
   const error = await failure(replica);
-  assert.equal([error.code, error.cause, replica.state], ['REDUCE_FAILED', cause, 3]);
+  assert.equal([error.code, error.cause], ['REDUCE_FAILED', cause]);
+  assert.throws(() => replica.state, /reduce threw Error: unlucky/);
   assert.is(error.message, `the replica of poisoned failed at offset ${offset}: reduce threw Error: unlucky`);
   assert.ok(notices.includes(error.message));
   assert.is(await failure(replica), error, 'a late subscriber is told too');
   for (const call of [replica.send(1), log.state('poisoned', { initial: 0, reduce })])
     assert.is((await failureOf(call)).message, error.message);
+});
+
+test('throws its failure at a subscriber that has no `failed`', async (log) => {
+  await log.stream('unheard').append([1]);
+  const replica = await log.state('unheard', account);
+  await log.stream('unheard').delete();
+  const error = await failure(replica);
+  const uncaught = Promise.withResolvers<unknown>();
+  process.setUncaughtExceptionCaptureCallback(uncaught.resolve);
+  replica.subscribe(() => {});
+  assert.is(await uncaught.promise.finally(() => process.setUncaughtExceptionCaptureCallback(null)), error);
 });
 
 test('fails when its stream is deleted, or created again', async (log, client) => {
@@ -219,7 +231,7 @@ test('fails when its stream is deleted, or created again', async (log, client) =
     'STREAM_REPLACED not_done',
   ]);
   for (const { message } of errors) assert.match(message, `at offset ${offset}`);
-  assert.equal([late.state, await valuesIn(log, 'reborn')], [1, [50]]);
+  assert.equal(await valuesIn(log, 'reborn'), [50]);
 });
 
 test('stops when it or its client is closed, and says what became of each send', async (log, client) => {

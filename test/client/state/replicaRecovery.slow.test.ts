@@ -6,6 +6,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine } from 'xstate';
 import type { Log, LogError, Logic, Replica } from '../../../client/node.ts';
+import { hashOfLogic } from '../../../client/state/snapshots.ts';
 import { fromMachine } from '../../../client/xstate.ts';
 import { openFolder } from '../../../command/rescue/folder.ts';
 import type { TestNode } from '../../../testing/cluster.ts';
@@ -46,7 +47,9 @@ test('has one of many replicas write a snapshot after each 1,000 events, and tru
   const stream = log.stream('counted');
   await stream.append(ones(999));
   const [many, plain] = [client(), client()];
-  const replicas = await Promise.all(ones(5).map(() => many.log.state('counted', { ...account, version: '1' })));
+  const replicas = await Promise.all(
+    ones(5).map(() => many.log.state('counted', counting({ ...account, version: '1' }))),
+  );
   const unversioned = await plain.log.state('counted', account);
   const offsets: string[] = [];
   for (const [round, count] of [1, 1_000].entries()) {
@@ -55,7 +58,7 @@ test('has one of many replicas write a snapshot after each 1,000 events, and tru
     assert.is(many.appends.filter((status) => status === 200).length, round + 1);
   }
   const snapshots = await snapshotsOf(log, 'counted', ([oldest]) => oldest?.offset !== offsets[0]);
-  assert.equal(Object.keys(snapshots[0] ?? {}), ['version', 'logId', 'streamId', 'offset', 'state', 'checked']);
+  assert.equal(Object.keys(snapshots[0] ?? {}), ['version', 'logId', 'streamId', 'offset', 'state', 'code']);
   assert.equal(
     snapshots.map(({ offset, state }) => [offset, state]),
     [[offsets[1], 2_000]],
@@ -67,20 +70,22 @@ test('has one of many replicas write a snapshot after each 1,000 events, and tru
   assert.equal(await started(log, 'counted', {}), [2_005, 2_001]);
 });
 
-test('uses a snapshot only if its version, log and stream match', async (log, client, cluster) => {
+test('uses a snapshot only if its version, code, log and stream match', async (log, client, cluster) => {
   const stream = log.stream('checked');
   const offset = await stream.append([1, 2]);
   await stream.append([4]);
   const { headers } = await fetch(`${cluster.urls[0]}/v1/stream/checked`, { method: 'HEAD' });
   // The state is wrong on purpose, to show when the snapshot is used.
   const [logId, streamId] = [headers.get('log-id'), headers.get('stream-id')];
-  const good = { version: '1', logId, streamId, offset, state: 100, checked: true };
+  const good = { version: '1', logId, streamId, offset, state: 100, code: hashOfLogic(counting(account)) };
   const changes = [
     { version: '0' },
     { logId: 'other' },
     { streamId: '1' },
     { offset: offset.replace('0', '9') },
-    { checked: undefined },
+    { code: undefined },
+    { code: hashOfLogic(account) },
+    { code: hashOfLogic(counting({ ...account, initial: 1 })) },
   ];
   for (const bad of [null, 'text', ...changes.map((change) => ({ ...good, ...change }))]) {
     await log.stream('snapshots/checked').append([good, bad]);
@@ -89,7 +94,9 @@ test('uses a snapshot only if its version, log and stream match', async (log, cl
   await log.stream('snapshots/checked').append([good]);
   assert.equal(await started(log, 'checked', { version: '1' }), [104, 1]);
   const { log: own, notices } = client();
-  assert.equal(await started(own, 'checked', { version: '1', load: () => JSON.parse('') }), [7, 3]);
+  const load = (): number => JSON.parse('');
+  await log.stream('snapshots/checked').append([{ ...good, code: hashOfLogic(counting({ ...account, load })) }]);
+  assert.equal(await started(own, 'checked', { version: '1', load }), [7, 3]);
   assert.match(notices.join(), /snapshots\/checked: .*JSON/);
   await stream.delete();
   assert.equal(await started(log, 'checked', { version: '1' }), [0, 0]);
@@ -100,7 +107,7 @@ test('uses a snapshot only if its version, log and stream match', async (log, cl
 test('writes snapshots again after their stream was deleted', async (log, client) => {
   const own = client();
   await log.stream('uncached').append([0]); // A replica looks for a missing stream only once a second.
-  await own.log.state('uncached', { ...account, version: '1' });
+  await own.log.state('uncached', counting({ ...account, version: '1' }));
   for (const round of [1, 2, 3]) {
     await log.stream('uncached').append(ones(1_000));
     await untilTrue('an attempt', () => own.appends.length === round);
@@ -153,7 +160,7 @@ test('saves no snapshot of a machine whose context would not survive it', async 
   assert.is((await log.state('seats', fromMachine(machine, '1'))).state.context.seats.size, 10);
 });
 
-test('uses a stored snapshot that nobody has checked if the events are gone', async (log, _, cluster) => {
+test('uses a stored snapshot of other code if the events are gone', async (log, _, cluster) => {
   const offset = await log.stream('old').append([1, 2]);
   await trimAll(cluster.leader);
   const { headers } = await fetch(`${cluster.urls[0]}/v1/stream/old`, { method: 'HEAD' });
@@ -171,7 +178,7 @@ test('runs an XState machine, through a snapshot to its final state', async (log
   });
   const logic = fromMachine(machine, '1');
   await log.stream('machine').append(Array(1_000).fill({ type: 'add' }));
-  const first = await log.state('machine', logic);
+  const first = await log.state('machine', counting(logic));
   await snapshotsOf(log, 'machine');
   const counted = counting(logic);
   const second = await log.state('machine', counted);
@@ -192,7 +199,7 @@ test('fails when unread events were trimmed, and replaces a trimmed snapshot', a
   await log.stream('trimmed').append([4]);
   lagging.resume();
   const error = await failure(replica);
-  assert.equal([error.code, error.message.includes(offset), replica.state], ['OFFSET_GONE', true, 1]);
+  assert.equal([error.code, error.message.includes(offset)], ['OFFSET_GONE', true]);
   assert.is((await failureOf(log.state('trimmed', account))).code, 'OFFSET_GONE');
   const restarted = client();
   assert.equal(await started(restarted.log, 'kept', { version: '1' }), [1_000, 1_000]);

@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine, emit, enqueueActions, fromCallback, log, raise, spawnChild } from 'xstate';
 import { createMachine as createOldMachine } from 'xstate-5.18';
+import { hashOfLogic } from '../../../client/state/snapshots.ts';
 import { fromMachine, workflows } from '../../../client/xstate.ts';
 
 const Machines = suite('client: fromMachine');
@@ -88,33 +89,49 @@ Machines('refuses `after` and `invoke` at any depth, and names the state', () =>
   }
 });
 
-Machines('runs no effect when it starts, decides, folds, saves or loads', async () => {
+Machines('refuses a start or an event with an effect, but folds such an event without running it', () => {
   const ran: string[] = [];
-  const effects = (where: string) => [
-    () => void ran.push(where),
-    enqueueActions(({ enqueue }) => enqueue(() => void ran.push(`enqueued at ${where}`))),
+  const run = (): void => void ran.push('effect');
+  const child = fromCallback(run);
+  for (const actions of [
+    run,
+    enqueueActions(({ enqueue }) => enqueue(run)),
     emit({ type: 'emitted' }),
-    log('this must not be printed'),
     raise({ type: 'late' }, { delay: 0 }),
-  ];
-  const child = fromCallback(() => void ran.push('child'));
-  const noisy = fromMachine(
-    createMachine(
-      {
-        initial: 'a',
-        states: {
-          a: { entry: effects('entry'), exit: effects('exit'), on: { go: { target: 'b', actions: effects('go') } } },
-          b: { entry: [...effects('b'), spawnChild('child')], on: { late: 'a' } },
-        },
-      } as object,
-      { actors: { child } },
-    ),
-  );
-  assert.ok(noisy.accepts?.(noisy.initial, { type: 'go' }));
-  const loaded = noisy.load?.(noisy.save?.(noisy.reduce(noisy.initial, { type: 'go' })));
-  await new Promise((resolve) => setTimeout(resolve)); // Timers fire in order, so a delayed raise would have come first.
-  assert.equal([loaded?.value, ran], ['b', []]);
+    spawnChild(child),
+    assign({ child: ({ spawn }) => spawn(child) }),
+  ]) {
+    assert.throws(() => fromMachine(createMachine({ entry: actions } as object)), /the start leads to .* cannot run/);
+    const states = { a: { on: { go: { target: 'b', actions } } }, b: {} };
+    const noisy = fromMachine(createMachine({ initial: 'a', states } as object));
+    assert.throws(() => noisy.accepts?.(noisy.initial, { type: 'go' }), /the event go leads to .* cannot run/);
+    assert.equal([noisy.reduce(noisy.initial, { type: 'go' }).value, ran], ['b', []]);
+  }
+  assert.ok(logic.accepts?.(logic.initial, { type: 'pay' }), 'a `raise` without a delay is no effect');
+  fromMachine(createMachine({ entry: [log('this is not printed'), 'unimplemented'] }));
 });
+
+Machines('has other code for its snapshots once a transition, a guard or an assignment changes', () => {
+  const hashOf = (add: object, guards = {}) => hashOfLogic(fromMachine(createMachine({ on: { add } }, { guards })));
+  const hashes = [
+    hashOf({ actions: assign({ count: 1 }) }),
+    hashOf({ actions: assign({ count: 2 }) }),
+    hashOf({ actions: assign(() => ({ count: 1 })) }),
+    hashOf({ actions: assign(() => ({ count: 2 })) }),
+    hashOf({ guard: 'may' }, { may: () => true }),
+    hashOf({ guard: 'may' }, { may: () => false }),
+  ];
+  assert.equal([new Set(hashes).size, hashOf({ actions: assign({ count: 1 }) })], [hashes.length, hashes[0]]);
+});
+
+Machines(
+  'refuses a machine of XState 6, which a package manager may install beside the one that the library gets',
+  () => {
+    const machine = { config: {}, sources: {}, root: {} } as never;
+    assert.throws(() => fromMachine(machine), /does not support XState 6 or later/);
+    assert.throws(() => workflows(undefined as never, 'orders', machine, { version: 'v1' }), /XState 6 or later/);
+  },
+);
 
 Machines('workflows refuses a machine of an XState that does not report its delays', () => {
   const old = createOldMachine({ id: 'old' }) as never;
