@@ -114,10 +114,12 @@ function take(program: Folding, instance: Instance, timed: TimedMessage, actions
   try {
     const event = eventOf(message, actors, takesJson(instance));
     if (isError) thrownByTask = event.error;
-    if (answers) step.applyAnswers();
-    if (found) endEffect(step, actors, found, event);
-    else if (type === startType) step.start(machine.id, event.input);
-    else if (!isMatch) step.send(message.$to ?? rootId, event);
+    actors.loan.during(() => {
+      if (answers) step.applyAnswers();
+      if (found) endEffect(step, actors, found, event);
+      else if (type === startType) step.start(machine.id, event.input);
+      else if (!isMatch) step.deliver(message.$to ?? rootId, event);
+    });
     const stepped = step.finish();
     const next = Object.assign({ ...instance, actors: stepped }, actors.holes.usedBy(stepped));
     if (actions.next > manyActions) checkSize(withSharedLists(next));
@@ -159,26 +161,33 @@ function endEffect(
 ): void {
   const effect = step.takeEffect(actor.id, id);
   if (effect.kind === 'timer' && effect.isForeign) return step.postpone(actor.id, effect);
-  if (effect.kind === 'timer') return step.send(effect.to ?? actor.id, restore(effect.event, actors) as never);
-  const { output, error } = event;
+  if (effect.kind === 'timer') return step.deliver(effect.to ?? actor.id, restore(effect.event, actors) as never);
+  const { output, error, isFatal } = event;
+  if (isFatal) throw error;
   if (effect.kind === 'action') {
     if (actor.status !== 'active') throw error;
     return step.fail(actor.id, error);
   }
   const actorId = effect.name;
   if (event.type.startsWith('xstate.error.'))
-    step.send(actor.id, { type: `xstate.error.actor.${actorId}`, error, actorId });
-  else step.send(actor.id, { type: `xstate.done.actor.${actorId}`, output, actorId });
+    step.deliver(actor.id, { type: `xstate.error.actor.${actorId}`, error, actorId });
+  else step.deliver(actor.id, { type: `xstate.done.actor.${actorId}`, output, actorId });
 }
 
-/** An actor's actions run one after another. Its other effects begin at once. */
+/**
+ * An actor's actions run one after another, and timers begin at once. A promise waits for all actions of its own event and of earlier
+ * ones. XState would have run those first, and would not start the promise if one of them threw.
+ */
 function withEffectsBegun(instance: Instance): Instance {
+  // The promises of an adopted instance may have been queued without a record.
+  const waitsFrom = isAdopted(instance) ? Infinity : oldestActionIn(instance);
   const begun = (actor: Actor): Actor => {
     if (actor.effects.every(({ since }) => since !== undefined)) return actor;
     const firstAction = actor.effects.find(({ kind }) => kind === 'action');
     const begins = (effect: Effect): boolean =>
       effect.since === undefined &&
       !(isTask(effect) && effect.isHeld) &&
+      (effect.kind !== 'actor' || eventNumberOf(effect) < waitsFrom) &&
       (effect.kind !== 'action' || effect === firstAction);
     return {
       ...actor,
@@ -188,6 +197,18 @@ function withEffectsBegun(instance: Instance): Instance {
   const actors = withoutSpentActors(instance.actors).map(begun);
   // An action that has ended may have been the last to need a hole.
   return Object.assign({ ...instance, actors }, instance.holes && new Holes(instance).usedBy(actors));
+}
+
+const eventNumberOf = ({ id }: Effect): number => Number.parseInt(id, 10);
+
+/** The number of the earliest event that still has an action to run. */
+function oldestActionIn({ actors }: Instance): number {
+  let oldest = Infinity;
+  for (const { effects } of actors) {
+    const action = effects.find(({ kind }) => kind === 'action');
+    if (action) oldest = Math.min(oldest, eventNumberOf(action));
+  }
+  return oldest;
 }
 
 /** An action's code is found through the machines above it, so those stay for as long as it does. Children come after their parents. */

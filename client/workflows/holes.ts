@@ -42,13 +42,13 @@ export function holeOf(value: unknown): Hole {
 function checkOf(value: unknown): number {
   if (typeof value !== 'object' || value === null) return hashOf(String(value));
   function withoutNames(this: object, key: string, part: unknown): unknown {
-    return '$' in this && (key === 'class' || key === 'lost') ? undefined : part;
+    if ('$' in this && ['class', 'lost', 'lineage'].includes(key)) return undefined;
+    return asRecord(part).$ === 'object' ? (asRecord(part).json ?? part) : part;
   }
   try {
     const isOpaque = Object.keys(value).length === 0 && typeof asRecord(value).toJSON !== 'function';
-    return hashOf(
-      JSON.stringify(store(isOpaque ? [`${value}`, value.valueOf(), gettersOf(value)] : value), withoutNames),
-    );
+    const content = isOpaque ? [`${value}`, value.valueOf(), gettersOf(value)] : value;
+    return hashOf(JSON.stringify(store(content, { ignoresClasses: true }), withoutNames));
   } catch {
     return 0;
   }

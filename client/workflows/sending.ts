@@ -10,12 +10,14 @@ import type { AppendOptions, Command } from '../types.ts';
 import { type Bounds, notStarted } from './calls.ts';
 import { takesJson } from './fold.ts';
 import { type History, thrownIn } from './history.ts';
+import { checkEvent, testsOf } from './identity.ts';
 import type { Decision, Instances } from './instances.ts';
-import { eventOf, isEvent, isReserved, messageOf, withoutRecord } from './messages.ts';
+import { eventOf, isEvent, isReserved, type Message, messageOf, withoutRecord } from './messages.ts';
 import type { Program } from './program.ts';
 import { Race } from './race.ts';
 import { messagesOf } from './reading.ts';
 import { snapshotOf } from './snapshots.ts';
+import { Loan } from './values.ts';
 
 export type MachineCommand = Command<AnyMachineSnapshot, AnyEventObject>;
 
@@ -63,13 +65,21 @@ export async function send(sending: Sending, history: History): Promise<AnyMachi
 function decide({ instances, program, stream, command }: Sending, history: History): Decision {
   const instance = history.current;
   if (!instance) throw notStarted(stream);
-  const snapshot = snapshotOf(program.machineOf(instance.version), instance, program.classes);
-  const event = typeof command === 'function' ? command(snapshot) : command;
+  const machine = program.machineOf(instance.version);
+  const loan = new Loan();
+  const scope = { classes: program.classes, testedClasses: testsOf(machine).classes, loan };
+  const snapshot = snapshotOf(machine, instance, program.classes, loan);
+  const event = typeof command === 'function' ? loan.during(() => command(snapshot)) : command;
   const message =
     typeof event?.type === 'string' && !isReserved(event.type)
-      ? messageOf(withoutRecord(event, program), program)
+      ? messageOf(withoutRecord(event, scope), scope)
       : undefined;
-  if (!message || snapshot.status !== 'active' || !snapshot.can(eventOf(message, program, takesJson(instance))))
+  const accepts = (each: Message): boolean => {
+    const copy = eventOf(each, scope, takesJson(instance));
+    checkEvent(machine, copy, scope);
+    return snapshot.can(copy);
+  };
+  if (!message || snapshot.status !== 'active' || !loan.during(() => accepts(message)))
     throw new LogError('EVENT_REFUSED', `${stream} does not accept the event`, { outcome: 'not_done', stream });
   const decision = instances.decide(history, [message]);
   // In the stream, an event at which the machine throws would make the instance fail.

@@ -7,13 +7,18 @@ import { renameAsDeployed } from './matching/renaming.ts';
 import { actionOf, logicOf } from './matching/sources.ts';
 import { patched } from './patches.ts';
 import type { Classes } from './types.ts';
-import { restore } from './values.ts';
+import { type Loan, restore } from './values.ts';
 
 /** Only our own copy of the context is frozen. One with holes or classes may hold objects that change themselves. */
-export function snapshotOf(machine: AnyStateMachine, instance: Instance, classes?: Classes): AnyMachineSnapshot {
+export function snapshotOf(
+  machine: AnyStateMachine,
+  instance: Instance,
+  classes?: Classes,
+  loan?: Loan,
+): AnyMachineSnapshot {
   const [root] = instance.actors;
   const restored = root
-    ? new Actors(machine, instance, { classes }).snapshotOf(rootId)
+    ? new Actors(machine, instance, { classes, loan }).snapshotOf(rootId)
     : machine.resolveState({ value: {}, context: {} });
   if (!instance.holes && !classes) frozen(restored.context);
   const error = instance.failure && restore(instance.failure.error);

@@ -12,5 +12,6 @@ export {
   unstoredOf,
   type ValueScope,
 } from './values/forms.ts';
+export { Loan, LostClassError } from './values/lineage.ts';
 export { restore } from './values/reader.ts';
 export { store, storeExactly } from './values/writer.ts';

@@ -12,6 +12,7 @@ import { beforeWriting } from './calls.ts';
 import { checkClasses, checkDurable, checkXState } from './checks.ts';
 import { foldWith } from './fold.ts';
 import { History, thrownIn } from './history.ts';
+import { testsOf } from './identity.ts';
 import { runMark } from './instance.ts';
 import { Instances } from './instances.ts';
 import { messageOf, startType } from './messages.ts';
@@ -111,7 +112,7 @@ export function workflows(
     const run = `${randomName(instances.source.runtime, 3)}${runMark}`;
     const message = messageOf(
       { type: startType, version, run, input, values: values === 'json' ? values : undefined },
-      program,
+      { classes, testedClasses: testsOf(machine).classes },
     );
     const started = await instances.update(stream, new History(fold), instances.boundsOf(options), (history) => {
       // If an instance is deleted while a task runs, the task's outcome may create the stream again.

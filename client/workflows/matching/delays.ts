@@ -121,10 +121,8 @@ function byRecord(
   if (alike.some((delay) => !added.includes(delay))) return { candidates: [...new Set([...alike, ...added])] };
   const rivals = removed.filter((delay) => before[delay] === before[own]);
   if (alike.length === 1 && rivals.length === 1) return { found: alike[0], candidates: [] };
-  // What the other changed delays do may tell which is which.
+  // A delay with another length and another transition may be an edit or a replacement, so only an operator can tell.
   const isTaken = (old: string, delay: string): boolean =>
     old !== own && before[old] === now[delay] && before[old] !== before[own];
-  const left = added.filter((delay) => !removed.some((old) => isTaken(old, delay)));
-  const unmatched = removed.filter((old) => !added.some((delay) => isTaken(old, delay)));
-  return { found: left.length === 1 && unmatched.length === 1 ? left[0] : undefined, candidates: left };
+  return { candidates: added.filter((delay) => !removed.some((old) => isTaken(old, delay))) };
 }

@@ -7,8 +7,7 @@
  * - A named action, actor or child machine goes by its name in `setup()`, or by the `id` of its invocation.
  * - An inline function goes by its position, unless its text has moved. If items were only added or only removed, the order of their
  *   texts decides. All functions of one factory have the same text.
- * - A delay goes by its length or name. If that has changed, it is the changed delay with the same transition, or else the only changed
- *   one.
+ * - A delay goes by its length or name. If that has changed, it is the changed delay with the same transition.
  */
 import type { AnyStateNode } from 'xstate';
 import type { Actors } from '../actors.ts';

@@ -27,11 +27,20 @@ export function tokenOf(code: object): number {
 export const isDistinctive = (code: unknown): boolean =>
   !/(?<![\w$.])(?!(?:if|for)\b)[A-Za-z_$][\w$]{0,2}\(/.test(textOf(code));
 
-const functions = new WeakMap<AnyStateMachine, readonly unknown[]>();
+const machineParts = new WeakMap<AnyStateMachine, readonly unknown[]>();
 
 /** All functions in a machine and in its child machines, including those that XState's own actions and guards hold. */
-export function functionsIn(machine: AnyStateMachine): readonly unknown[] {
-  const known = functions.get(machine);
+export const functionsIn = (machine: AnyStateMachine): unknown[] =>
+  partsOf(machine).filter((part) => typeof part === 'function');
+
+/** The same without the functions of promise actors, which mostly handle values of their own. */
+export function decidingFunctionsIn(machine: AnyStateMachine): unknown[] {
+  const ofPromises = new Set(partsOf(machine).map((part) => asRecord(part).config));
+  return functionsIn(machine).filter((code) => !ofPromises.has(code));
+}
+
+function partsOf(machine: AnyStateMachine): readonly unknown[] {
+  const known = machineParts.get(machine);
   if (known) return known;
   const seen = new Set<unknown>([machine]);
   for (const value of seen) {
@@ -42,8 +51,8 @@ export function functionsIn(machine: AnyStateMachine): readonly unknown[] {
         : value;
     for (const part of Object.values(parts as object)) if (hasIdentity(part)) seen.add(part);
   }
-  const found = [...seen].filter((value) => typeof value === 'function');
-  functions.set(machine, found);
+  const found = [...seen];
+  machineParts.set(machine, found);
   return found;
 }
 

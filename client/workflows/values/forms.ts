@@ -6,6 +6,7 @@
  */
 import { hashOf } from '../../streams/calls.ts';
 import type { Classes } from '../types.ts';
+import type { Lineage, Loan } from './lineage.ts';
 import type { Loss } from './losses.ts';
 
 /** A value in its stored form, which is JSON. */
@@ -25,7 +26,13 @@ export type Tagged =
   | { readonly $: 'Map' | 'dictionary'; readonly entries: Pairs }
   | ({ readonly $: 'object'; readonly entries: Pairs } & Partial<Loss>)
   /** Here `lost` names only methods. */
-  | { readonly $: 'Error'; readonly entries: Pairs; readonly class: string; readonly lost?: readonly string[] }
+  | {
+      readonly $: 'Error';
+      readonly entries: Pairs;
+      readonly class: string;
+      readonly lost?: readonly string[];
+      readonly lineage?: Lineage;
+    }
   /** An array, a Map, a Set or an error with more fields or losses than its own form can hold. Only a sparse array has `length`. */
   | ({
       readonly $: 'extended';
@@ -61,7 +68,10 @@ export interface ValueScope {
   idOf?(value: object): string | undefined;
   refOf?(id: string): object;
   readonly classes?: Classes | undefined;
-  /** Whether to store values as if there were no `classes`. They can still be read. */
+  /** Whether to store values as if there were neither `classes` nor Temporal. They can still be read. */
   readonly ignoresClasses?: boolean | undefined;
   readonly holes?: HoleStore | undefined;
+  /** The names of the classes that the machine tests for with `instanceof`. */
+  readonly testedClasses?: ReadonlySet<string>;
+  readonly loan?: Loan | undefined;
 }

@@ -10,6 +10,8 @@ export interface Loss {
   readonly lookup?: true;
   /** The object is an error that has lost only methods. */
   readonly onlyMethods?: true;
+  /** The original's `toJSON()`, which is all that is left of it. */
+  readonly json?: string | number;
 }
 
 const losses = new WeakMap<object, Loss>();
@@ -21,6 +23,7 @@ export const lossOf = (value: unknown): Loss | undefined => losses.get(value as 
 
 export function withLoss<T extends object>(object: T, loss: Loss): T {
   if (loss.lost.length > 0) losses.set(object, loss);
+  if (loss.json !== undefined) define(object, 'toJSON', () => loss.json, false);
   for (const key of loss.lost)
     Object.defineProperty(object, key, {
       configurable: true,
@@ -30,7 +33,7 @@ export function withLoss<T extends object>(object: T, loss: Loss): T {
         throw new TypeError(
           loss.withheld
             ? `a workflow does not store "${key}" of a ${loss.class}, which may hold credentials; read it in the task, and pass on what you need`
-            : `a workflow stores only the own data of a ${loss.class}, so "${key}" is gone; pass plain data instead`,
+            : `a workflow stores only the ${loss.json === undefined ? 'own data' : 'toJSON()'} of a ${loss.class}, so "${key}" is gone; pass plain data, or add the class to the option \`classes\``,
         );
       },
     });

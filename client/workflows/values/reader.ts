@@ -5,6 +5,7 @@ import { reasonOf } from '../../workers/reasons.ts';
 import { isMismatch, mismatch } from '../mismatch.ts';
 import type { Classes } from '../types.ts';
 import { errorClasses, errorFields, type Pairs, type Stored, type Tagged, type ValueScope } from './forms.ts';
+import { lineages } from './lineage.ts';
 import { define, type Loss, recordedErrors, withLoss } from './losses.ts';
 import { minNotedLength, restoredArrays } from './shapes.ts';
 
@@ -38,6 +39,8 @@ export function restore(root: Stored, scope: ValueScope = {}): unknown {
   function readTagged(stored: Tagged): unknown {
     switch (stored.$) {
       case 'devalue':
+        if (!('Temporal' in globalThis) && `${asRecord(stored.data)[0]}`.startsWith('Temporal.'))
+          throw mismatch('the instance has a value of Temporal, which this process lacks', 'use a runtime that has it');
         return known(stored, unflatten(stored.data));
       case 'Buffer': {
         const bytes = unflatten(stored.data);
@@ -73,6 +76,10 @@ export function restore(root: Stored, scope: ValueScope = {}): unknown {
         const type = errorClasses.test(stored.class) ? Reflect.get(globalThis, stored.class) : Error;
         const error = withLoss(new type(), { class: 'thrown error', lost: stored.lost ?? [], onlyMethods: true });
         recordedErrors.add(error);
+        if (stored.lineage) {
+          lineages.set(error, stored.lineage);
+          scope.loan?.need();
+        }
         return fill(known(stored, error), stored.entries, errorFields);
       }
       case 'extended': {
@@ -99,9 +106,10 @@ function loaded(name: string, data: unknown, classes: Classes = {}): unknown {
   }
 }
 
-const lossIn = ({ class: name = 'Object', lost = [], withheld, lookup }: Partial<Loss>): Loss => ({
+const lossIn = ({ class: name = 'Object', lost = [], withheld, lookup, json }: Partial<Loss>): Loss => ({
   class: name,
   lost,
   ...(withheld && { withheld }),
   ...(lookup && { lookup }),
+  ...(json !== undefined && { json }),
 });

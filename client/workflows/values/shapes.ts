@@ -1,6 +1,7 @@
 /** Finds out what an object is and which members it has. It never throws for a getter that does. Pure. */
 
 import { asRecord } from '../../../protocol/unknown.ts';
+import { isTemporal } from '../../runtime/realms.ts';
 import { errorClasses } from './forms.ts';
 
 export interface Shape {
@@ -36,7 +37,7 @@ function prototypesOf(value: object): object[] {
 }
 
 /** `instanceof` fails for a value of another realm, as under Jest, and any class can be called Map. So the name and the tag must agree. */
-export function shapeOf(value: object): Shape {
+export function shapeOf(value: object, ignoresTemporal = false): Shape {
   const prototype = Object.getPrototypeOf(value);
   if (prototype === Object.prototype || prototype === null) return { kind: 'object', base: prototype };
   if (prototype === Array.prototype && Array.isArray(value)) return { kind: 'Array', base: prototype };
@@ -49,7 +50,19 @@ export function shapeOf(value: object): Shape {
   if (base && (tag === 'Array' || tag === 'Map' || tag === 'Set') && isNative(base)) return { kind: tag, base };
   if (leafTags.test(tag) && (base === prototype || nameOf(prototype) === 'Buffer'))
     return { kind: 'leaf', base: prototype };
+  // devalue restores these with the global Temporal, which a runtime may lack, and a polyfill need not define.
+  const temporal = isTemporal(value) && asRecord(Reflect.get(globalThis, 'Temporal'))[tag.slice('Temporal.'.length)];
+  if (!ignoresTemporal && asRecord(temporal).prototype === prototype) return { kind: 'leaf', base: prototype };
   return { kind: 'object', base: chain.at(-1) as object };
+}
+
+/** The classes that an object has in addition to its built-in base. */
+export function classesOf(value: object, base: object | null): NewableFunction[] {
+  const chain = prototypesOf(value);
+  return chain
+    .slice(0, chain.indexOf(base as object))
+    .filter((prototype) => Object.hasOwn(prototype, 'constructor') && typeof prototype.constructor === 'function')
+    .map((prototype) => prototype.constructor);
 }
 
 /** The names of an object's own members, without the indexes and the length of an array. */

@@ -8,8 +8,10 @@
  */
 import { errorFields } from './forms.ts';
 import { errorFieldOf, isOpaque, isResponse, opaqueStandInOf, responseFieldOf, withheld } from './http.ts';
+import { lineageOf, lineages } from './lineage.ts';
 import { define, lossOf, recordedErrors, withLoss } from './losses.ts';
 import {
+  classesOf,
   classOf,
   hasMethod,
   isField,
@@ -60,6 +62,10 @@ export function jsonOf(value: object, { kind }: Shape): unknown {
   // The `toJSON` of an HTTP client's objects includes the request's headers.
   if (kind === 'Error' || !hasMethod(value, 'toJSON') || isOpaque(value) || isResponse(value)) return value;
   const json = (value as { toJSON(): unknown }).toJSON();
+  if ((typeof json === 'string' || typeof json === 'number') && !convertsTo(value, json)) {
+    const getters = membersOf(value).filter((key) => !isPrivate(key) && !isMethod(value, key));
+    return withLoss({}, { class: classOf(value), lost: [...new Set(['valueOf', 'toString', ...getters])], json });
+  }
   if (!isObject(json) || json === value || lossOf(json)) return json;
   const shape = shapeOf(json);
   if (!/object|Array/.test(shape.kind) || !isIntact(json, shape, isData) || needsCare(json, shape)) return json;
@@ -72,6 +78,16 @@ export function jsonOf(value: object, { kind }: Shape): unknown {
   return lost.length === 0
     ? json
     : withLoss(Array.isArray(json) ? json.slice() : { ...json }, { class: classOf(value), lost });
+}
+
+/** Whether operators already treat the object as this primitive. They do for a Decimal, but a date of Day.js is a number to them. */
+function convertsTo(value: object, primitive: string | number): boolean {
+  try {
+    // biome-ignore lint/suspicious/noDoubleEquals: this converts the object as operators do
+    return (value as unknown) == primitive && Object.is(Number(value), Number(primitive));
+  } catch {
+    return false;
+  }
 }
 
 /** It calls no getter. */
@@ -102,6 +118,8 @@ export function standInOf(value: object, shape: Shape): object {
 function builtInStandInOf(value: object, { kind, base }: Shape): object {
   const copy = builtInCopyOf(value, kind, base);
   const isError = kind === 'Error';
+  const lineage = isError ? (lineages.get(value) ?? lineageOf(classesOf(value, base))) : [];
+  if (lineage.length > 0) lineages.set(copy, lineage);
   const lost: string[] = [];
   const methods: string[] = [];
   for (const key of new Set([...(isError ? ['name', 'message'] : []), ...membersOf(value, base)])) {

@@ -11,8 +11,9 @@ import {
   type Tagged,
   type ValueScope,
 } from './forms.ts';
+import { followsLineage, LostClassError, lineages } from './lineage.ts';
 import { lossOf } from './losses.ts';
-import { classOf, isField, isPlainArray, ownNamesOf, peek, type Shape, shapeOf } from './shapes.ts';
+import { classesOf, classOf, isField, isPlainArray, ownNamesOf, peek, type Shape, shapeOf } from './shapes.ts';
 import { isData, isIntact, jsonOf, needsCare, standInOf } from './standIns.ts';
 
 type Place = { readonly parent: Place; readonly key: Key } | null;
@@ -57,7 +58,7 @@ class Writer {
         return { $: 'class', name, data: this.write(save(value as never), { parent: place, key: 'data' }) };
 
     if (isPlainArray(value)) return value.map((item, key) => this.write(item, { parent: place, key }));
-    const shape = shapeOf(value);
+    const shape = shapeOf(value, this.#scope.ignoresClasses);
     if (this.#exact) {
       // A method may use its object as `this`, so the two stay together. But a whole context or input is never given up for one field.
       const isWhole = place === null && !('getInitialSnapshot' in value);
@@ -66,6 +67,10 @@ class Writer {
         : this.#holeOf(value, place, this.#exact);
     }
     if (isIntact(value, shape, isData) && !needsCare(value, shape)) return this.#writeObject(value, shape, place);
+    const tested = classesOf(value, shape.base).find(
+      (type) => this.#scope.testedClasses?.has(type.name) && !followsLineage(type),
+    );
+    if (tested) throw new LostClassError(tested.name, 'a workflow does not store that class');
     const json = jsonOf(value, shape);
     if (json === value) return this.#writeObject(standInOf(value, shape), shape, place);
     this.#places.delete(value);
@@ -123,7 +128,8 @@ class Writer {
       ...Object.keys(error),
     ]);
     const fields = Array.from(keys, (key) => [key, peek(error, key)] as const);
-    return { $: 'Error', class: classOf(error), entries: this.#writePairs(fields, place) };
+    const lineage = lineages.get(error);
+    return { $: 'Error', class: classOf(error), entries: this.#writePairs(fields, place), ...(lineage && { lineage }) };
   }
 
   #writePairs(pairs: Iterable<readonly [unknown, unknown]>, owner: Place): Pairs {

@@ -64,15 +64,16 @@ Holes('an instance that has failed can be retried with the fix', () => {
   assert.is(instance.send({ type: retryType }).snapshot.context.price.cents, 200);
 });
 
-Holes('a machine that compares a stored object by its identity gets a warning', () => {
-  const plans = { pro: { seats: 5 } };
-  const warnings: string[] = [];
-  const machine = createMachine({
-    context: { plan: plans.pro },
-    on: { invite: { guard: ({ context }) => context.plan === plans.pro } },
-  });
-  new PureInstance(machine, undefined, { warn: (text) => warnings.push(text) });
-  assert.match(warnings.join(), 'compares context.plan with ===');
+Holes('an instance goes on whose value of Temporal was once not stored', () => {
+  const Temporal = Reflect.get(globalThis, 'Temporal');
+  if (!Temporal) return;
+  const machine = quoting(() => ({ price: 0, at: Temporal.Instant.fromEpochMilliseconds(7) }));
+  Reflect.set(globalThis, 'Temporal', undefined);
+  const instance = new PureInstance(machine).send({ type: 'quote' });
+  Reflect.set(globalThis, 'Temporal', Temporal);
+  assert.ok(instance.current.holes);
+  const { at } = instance.send({ type: 'look' }).snapshot.context;
+  assert.equal([at.epochMilliseconds, instance.current.holes], [7, undefined]);
 });
 
 Holes.run();

@@ -66,6 +66,14 @@ Matching('a delay that could have become either of two waits for an operator', a
   assert.is((await choose(instance, '700').endAll()).snapshot.value, 'other');
 });
 
+Matching('a delay with another length and another transition waits for an operator', async () => {
+  const instance = deploy(
+    new PureInstance(aMachine({ after: { 500: 'late' } })),
+    aMachine({ after: { 9000: 'other' } }),
+  );
+  assert.is((await choose(instance, 'drop it').endAll()).snapshot.value, 'open');
+});
+
 Matching('a new delay that fires at an old worker is kept for a new one, unless its state is left', async () => {
   const [older, newer] = [{}, { after: { 5: 'late' } }].map((more) => aMachine({ on: { pay: 'paid' }, ...more }));
   const missed = () => deploy(new PureInstance(newer as AnyStateMachine), older as AnyStateMachine).end();

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyStateMachine, fromPromise, setup } from 'xstate';
-import { causeOf, inProgress } from '../../../client/workflows/instance.ts';
+import { causeOf } from '../../../client/workflows/instance.ts';
 import { matchType, outcomeTypeOf, startType } from '../../../client/workflows/messages.ts';
 import { Stream } from './deploys/stream.ts';
 
@@ -19,7 +19,7 @@ const invoking = (invoke: readonly object[], actor = 'charge'): AnyStateMachine 
   } as object);
 
 function end(stream: Stream, kind: 'action' | 'actor', index = 0): unknown {
-  const effect = inProgress(stream.recorded).filter((each) => each.kind === kind)[index]!;
+  const effect = stream.recorded.actors.flatMap(({ effects }) => effects).filter((each) => each.kind === kind)[index]!;
   stream.append({ type: outcomeTypeOf(effect), cause: causeOf(stream.recorded, effect) }, 0);
   return stream.recorded.actors[0]?.state;
 }

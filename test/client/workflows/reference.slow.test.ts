@@ -24,7 +24,6 @@ import {
   causeOf,
   type Found,
   type Instance,
-  inProgress,
   type PromiseTask,
 } from '../../../client/workflows/instance.ts';
 import { type Event, messageOf, outcomeTypeOf, startType } from '../../../client/workflows/messages.ts';
@@ -138,6 +137,9 @@ const inFold: Start = async (machine, outside, input, random) => {
   const timers = new Map<string, { type: string; dueAt: number }>();
   const promises = new Map<unknown, PromiseTask>();
   const outcomes: Event[] = [];
+  // XState has run the actions at once, so it has also started the promises that still wait for them here.
+  const pending = () =>
+    current().actors.flatMap(({ effects }) => effects.filter((each) => !Reflect.get(each, 'isHeld')));
   const actions = (): Found<ActionTask>[] =>
     current().actors.flatMap((actor) =>
       actor.effects.flatMap((effect) => (effect.kind === 'action' ? [{ actor, effect }] : [])),
@@ -153,7 +155,7 @@ const inFold: Start = async (machine, outside, input, random) => {
     for (const value of JSON.parse(JSON.stringify(written)))
       history.add({ offset: `${offset++}`, time: new Date(now), value });
     if ('cause' in event) outcomes.push(event);
-    for (const effect of inProgress(current())) {
+    for (const effect of pending()) {
       const cause = causeOf(current(), effect);
       if (effect.kind === 'timer' && !timers.has(cause))
         timers.set(cause, { type: outcomeTypeOf(effect), dueAt: effect.dueAt });
@@ -185,7 +187,7 @@ const inFold: Start = async (machine, outside, input, random) => {
       }
       const performed = { ...outside.actions };
       actions().forEach(perform); // This shows the actions that still wait. They are taken back below.
-      const effects = inProgress(current());
+      const effects = pending();
       const dueAt = effects.flatMap((effect) => (effect.kind === 'timer' ? [effect.dueAt] : []));
       deepStrictEqual(viewOf(snapshotOf(machine, current()), outside, dueAt), view);
       deepStrictEqual(

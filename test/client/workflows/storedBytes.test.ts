@@ -16,9 +16,6 @@ class Money {
     return this.cents;
   }
 }
-class Declined extends Error {
-  retry(): void {}
-}
 class Price {}
 const actor = {};
 const shared = {};
@@ -59,7 +56,7 @@ const forms: Readonly<Record<string, readonly [unknown, string]>> = {
     '{"$":"Error","class":"RangeError","entries":[["name","RangeError"],["message","no"],["cause",1],["code",2]]}',
   ],
   'an error with a method': [
-    new Declined('no'),
+    Object.assign(new Error('no'), { retry() {} }),
     '{"$":"Error","class":"Error","entries":[["name","Error"],["message","no"]],"lost":["retry"]}',
   ],
   'an error with a hidden object': [
@@ -90,6 +87,14 @@ for (const [name, [value, bytes]] of Object.entries(forms))
 Bytes('of a hole and of a value that is too large never change', () => {
   assert.is(JSON.stringify(storeExactly([Symbol()], { holes: new Holes() }, 'context')), '[{"$":"hole","id":"0.0"}]');
   assert.is(JSON.stringify(unstoredOf({ a: 1 })), '{"$":"unstored","check":2342405393}');
+});
+
+Bytes('of a lineage and of an object that has kept only its JSON never change', () => {
+  for (const bytes of [
+    '{"$":"Error","class":"Error","entries":[["name","Error"],["message","no"]],"lineage":[["Declined",7]]}',
+    '{"$":"object","class":"Day","lost":["valueOf","toString"],"json":"1970-01-02","entries":[]}',
+  ])
+    assert.is(JSON.stringify(store(restore(JSON.parse(bytes)))), bytes);
 });
 
 Bytes('of a DataView that 0.10.0 stored with its whole buffer are still read', () => {

@@ -142,6 +142,36 @@ Values('throw when they are converted without their own conversion', () => {
   assert.throws(() => `${arrived({ toString: () => 'id-7' })}`, /"toString" is gone/);
 });
 
+Values('throw when they are converted, if their JSON is not what they convert to', () => {
+  class Day {
+    secret = 'hidden';
+    valueOf = (): number => 86_400_000;
+    toJSON = (): string => '1970-01-02';
+  }
+  for (const day of [arrived(new Day()), restore(exactly(arrived(new Day())))] as (Day & number)[]) {
+    assert.throws(() => day > 0, /"valueOf" is gone/);
+    assert.throws(() => day.secret, /"secret" is gone/);
+    assert.is(JSON.stringify(day), '"1970-01-02"');
+  }
+  const message = messageOf({ type: 'x', day: new Day() });
+  assert.equal([message.day, eventOf(message, {}, true).day], ['1970-01-02', '1970-01-02']);
+  assert.not.match(JSON.stringify(message), 'hidden');
+});
+
+Values('keep the types of Temporal, and wait in a process that lacks it', () => {
+  const descriptor = Object.getOwnPropertyDescriptor(globalThis, 'Temporal');
+  const { Now, Duration } = Reflect.get(globalThis, 'Temporal') ?? {};
+  for (const value of Now ? [Now.instant(), Now.zonedDateTimeISO(), Now.plainDateISO(), Duration.from('PT1H')] : [])
+    for (const copy of [arrived(value), restore(exactly(value))])
+      assert.ok(copy instanceof value.constructor && `${copy}` === `${value}`);
+  Reflect.deleteProperty(globalThis, 'Temporal');
+  try {
+    assert.throws(() => restore({ $: 'devalue', data: [['Temporal.Duration', 'PT1H']] }), /which this process lacks/);
+  } finally {
+    if (descriptor) Object.defineProperty(globalThis, 'Temporal', descriptor);
+  }
+});
+
 Values('throw for a field or a getter that their toJSON leaves out', () => {
   class User {
     name = 'Ada';

@@ -404,4 +404,39 @@ test('fans out over more tasks than one write can start, and runs each once', as
   );
 });
 
+test('fails at an output that would lose a class that it tests for, and goes on once that is added', async ({
+  log,
+}) => {
+  class Approval {}
+  const machine = createMachine({
+    initial: 'asking',
+    states: {
+      asking: {
+        invoke: {
+          src: fromPromise(async () => new Approval()),
+          onDone: [
+            { guard: ({ event }) => event.output instanceof Approval, target: 'approved' },
+            { target: 'refused' },
+          ],
+          onError: 'refused',
+        },
+      },
+      approved: { type: 'final' },
+      refused: { type: 'final' },
+    },
+  });
+  const before = workflows(log, 'approvals', machine, v1);
+  const worker = before.work();
+  assert.match((await failureOf(before.start('b', new Approval()))).message, 'instanceof Approval');
+  await before.start('a');
+  assert.match((await failureOf(before.result('a'))).message, 'instanceof Approval');
+  await worker.stop();
+  const classes = { Approval: { type: Approval, save: () => null, load: () => new Approval() } };
+  const after = workflows(log, 'approvals', machine, { ...v1, classes });
+  after.work();
+  await after.retry('a');
+  await after.result('a');
+  assert.is((await after.describe('a')).state, 'approved');
+});
+
 Workflows.run();

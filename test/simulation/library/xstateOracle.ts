@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AnyActorRef, type AnyMachineSnapshot, createActor } from 'xstate';
 import type { Envelope } from '../../../client/types.ts';
 import { History } from '../../../client/workflows/history.ts';
-import { causeOf, type Instance, inProgress } from '../../../client/workflows/instance.ts';
+import { causeOf, type Effect, type Instance } from '../../../client/workflows/instance.ts';
 import { type Event, eventOf, isReserved, type Message } from '../../../client/workflows/messages.ts';
 import { snapshotOf } from '../../../client/workflows/snapshots.ts';
 import { type MachineMaker, machinesIn, Outside, statesOf } from '../../client/workflows/generatedMachines.ts';
@@ -25,6 +25,9 @@ const recordsOnly = (): History =>
   new History(() => {
     throw new Error('a recorded step needs no machine');
   });
+
+/** XState runs actions at once, so it has also started the promises that still wait for them here. */
+const pendingIn = ({ actors }: Instance): Effect[] => actors.flatMap(({ effects }) => effects);
 
 export function compareWithXState(machineWith: MachineMaker, messages: readonly Envelope<Message>[]): Comparison {
   const outside = new Outside();
@@ -48,7 +51,7 @@ export function compareWithXState(machineWith: MachineMaker, messages: readonly 
   const endings = new Map<unknown, (event: Event) => void>();
   function bind(instance: Instance): void {
     const unbound = [...timeouts].filter(({ isBound }) => !isBound);
-    for (const effect of inProgress(instance).filter((each) => !endings.has(causeOf(instance, each)))) {
+    for (const effect of pendingIn(instance).filter((each) => !endings.has(causeOf(instance, each)))) {
       if (effect.kind === 'actor') {
         const promise = promises().find((child) => child.getSnapshot().input === effect.input);
         endings.set(causeOf(instance, effect), ({ type, output, error }) => {
@@ -86,7 +89,7 @@ export function compareWithXState(machineWith: MachineMaker, messages: readonly 
     steps++;
     bind(history.recorded);
     const snapshot: AnyMachineSnapshot = actor.getSnapshot();
-    const pending = inProgress(history.recorded).filter(() => snapshot.status !== 'error');
+    const pending = pendingIn(history.recorded).filter(() => snapshot.status !== 'error');
     const recorded = {
       states: statesOf(snapshotOf(machine, history.recorded)),
       delays: pending.flatMap((effect) => (effect.kind === 'timer' ? [effect.delayMs] : [])).sort(),

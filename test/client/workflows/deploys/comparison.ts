@@ -2,16 +2,18 @@
 import type { Build } from './build.ts';
 import { type Leeway, mayWait, undecidable } from './leeway.ts';
 import { type Item, isSame, judgeList, type ListChange } from './lists.ts';
+import { pathOf } from './names.ts';
 import { type Code, type Delay, type Invocation, isHistory, keyOf, type Place, type State } from './program.ts';
 
 export const uidsOf = (parts: readonly { readonly uid: number }[]): number[] => parts.map(({ uid }) => uid);
 
+function shapeOf(delay: Delay | undefined): string {
+  const labels = delay?.transition.actions.map((action) => (action.form === 'named' ? action.name : action.form));
+  return `${delay?.transition.target} ${labels}`;
+}
+
 /** Whether a delay has changed, and another one has newly got its old transition. That looks as if it had been given another length. */
 function isTakenOver({ part: own, state }: Place<Delay>, now: State): boolean {
-  const shapeOf = (delay: Delay | undefined): string => {
-    const labels = delay?.transition.actions.map((action) => (action.form === 'named' ? action.name : action.form));
-    return `${delay?.transition.target} ${labels}`;
-  };
   const hasChanged = (delay: Delay, others: readonly Delay[]): boolean =>
     shapeOf(delay) !== shapeOf(others.find((other) => keyOf(other) === keyOf(delay)));
   const isHeir = (delay: Delay): boolean =>
@@ -77,7 +79,15 @@ export class Comparison {
     const takenOver = isTakenOver(place, state) ? mayWait('another delay now does what the pending one did') : [];
     if (!oldOnes.includes(place.part) || newOnes.length === 0) return takenOver;
     if (oldOnes.length > 1 || newOnes.length > 1) return mayWait('several delays of a state have changed');
-    if (newOnes[0]!.uid !== uid) return undecidable('replacedDelay');
+    const [heir] = newOnes as [Delay];
+    const isAlike = shapeOf(heir) === shapeOf(place.part);
+    if (heir.uid !== uid && (isAlike || this.isOld)) return undecidable('replacedDelay');
+    const textsOf = (build: Build, { transition }: Delay): unknown[] => [
+      transition.target === undefined ? '' : pathOf(build, build.parts.get<State>(transition.target)!),
+      ...transition.actions.map((action) => (action.form === 'assign' ? action.form : build.textOf(action))),
+    ];
+    if (!isAlike || `${textsOf(this.before, place.part)}` !== `${textsOf(this.after, heir)}`)
+      return mayWait('a delay has another length and another transition');
     return this.isOld ? mayWait('an old record does not know which delays have fired') : takenOver;
   }
 

@@ -16,7 +16,7 @@ const undecidables = {
   reordered: 'unnamed parts were reordered or replaced, while their texts changed or were all alike',
   inherited: 'unnamed parts were added or removed, and another one now has the text of the pending one',
   replacedHistory: 'a state has another history state than before, which is the same as renaming it',
-  replacedDelay: 'the one remaining old delay of a state is not its one remaining new delay',
+  replacedDelay: 'the one remaining old delay of a state was replaced by one that does the same, or has an old record',
 };
 export const undecidable = (name: keyof typeof undecidables): Leeway[] => [
   { kind: 'undecidable', reason: undecidables[name] },
