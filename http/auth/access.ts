@@ -36,6 +36,8 @@ export interface AccessOptions {
   readonly tokens?: readonly NamedToken[] | undefined;
   /** Which calls need a token. Default: all. Without any token, only `nothing` lets in callers from other machines. */
   readonly tokenFor?: TokenFor | undefined;
+  /** Whether `openLog` runs the node, whose callers may not know where its token is. */
+  readonly isEmbedded?: boolean;
   /** Signs the cookies of named tokens. Unless all nodes share it, a browser must sign in at each node. */
   readonly sessionSecret?: string | undefined;
 }
@@ -46,6 +48,9 @@ const cookieSeconds = 7 * 24 * 3600;
 const cookiePattern = /^(\d{1,12})\.([\w-]{43})(?:\.([\w.@-]{1,64}))?$/;
 /** Size of the cache of valid Authorization headers, which saves computing a digest for every request. */
 const headerCacheMax = 256;
+
+const embeddedHint =
+  'Send the header Authorization: Bearer <token>. Choose the token with the option `token` of openLog, or take it from the file `access` in the folder of the log.';
 
 const isForOpenCall = requestTestOf(calls.filter((call) => call.rights === 'none'));
 /** A page that has not signed in yet must reach the files of the dashboard too. They reveal nothing from the log. */
@@ -60,16 +65,21 @@ export class Access {
   readonly #owner: Caller = { name: 'API_TOKEN', may: rights };
   readonly #ownKey: Buffer | undefined;
   readonly #sessionSecret: string | Buffer;
+  readonly #advice: { readonly hint?: string };
   readonly #nowMs: () => number;
   #named: readonly NamedToken[] | undefined;
   #byDigest: ReadonlyMap<string, Caller> = new Map();
   #keyGrants: readonly Grant[] = [];
   readonly #known = new Map<string, Caller>();
 
-  constructor({ apiToken, tokens, tokenFor, sessionSecret }: AccessOptions, nowMs: () => number = Date.now) {
+  constructor(
+    { apiToken, tokens, tokenFor, isEmbedded, sessionSecret }: AccessOptions,
+    nowMs: () => number = Date.now,
+  ) {
     this.#ownKey = apiToken === undefined ? undefined : digest(apiToken);
     this.#sessionSecret = sessionSecret ?? randomBytes(32);
     this.tokenFor = tokenFor ?? 'all';
+    this.#advice = isEmbedded ? { hint: embeddedHint } : {};
     this.#nowMs = nowMs;
     this.#use(tokens);
   }
@@ -103,7 +113,7 @@ export class Access {
   refusalOf(req: IncomingMessage, enough: readonly Grant[] = []): HttpError | undefined {
     if (!this.#asks(req)) return undefined;
     const caller = this.callerOf(req);
-    if (caller === undefined) return new HttpError('TOKEN_REQUIRED');
+    if (caller === undefined) return new HttpError('TOKEN_REQUIRED', undefined, this.#advice);
     if (enough.length === 0 || enough.some((right) => caller.may.some((held) => covers(held, right)))) return undefined;
     // The empty prefix stands for all streams, and only the plain right covers those.
     const needed = enough.map((grant) => grant.replace(/^(\w+):$/, '$1')).join(' or ');

@@ -1,6 +1,6 @@
 /**
  * The file `access` in the folder of an embedded node. It says where the node listens and which token it wants, so the right to
- * read this file is the right to use the log. The node picks a new token at each start. The file stays when the node stops, and a
+ * read this file is the right to use the log. Unless the program gives a token, the node picks a new one at each start. The file stays when the node stops, and a
  * copy of the folder has it too. So it counts only together with the folder's lock (owner.ts).
  */
 import { closeSync, constants, fchmodSync, openSync, readFileSync, writeSync } from 'node:fs';
@@ -30,16 +30,19 @@ export interface Starting {
 
 export interface Access extends Starting {
   readonly url: string;
-  /** It is missing if the option `port` has opened the node to everyone on the machine. */
+  /** It is missing only if the host has release 0.13.0 or older, and the option `port`. */
   readonly token?: string | undefined;
+  /** Whether the option `port` has chosen the port. */
+  readonly hasPort?: boolean;
   /** It distinguishes the node from whatever else may listen at `url` by now. */
   readonly logId: string | null;
 }
 export const isReady = (access: Starting | undefined): access is Access => access !== undefined && 'url' in access;
 
 export const pidOf = ({ host }: Starting): string => `pid ${Number.parseInt(host, 10)}`;
-export const servesPort = ({ url, token }: Access, port: number): boolean =>
-  token === undefined && url === `http://127.0.0.1:${port}`;
+export const hasChosenPort = ({ hasPort, token }: Access): boolean => hasPort ?? token === undefined;
+export const servesPort = (access: Access, port: number): boolean =>
+  hasChosenPort(access) && access.url === `http://127.0.0.1:${port}`;
 
 /** It holds JSON, but with that extension, watchers such as nodemon would restart the program each time that it is written. */
 export const accessFileIn = (dir: string): string => join(dir, 'access');

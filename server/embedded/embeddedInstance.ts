@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { identityName } from '../../protocol/formats/fileNames.ts';
 import { realClock } from '../node/realPorts.ts';
-import { type Access, pidOf } from './access.ts';
+import { type Access, hasChosenPort, pidOf } from './access.ts';
 import { HeldLeases, type LeaseReport } from './heldLeases.ts';
 import { type InstanceWatcher, LeaseKeeper } from './leaseKeeper.ts';
 import type { Place } from './nodeConfig.ts';
@@ -111,7 +111,7 @@ export class EmbeddedInstance {
   /** `last` is the node that is gone. A program that shares the folder then waits for the next one, however long that takes. */
   async #seek(last: Access | undefined): Promise<Access | Obstacle> {
     const { sharing, port } = this.#place;
-    if (last && last.token === undefined && port === undefined) await sleep(yieldMs);
+    if (last && hasChosenPort(last) && port === undefined) await sleep(yieldMs);
     let waiting: { readonly message: string; readonly since: number; isReported: boolean } | undefined;
     for (;;) {
       const outcome = await this.#tryOnce(last).catch((error) => obstacleOf(error, this.#place));

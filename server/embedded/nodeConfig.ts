@@ -6,14 +6,14 @@ export interface Place {
   /** An absolute path without links. */
   readonly dir: string;
   readonly port: number | undefined;
+  readonly token?: string | undefined;
   readonly sharing: Sharing;
   readonly compaction: boolean;
 }
 
-export function configOf({ dir, port = 0, compaction }: Place, token: string | undefined): Config {
+export function configOf({ dir, port = 0, compaction }: Place, token: string): Config {
   // These two ports only satisfy the checks.
   const outcome = readConfig({ NODE_ID: '1', PORT: '1', PEERS: '1@127.0.0.1:2' }, () => '');
   const { ok: defaults } = outcome as { readonly ok: Config };
-  const tokenFor = token === undefined ? 'writes' : 'all';
-  return { ...defaults, dataDir: dir, port, compaction, peerAddress: '', apiToken: token ?? null, tokenFor };
+  return { ...defaults, dataDir: dir, port, compaction, peerAddress: '', apiToken: token };
 }

@@ -22,10 +22,10 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
   // Jest's fake timers hold back these callbacks too, so no call would ever end.
   if ('clock' in queueMicrotask)
     throw new TypeError('openLog does not work under fake timers. Use testLog from distributed-log/testing instead');
-  const { dir, shared = false, port, compaction = true, retention, ...clientOptions } = options;
+  const { dir, shared = false, port, token, compaction = true, retention, ...clientOptions } = options;
   const member: Member = { notice: options.notice && bindContext(nodeRuntime, options.notice) };
   const sharing = shared ? 'processes' : 'threads';
-  const node = await SharedNode.join({ dir: folderAt(dir), port, sharing, compaction }, member);
+  const node = await SharedNode.join({ dir: folderAt(dir), port, token, sharing, compaction }, member);
   try {
     checkAgreement(node.access, options);
     const auth = (): string => node.access.token ?? '';
@@ -58,7 +58,7 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
 }
 
 /** Throws if the node, which an earlier call has opened, is not as these options ask. */
-function checkAgreement(access: Access, { dir, shared = false, port, compaction }: OpenLogOptions): void {
+function checkAgreement(access: Access, { dir, shared = false, port, token, compaction }: OpenLogOptions): void {
   const refuse = (option: string, difference: string): never => {
     throw new LogError('FOLDER_IN_USE', `this process has already opened the log in ${dir}, but ${difference}`, {
       hint: `Give the same ${option} in every call of openLog(). After a hot reload, restart the program.`,
@@ -66,8 +66,10 @@ function checkAgreement(access: Access, { dir, shared = false, port, compaction 
   };
   if (shared !== (access.sharing === 'processes')) refuse('`shared`', `${shared ? 'not ' : ''}with \`shared: true\``);
   if (port !== undefined && !servesPort(access, port)) refuse('port', `not with port ${port}`);
-  // Processes may differ for a while, so that they can change the option one after another.
-  if (access.host === thisProcess && compaction !== undefined && compaction !== access.compaction)
+  // Processes may differ for a while, so that they can change these options one after another.
+  if (access.host !== thisProcess) return;
+  if (token !== undefined && token !== access.token) refuse('`token`', 'with another token');
+  if (compaction !== undefined && compaction !== access.compaction)
     refuse('`compaction`', `not with \`compaction: ${compaction}\``);
 }
 

@@ -19,11 +19,10 @@ export interface OpenLogOptions extends Omit<Options, 'auth' | 'fetch'> {
    * that one ends. Default: false, so that a second process gets FOLDER_IN_USE.
    */
   readonly shared?: boolean | undefined;
-  /**
-   * Serves the API and the dashboard on this port of 127.0.0.1, to everyone on this machine. Without it, the node takes a free port,
-   * and lets in only those who can read the token in its folder.
-   */
+  /** Serves the API and the dashboard on this port of 127.0.0.1, to those who have the token. Default: a free port. */
   readonly port?: number | undefined;
+  /** The token for `port`. By default, the node makes a new one at each start, and writes it to the file `access` in its folder. */
+  readonly token?: string | undefined;
   /**
    * Sets both retention limits, as `distributed-log retention` does, so `{}` removes them. Retention deletes old messages, but no jobs,
    * timers, workflows or other kept streams. Without this option, the stored limits stay, and a new log has none.
@@ -37,6 +36,7 @@ const names = [
   'dir',
   'shared',
   'port',
+  'token',
   'retention',
   'compaction',
   'codec',
@@ -56,12 +56,13 @@ export function checkOptions(options: OpenLogOptions): void {
   if (!isObject(options)) throw new TypeError("openLog takes its options as an object, such as { dir: 'data' }");
   if ('keep' in options) throw new TypeError('openLog has no option "keep". Give these limits as `retention`');
   checkNames('openLog', options, names);
-  const { dir, shared, port, retention, compaction } = options;
+  const { dir, shared, port, token, retention, compaction } = options;
   if (typeof dir !== 'string' || dir.trim() === '')
     throw new TypeError(`dir must be the path of a folder, but it is ${shown(dir)}`);
   checkBoolean('shared', shared);
   checkBoolean('compaction', compaction);
   if (port !== undefined) checkPort(port);
+  if (token !== undefined) checkToken(token, port);
   if (retention !== undefined) checkRetention(retention);
 }
 
@@ -75,6 +76,15 @@ function checkPort(port: number): void {
     throw new TypeError(`port must be an integer from 1 to 65535, but it is ${shown(port)}`);
   const warning = blockedPortWarning(port);
   if (warning !== undefined) throw new TypeError(warning);
+}
+
+/** The token must fit into the file `access`. */
+function checkToken(token: string, port: number | undefined): void {
+  if (port === undefined) throw new TypeError('token is for the clients of a port, so give `port` too');
+  if (typeof token !== 'string' || !/^[\w.~+/=-]{16,128}$/.test(token))
+    throw new TypeError(
+      'token must be 16 to 128 letters, digits or characters of "._~+/=-". Make one with: openssl rand -hex 32',
+    );
 }
 
 function checkRetention(limits: Retention): void {

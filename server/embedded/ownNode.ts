@@ -37,7 +37,7 @@ export async function startOwnNode(
   failed: (reason: string) => void,
 ): Promise<OwnNode> {
   const { dir, port, sharing, compaction } = place;
-  const token = port === undefined ? randomBytes(24).toString('base64url') : undefined;
+  const token = place.token ?? randomBytes(24).toString('base64url');
   const starting = { host: thisProcess, release, sharing, compaction, ...ids };
   let announced: Access | Starting = starting;
   const options = {
@@ -55,7 +55,8 @@ export async function startOwnNode(
     const stopping = stoppingIn(dir);
     const holders = await keeper.start(node.facade.streams);
     for (const instance of stopping) if (!holders.has(instance)) withdrawStop(dir, instance);
-    const access = { ...starting, url: `http://127.0.0.1:${node.port}`, token, logId: node.facade.logId() };
+    const url = `http://127.0.0.1:${node.port}`;
+    const access = { ...starting, url, token, hasPort: port !== undefined, logId: node.facade.logId() };
     announced = access;
     writeAccess(dir, access);
     return { access, stop: node.stop, findLoss: node.findLoss, abandon: node.abandon };

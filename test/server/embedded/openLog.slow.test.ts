@@ -27,7 +27,7 @@ import { openLog } from '../../../server/index.ts';
 import { freePort } from '../../../tools/harness/ports.ts';
 import { all, failureOf } from '../../client/outcomes.ts';
 import { heavy } from '../../support/seeds.ts';
-import { embeddedSuite, hostScript } from './world.ts';
+import { embeddedSuite, headers, hostScript, token } from './world.ts';
 
 const accessIn = (dir: string): Access => JSON.parse(readFileSync(accessFileIn(dir), 'utf8'));
 const test = embeddedSuite('openLog');
@@ -35,7 +35,7 @@ const test = embeddedSuite('openLog');
 test('keeps its data, and lets in only those who can read its token', async ({ open, dir }) => {
   const first = await open();
   await first.queue('q').add('kept', { id: 'a' });
-  const { url, token } = accessIn(dir);
+  const { url, token: firstToken } = accessIn(dir);
   assert.equal(
     [dir, accessFileIn(dir)].map((path) => statSync(path).mode & 0o777),
     [0o700, 0o600],
@@ -46,7 +46,7 @@ test('keeps its data, and lets in only those who can read its token', async ({ o
   const second = await openLog({ dir, codec: json<{ n: number }>() });
   await second.append({ n: 1 }).finally(() => second.close());
   const third = await open();
-  assert.is.not(accessIn(dir).token, token);
+  assert.is.not(accessIn(dir).token, firstToken);
   third.queue('q').work(({ value }) => value);
   assert.equal([await third.queue('q').job('a').result(), (await third.get(1))?.value], ['kept', '{"n":1}']);
 });
@@ -129,9 +129,10 @@ test('needs no right to the parent folder under `node --permission`', async ({ d
 
 test('`port` opens the API and the dashboard, and `retention` sets the limits', async ({ open, parent }) => {
   const port = await freePort();
-  const keepNow = async () => asRecord(await (await fetch(`http://127.0.0.1:${port}/cluster`)).json()).keep;
-  const log = await open({ port, retention: { days: 7, gb: 0.5 } });
-  const outside = connect(`http://127.0.0.1:${port}`);
+  const keepNow = async () =>
+    asRecord(await (await fetch(`http://127.0.0.1:${port}/cluster`, { headers })).json()).keep;
+  const log = await open({ port, token, retention: { days: 7, gb: 0.5 } });
+  const outside = connect(`http://127.0.0.1:${port}`, { auth: token });
   await outside.append('a').finally(() => outside.close());
   assert.is((await log.append('b')).id, 2);
   assert.match(await (await fetch(`http://127.0.0.1:${port}/dashboard`)).text(), '<html');
@@ -143,9 +144,15 @@ test('`port` opens the API and the dashboard, and `retention` sets the limits', 
   assert.equal(await keepNow(), { bytes: 0, seconds: 0 });
 
   assert.is((await failureOf(open({ port: await freePort() }))).code, 'FOLDER_IN_USE');
+  assert.match((await failureOf(open({ port, token: `${token}-2` }))).message, 'with another token');
   const other = join(parent, 'other');
   assert.is((await failureOf(open({ dir: other, port }))).code, 'PORT_IN_USE');
-  await open({ dir: other });
+  await open({ dir: other, port: await freePort() });
+  const { url, token: made } = accessIn(other);
+  const refused = await fetch(`${url}/messages`);
+  assert.is(refused.status, 401);
+  assert.match(await refused.text(), 'the option `token` of openLog');
+  assert.is((await fetch(`${url}/messages`, { headers: { Authorization: `Bearer ${made}` } })).status, 200);
 });
 
 test('bad options are named, and nothing is created', async ({ dir, parent }) => {
@@ -156,6 +163,8 @@ test('bad options are named, and nothing is created', async ({ dir, parent }) =>
     [{ dir, shared: 'yes' }, /shared must be true or false/],
     [{ dir, compaction: 0 }, /compaction must be true or false/],
     [{ dir, port: '8080' }, /port must be an integer .* "8080"/],
+    [{ dir, token }, /give `port` too/],
+    [{ dir, port: 8080, token: 'short' }, /token must be 16 to 128/],
     [{ dir, port: 6000 }, /refuse port 6000/],
     [{ dir, retention: { days: 0 } }, /retention.days must be a number from 1/],
     [{ dir, keep: { gb: 1 } }, /no option "keep".*`retention`/],

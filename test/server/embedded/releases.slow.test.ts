@@ -12,10 +12,10 @@ import { lastRelease } from '../../../tools/harness/releases.ts';
 import { failureOf } from '../../client/outcomes.ts';
 import { type Ran, run } from '../../command/running.ts';
 import { filesIn, unpackFolder } from '../../formats/folders.ts';
-
 import { heavy } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { type Rival, type Rivals, withRivals } from './rivals.ts';
+import { headers, token } from './world.ts';
 
 const Releases = suite('a folder and two releases');
 const test = (title: string, body: (rivals: Rivals) => Promise<void>): void => Releases(title, () => withRivals(body));
@@ -38,9 +38,9 @@ const command = async ({ dir }: Rivals, ...words: string[]): Promise<Ran> =>
 /** Opens the folder, and resolves with the format that its log has directly after that. */
 async function formatAfterOpening(dir: string): Promise<number> {
   const port = await freePort();
-  const log = await openLog({ dir, port });
+  const log = await openLog({ dir, port, token });
   try {
-    const response = await fetch(`http://127.0.0.1:${port}/cluster`);
+    const response = await fetch(`http://127.0.0.1:${port}/cluster`, { headers });
     const { format } = (await response.json()) as { format: { agreed: number } };
     await log.queue('q').add(1);
     assert.is((await log.queue('q').counts()).waiting, 1);

@@ -6,7 +6,7 @@ import { connect, type Log } from '../../../client/node.ts';
 import { freePort } from '../../../tools/harness/ports.ts';
 import { heavy } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';
-import { embeddedSuite } from './world.ts';
+import { embeddedSuite, headers, token } from './world.ts';
 
 const test = embeddedSuite('restarts of an embedded log');
 
@@ -56,9 +56,9 @@ heavy(test)('kill -9 is a crash, and a job that is running at five of them is de
 
 heavy(test)('a worker in another process keeps its lease', async ({ open, host }) => {
   const port = await freePort();
-  const log = await open({ port });
+  const log = await open({ port, token });
   await log.queue('q').add(1, { id: 'a' });
-  const outside = connect(`http://127.0.0.1:${port}`, { notice: () => {} });
+  const outside = connect(`http://127.0.0.1:${port}`, { auth: token, notice: () => {} });
   try {
     let finish: ((result: string) => void) | undefined;
     const options = { worker: 'outside', leaseMs: 600_000 };
@@ -73,7 +73,7 @@ heavy(test)('a worker in another process keeps its lease', async ({ open, host }
     await running.says('began b');
     await running.end('SIGKILL');
 
-    const last = await open({ port });
+    const last = await open({ port, token });
     finish?.('done outside');
     assert.is(await last.queue('q').job('a').result(), 'done outside');
   } finally {
@@ -112,10 +112,14 @@ heavy(test)(
 
 test('the leases of a crashed program of 0.11.0 end at once', async ({ open, dir }) => {
   const port = await freePort();
-  const log = await open({ port });
+  const log = await open({ port, token });
   await log.queue('q').add(1, { id: 'a' });
   // Such a program claims under its plain name, and notes that in the folder.
-  const claim = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{"worker":"old"}' };
+  const claim = {
+    method: 'POST',
+    headers: { ...headers, 'Content-Type': 'application/json' },
+    body: '{"worker":"old"}',
+  };
   assert.is((await fetch(`http://127.0.0.1:${port}/v1/queues/q/claim`, claim)).status, 200);
   await log.close();
   writeFileSync(join(dir, 'host-workers'), '{"host":"1@1","worker":"old"}\n');

@@ -11,7 +11,7 @@ import { freePort } from '../../../tools/harness/ports.ts';
 import { failureOf } from '../../client/outcomes.ts';
 import { heavy } from '../../support/seeds.ts';
 import { pause, untilTrue } from '../../support/waiting.ts';
-import { embeddedSuite, hostScript } from './world.ts';
+import { embeddedSuite, headers, hostScript, token } from './world.ts';
 
 const test = embeddedSuite('processes that share a folder');
 const shared = { shared: true };
@@ -67,11 +67,11 @@ heavy(test)('both sides must say `shared`, and a program waits for its port', as
   assert.equal([code, /`shared: true` here too/.test(`${hint}`)], ['FOLDER_IN_USE', true]);
   const port = await freePort();
   const notices: string[] = [];
-  const opening = open({ ...shared, port, notice: (text) => notices.push(text) });
+  const opening = open({ ...shared, port, token, notice: (text) => notices.push(text) });
   await untilTrue('the notice', () => notices.some((text) => text.includes(`but not with port ${port}`)));
   await owner.end('SIGTERM');
   await opening;
-  assert.is((await fetch(`http://127.0.0.1:${port}/messages`)).status, 200);
+  assert.is((await fetch(`http://127.0.0.1:${port}/messages`, { headers })).status, 200);
 });
 
 heavy(test)('a program waits for a command that has the folder, and says so', async ({ host, dir, open }) => {

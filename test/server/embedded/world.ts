@@ -12,6 +12,10 @@ import { worldSuite } from '../../support/worldSuite.ts';
 
 export const hostScript = join(import.meta.dirname, 'host.ts');
 
+/** For a log with a `port`. */
+export const token = 'the-token-of-this-test';
+export const headers = { Authorization: `Bearer ${token}` };
+
 export class Host {
   readonly child: ChildProcess;
   readonly ended: Promise<unknown[]>;
