@@ -98,7 +98,7 @@ export const streamAppend = shape.named(
         field.flag('Makes its messages outlive retention. This is refused if some are gone already.'),
         false,
       ),
-      ttl_seconds: field.nullish(field.integer('The time to live, if this append creates the stream.')),
+      ttl_seconds: field.nullish(field.integer('The time to live. An existing stream must have it already.')),
       timers: field.optional(
         field.record(
           `The timers to set, by name; null cancels one. A name has 1 to ${maxTextBytes} bytes, and no control characters. A write changes at most ${timerLimits.inWrite} timers, and sets at most ${scheduleLimits.cronsInWrite} with \`cron\`.`,

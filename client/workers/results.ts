@@ -23,6 +23,8 @@ interface Joined {
   readonly isBinary: boolean;
   readonly routing: string;
   readonly finishes: boolean;
+  readonly keep: boolean | undefined;
+  readonly ttlSeconds: number | undefined;
 }
 
 export class Results {
@@ -64,7 +66,7 @@ export class Results {
       .filter((append) => !changesNothing(append))
       .map((append) => ({ message: this.messages, stream: append.stream, append, encoded: encodeAppend(append) }));
     for (const { stream, append, encoded } of added) {
-      const { values, tenant, priority } = append;
+      const { values, tenant, priority, keep, ttlSeconds } = append;
       const expected = append.ifNew ? '-1' : (append.expected ?? append.expectedTimers);
       const { head, items, timers } = encoded;
       const isBinary = isBytes(values?.[0]);
@@ -74,11 +76,13 @@ export class Results {
       const isNew = !joined;
       // The joined values have one tenant and one priority.
       if (joined && joined.routing !== routing && (tenant ?? priority) !== undefined) return false;
+      // Only the settings of the first result are sent.
+      if (joined && ((keep && !joined.keep) || (ttlSeconds ?? joined.ttlSeconds) !== joined.ttlSeconds)) return false;
       // A node checks `expected` once for the joined values, so it cannot apply to the later ones.
       if (joined && (joined.isBinary !== isBinary || expected !== undefined)) return false;
       // A finish applies to the joined values too, so it would make the groups pass the later ones.
       if (joined && (append.finish || joined.finishes)) return false;
-      if (isNew) this.#streams.set(stream, { isBinary, routing, finishes: !!append.finish });
+      if (isNew) this.#streams.set(stream, { isBinary, routing, finishes: !!append.finish, keep, ttlSeconds });
       this.hasConditions ||= expected !== undefined;
       this.#count += items.length + Number(isNew);
       this.#bytes += byteLength(isNew ? `${head}${items}]},` : `,${items}`);

@@ -24,7 +24,7 @@ export const append = clientCommand({
 
   --ndjson              parse each line as JSON: "text" or {"message": "text"}
   --stream NAME         append to a named stream, which is created if it is missing; with --ndjson, a line is any JSON value
-  --ttl SECONDS         if this creates the stream, delete it after this long without a read or a write
+  --ttl SECONDS         delete the stream after this long without a read or a write; an existing one must have this setting
   --tenant NAME         whose stream this is; tenants take turns in each group, and a stream's tenant cannot change
   --priority N          the stream's priority in its groups, from 1, which goes first, to ${worstPriority} (a new stream has ${defaultPriority})
   --session NAME        name this import, so that running it again after an interruption creates no duplicates

@@ -34,6 +34,7 @@ import {
   type Timing,
 } from '../shared/streamCalls.ts';
 import { repairExpiry } from './migration/oldExpiry.ts';
+import { repairSchedule } from './migration/oldSchedules.ts';
 import type { NameSet } from './nameSet.ts';
 import { finishError, type ListedFinish, type SavedFinish, savedFinishOf } from './savedFinish.ts';
 import { areGroups, arePositions, type SavedPosition, savedPositionOf } from './savedGroups.ts';
@@ -255,7 +256,7 @@ class StreamsParser {
     const { offset, at } = fields;
     const timer = isSchedule(fields) ? fields.schedule : fields.timer;
     if (typeof timer === 'string' && typeof at === 'string' && this.#streams > 0) {
-      const saved = { ...timingOf(fields), timer, at, value: `${storedIn(text.trim()) ?? ''}` };
+      const saved = { ...repairSchedule(timingOf(fields)), timer, at, value: `${storedIn(text.trim()) ?? ''}` };
       const checked = saved.value ? timersIn(timersJson([saved])) : 'a timer needs a value';
       if (typeof checked === 'string') throw this.#fault(checked);
       this.#timers++;

@@ -149,6 +149,8 @@ export const refusalReasons = [
   'stepsFull',
   'stepsNameTaken',
   'notChild',
+  'expiryDiffers',
+  'scheduleDiffers',
 ] as const;
 export type RefusalReason = (typeof refusalReasons)[number];
 

@@ -91,6 +91,14 @@ const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail
   notFound: ['STREAM_NOT_FOUND', 'does not exist'],
   deleted: ['STREAM_GONE', 'has been deleted, but still has forks'],
   settingsDiffer: ['STREAM_CONFLICT', 'already exists with other settings'],
+  expiryDiffers: [
+    'STREAM_CONFLICT',
+    'exists with another time to live than this append asks for; change that first with configure(), PATCH or "streams --change", or give the one that it has',
+  ],
+  scheduleDiffers: [
+    'STREAM_CONFLICT',
+    'has this schedule already, with another next run than "at"; leave out "at", or to move that run, end the schedule and set it again',
+  ],
   tenantDiffers: [
     'STREAM_CONFLICT',
     'belongs to another tenant, which cannot change; give this tenant a stream, sequence or schedule with another name',

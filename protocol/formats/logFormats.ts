@@ -20,3 +20,6 @@ export const newestFormat = 11;
 
 /** A peer must know this format to understand sightings of its disk (R25a). The log may still be in an older one. */
 export const formatOfSightings = 11;
+
+/** The leader refuses an append that asks an existing stream for another time to live, or an existing schedule for another first run. */
+export const formatOfConflicts = 11;

@@ -71,6 +71,7 @@ export type Reason =
   | 'forkBeyondTail'
   | 'hasForks'
   | 'partlyGone'
+  | 'expiryDiffers'
   | 'notIdle';
 
 export type WriteOutcome =

@@ -47,14 +47,20 @@ export class StreamModel {
   refusalOf(steps: readonly StreamStep[], given?: Partial<Refusal>): Refusal | undefined {
     for (const step of steps) {
       const stream = this.named(step.stream);
-      const excuse = stream && (given?.tail ?? stream.tail) === stream.tail && this.#excuse(step, stream);
+      const excuse =
+        stream && (given?.tail ?? stream.tail) === stream.tail && this.#excuse(step, stream, given?.reason);
       const reason = this.#obstacle(step, stream) ?? (excuse === given?.reason && excuse);
       if (reason) return { reason, tail: stream?.tail };
     }
     return undefined;
   }
 
-  #excuse(step: StreamStep, stream: ModelStream): Reason | undefined {
+  #excuse(step: StreamStep, stream: ModelStream, given: Reason | undefined): Reason | undefined {
+    // Only a log in format 11 refuses this, and a history does not show the format.
+    if (given === 'expiryDiffers' && step.kind === 'append') {
+      const expected = step.ttlSeconds ?? (step.ifMissing?.keep && !stream.keep ? undefined : stream.ttlSeconds);
+      return expected === stream.ttlSeconds ? undefined : given;
+    }
     if (step.kind === 'delete') return step.idleSince ? 'notIdle' : undefined;
     const hasMessages = stream.messages.some(({ offset }) => offset > stream.cut);
     return hasMessages && !stream.keep && this.#keepAfter(step, stream) ? 'partlyGone' : undefined;

@@ -14,6 +14,7 @@ import {
 import type { Step } from '../../database/schema/steps.ts';
 import { rangeBelow } from '../../database/table/streams/streamMap.ts';
 import { StreamTable } from '../../database/table/table.ts';
+import { newestFormat } from '../../protocol/formats/logFormats.ts';
 
 export const json = 'application/json';
 const step = (head: StreamRequest, texts: readonly string[]): Step<StreamRequest> => ({
@@ -58,6 +59,7 @@ export class StreamWorld {
   readonly limits: StreamLimits;
   /** The leader's wall time. */
   now = 1_000_000;
+  format = newestFormat;
   /** The stream clock, and the log's start. */
   clock = 0;
   start = 0;
@@ -79,7 +81,7 @@ export class StreamWorld {
     if (operations.length > 0) this.#log(operations.map((head) => ({ head, messages: [] })));
   }
   get moment() {
-    return { at: this.#at, now: this.now, clock: this.clock, start: this.start };
+    return { at: this.#at, now: this.now, clock: this.clock, start: this.start, format: this.format };
   }
   get last(): Operation {
     return this.log.at(-1)!.steps[0]!.head;

@@ -5,6 +5,7 @@
  * - A write applies whole or not at all. If one request fails, the result is a single refusal.
  */
 
+import { floorFormat, formatOfConflicts } from '../../../protocol/formats/logFormats.ts';
 import { isGroupRequest } from '../../schema/groupRequestCodecs.ts';
 import { isJobRequest } from '../../schema/jobRequests.ts';
 import { type StreamLimits, streamLimits } from '../../schema/limits.ts';
@@ -30,6 +31,7 @@ import type { StreamTable } from '../../table/table.ts';
 import { decideForGroup } from '../groups/decide.ts';
 import {
   changeOf,
+  changesExpiry,
   changesTenant,
   type DecisionContext,
   deleteIfIdle,
@@ -37,7 +39,7 @@ import {
   truncate,
   usedAtOf,
 } from './lifetime.ts';
-import { isSameSchedule, nextTimeOf } from './schedules.ts';
+import { isSameSchedule, movesSchedule, nextTimeOf } from './schedules.ts';
 
 const binary = 'application/octet-stream';
 
@@ -96,6 +98,11 @@ function decideOne(
   if (reason) return reason;
   if (routing && changesTenant(row, routing)) return 'tenantDiffers';
   if (request.expectedTimers?.some((name) => !table.timers.get(row.id, name))) return 'timerNotPending';
+  if ((context.format ?? floorFormat) >= formatOfConflicts) {
+    if (changesExpiry(row, request)) return 'expiryDiffers';
+    if (request.timers?.some((timer) => movesSchedule(timer, table.timers.get(row.id, timer.name), context.now)))
+      return 'scheduleDiffers';
+  }
   const timers = timersOf(request, context, (name) => table.timers.get(row.id, name));
   return appendOf(row, context, { close, producer, seq, timers, keeps, routing, finish });
 }

@@ -7,7 +7,7 @@ import type { DecisionTime } from '../../schema/groupRows.ts';
 import type { StreamLimits } from '../../schema/limits.ts';
 import type { DeleteOperation, Operation, RefusalReason, TruncateOperation } from '../../schema/operations.ts';
 import type { Stream } from '../../schema/packing.ts';
-import type { ChangeRequest, TruncateRequest } from '../../schema/requests.ts';
+import type { AppendRequest, ChangeRequest, TruncateRequest } from '../../schema/requests.ts';
 import { type Routing, type Settings, type StreamId, type StreamRow, withRouting } from '../../schema/rows.ts';
 import type { StreamTable } from '../../table/table.ts';
 import { isBusy } from './expiry.ts';
@@ -17,11 +17,13 @@ export interface DecisionContext extends DecisionTime {
   readonly start: Lamport;
   /** The wall time from which a delay counts. It is later than `now` only while the clocks disagree (R101). */
   readonly latest?: number | undefined;
+  /** The log's format. Default: the floor. */
+  readonly format?: number | undefined;
 }
 
 /** The same context for another step of a batch. Every field is named, because spreading takes several times as long. */
-export function momentAt({ now, clock, start, latest }: DecisionContext, at: Lamport): DecisionContext {
-  return { at, now, clock, start, latest };
+export function momentAt({ now, clock, start, latest, format }: DecisionContext, at: Lamport): DecisionContext {
+  return { at, now, clock, start, latest, format };
 }
 
 export const usedAtOf = ({ ttlSeconds }: Settings, { clock }: DecisionContext): number =>
@@ -43,6 +45,12 @@ export function obstacleToKeeping(
 /** A stream that has a tenant keeps it. Otherwise its lease could take another tenant beyond its limit. */
 export const changesTenant = ({ settings }: StreamRow, { tenant }: Routing): boolean =>
   tenant !== undefined && tenant !== (settings.tenant ?? tenant);
+
+/** An append cannot change when its stream expires. One that begins to keep the stream must name its time to live, or it expects none. */
+export function changesExpiry({ settings }: StreamRow, { ttlSeconds = null, ifMissing }: AppendRequest): boolean {
+  if (ttlSeconds !== null) return ttlSeconds !== settings.ttlSeconds;
+  return !!ifMissing?.keep && !settings.keep && (settings.ttlSeconds ?? settings.expiresAt) !== null;
+}
 
 /** A change counts as a use, so a new time to live begins now. */
 export function changeOf(

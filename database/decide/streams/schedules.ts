@@ -4,12 +4,15 @@
  * Only the leader computes a time, and logs it, because nodes may have different data on time zones.
  */
 import { Cron, CronPattern } from 'croner';
-import type { Schedule } from '../../schema/timers.ts';
+import type { Schedule, Timer, TimerRequest } from '../../schema/timers.ts';
 import { changeBetween, offsetsIn } from './timeZones.ts';
 
 export const scheduleLimits = { minEveryMs: 100, cronsInWrite: 100 } as const;
 
 const dayMs = 86_400_000;
+
+/** An `at` that is this close to the leader's time means now, because clocks differ and requests take a while. */
+export const nearlyNowMs = 60_000;
 
 /** The rarest days, such as a 29 February that is a Monday, are at most 40 years apart. */
 const searchedYears = 41;
@@ -49,6 +52,13 @@ function nextMatch(cron: string, timeZone: string, after: number): number | unde
   }
 }
 
+/** AWS requires a `?` for one of its two kinds of days. In a pattern that begins with the seconds, those are the hour and the month. */
+export const hasYearLast = (cron: string): boolean =>
+  /^\s*(\S+\s+){2}(\?\s+\S+\s+\S+|\S+\s+\S+\s+\?)\s+\S+\s*$/.test(cron);
+
+/** An abbreviation may stand for another country's zone, as BST does for Bangladesh, or for one without summer time, as EST does. */
+export const isAmbiguousZone = (timeZone: string): boolean => /^(?!GMT|UCT|[CEMW]ET)[a-z]{2}t$/i.test(timeZone);
+
 /** Returns why a pattern and a zone do not make a schedule, or null if they do. */
 export function cronError(cron: string, timeZone: string, now: number): string | null {
   try {
@@ -56,7 +66,11 @@ export function cronError(cron: string, timeZone: string, now: number): string |
   } catch {
     return `has the unknown time zone ${JSON.stringify(timeZone)}; use a name such as "Europe/Berlin"`;
   }
+  if (isAmbiguousZone(timeZone))
+    return `has the ambiguous time zone ${JSON.stringify(timeZone)}; use a name such as "Europe/London"`;
   const invalid = `has the invalid pattern ${JSON.stringify(cron)}`;
+  if (hasYearLast(cron))
+    return `${invalid}: the first of six fields is the seconds here, unlike in AWS. Leave out the year, and count weekdays from Sunday as 0`;
   // Croner would take this for a single date.
   if (cron.includes(':')) return `${invalid}: it must have five fields, or six with the seconds`;
   try {
@@ -86,3 +100,11 @@ export const isSameSchedule = (a: Schedule, b: Schedule): boolean =>
   'everyMs' in a
     ? 'everyMs' in b && a.everyMs === b.everyMs
     : 'cron' in b && a.cron === b.cron && a.timeZone === b.timeZone;
+
+/** Whether this sets a pending schedule again, with a first run that is still to come and is not its next one. */
+export const movesSchedule = ({ schedule, ms }: TimerRequest, pending: Timer | undefined, now: number): boolean =>
+  !!schedule &&
+  !!pending?.repeats &&
+  isSameSchedule(pending.repeats.schedule, schedule) &&
+  ms > now + nearlyNowMs &&
+  ms !== pending.dueAt;

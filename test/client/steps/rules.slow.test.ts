@@ -80,7 +80,9 @@ test('a job that loops for ever attaches its successor, which has no steps yet',
 test("the job dies if that successor has the job's own id", async (log) => {
   const queue = stepQueue(log, 'q');
   queue.work(({ id, step }) => step('next', ({ attach }) => attach(queue.prepare(null, { id }))));
-  assert.match(await deathOf(await queue.add(null)), 'give each round a new id');
+  const job = await queue.add(null);
+  await log.advance(0);
+  assert.match(await deathOf(job), 'give each round a new id');
 });
 
 printingTests(Rules)('the worker warns if a step attaches after its handler has returned', async ({ log, prints }) => {

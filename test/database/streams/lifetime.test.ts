@@ -61,4 +61,17 @@ Lifetime('years of erasures take bounded room, and none seems younger than it is
   }
 });
 
+Lifetime('an append that expects another time to live is refused, from format 11 on', () => {
+  const world = new StreamWorld();
+  const write = (name: string, ttlSeconds: number | null, keep = false) =>
+    world.write(append(name, { ifMissing: { keep }, ttlSeconds }, 'x'));
+  assert.equal([write('brief', 2), write('lasting', null)], ['done', 'done']);
+  const refused = [write('brief', 86_400), write('brief', null, true), write('lasting', 2)];
+  assert.equal(refused, Array(3).fill('expiryDiffers'));
+  const accepted = [write('brief', null), write('brief', 2, true), write('brief', null, true)];
+  assert.equal(accepted, Array(3).fill('done'));
+  world.format = 10;
+  assert.is(write('lasting', 2), 'done');
+});
+
 Lifetime.run();

@@ -1,6 +1,8 @@
 /** Schedules: their times, and what setting and firing them does to the table. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { repairSchedule } from '../../../command/backup/migration/oldSchedules.ts';
 import { firingOf } from '../../../database/decide/streams/decide.ts';
 import { cronError, nextTimeOf } from '../../../database/decide/streams/schedules.ts';
 import type { Schedule, Timer } from '../../../database/schema/timers.ts';
@@ -94,6 +96,35 @@ Schedules('repeat no time when they change under a clock that is behind', () => 
 
 Schedules('go on under a leader that does not know their zone', () => {
   assert.is(nextTimeOf({ cron: '0 0 * * *', timeZone: 'Mars/Olympus' }, 0, 0), 86_400_000);
+});
+
+Schedules('refuse another first run that is still to come, from format 11 on', () => {
+  const schedule = { everyMs: 500_000 };
+  const world = new ScheduleWorld().set(schedule);
+  const setAt = (ms: number) =>
+    world.write(append('s', { contentType: json, timers: [{ name: 't', value: '1', ms, isDelay: false, schedule }] }));
+  assert.equal([1, world.now + 1_000, 1_500_000, 1_600_000].map(setAt), ['done', 'done', 'done', 'scheduleDiffers']);
+  world.format = 10;
+  assert.equal([setAt(1_600_000), world.timer.dueAt], ['done', 1_500_000]);
+});
+
+Schedules('that are ambiguous are refused, but stored ones go on, and a restore keeps their times', () => {
+  const now = Date.UTC(2027, 2, 27);
+  const timesOf = (cron: string, timeZone: string): number[] =>
+    [0, 1, 2, 100].map((days) => nextTimeOf({ cron, timeZone }, 0, now + days * 86_400_000));
+  const ambiguous = [
+    ['0 10 * * ? *', 'UTC', 'Leave out the year'],
+    ['0 30 ? * * *', 'Europe/Berlin', 'Leave out the year'],
+    ['0 16 * * *', 'BST', 'ambiguous time zone'],
+    ['0 16 * * *', 'est', 'ambiguous time zone'],
+  ] as const;
+  for (const [cron, timeZone, words] of ambiguous) {
+    assert.match(`${cronError(cron, timeZone, now)}`, words);
+    const { cron: sameCron = '', time_zone: sameZone = '' } = repairSchedule({ cron, time_zone: timeZone });
+    assert.equal([cronError(sameCron, sameZone, now), timesOf(sameCron, sameZone)], [null, timesOf(cron, timeZone)]);
+  }
+  assert.is(timesOf('0 16 * * *', 'BST')[0], Date.UTC(2027, 2, 27, 10));
+  assert.equal([cronError('0 0 10 * * ?', 'CET', now), cronError('0 0 10 ? * MON', 'GMT', now)], [null, null]);
 });
 
 Schedules.run();

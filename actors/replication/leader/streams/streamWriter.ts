@@ -124,7 +124,7 @@ export class StreamWriter {
     const earliest = wallClock.now();
     const latest = wallClock.isAgreed ? earliest : wallClock.latest();
     const now = wholeMs(earliest < this.table.firstTime ? latest : earliest);
-    return { at, now, clock, start, latest: wholeMs(latest) };
+    return { at, now, clock, start, latest: wholeMs(latest), format: configuration.format };
   }
 
   /**
