@@ -56,6 +56,9 @@ MAX_BATCH_BYTES = 1024 * 1024
 MAX_BATCH_JOBS = 1000
 MAX_STEP_BYTES = 1024 * 1024
 MAX_WAIT_MS = 30 * 24 * 3600 * 1000
+MAX_DELAY_MS = 3650 * 24 * 3600 * 1000
+MAX_NAME_BYTES = 255
+TIME_PATTERN = r"(?i)\d{4}-\d\d-\d\d[T ]\d\d:\d\d.*(Z|[+-]\d\d:?\d\d)"
 
 # A node that has not answered after this time is left for the next one.
 ATTEMPT_SECONDS = 5
@@ -115,8 +118,10 @@ class RetryLater(Exception):
     def __init__(self, after_ms: float, hold: str | None = None):
         if hold not in (None, "group", "tenant"):
             raise ValueError(f'hold must be "group" or "tenant", not {hold!r}')
+        if after_ms > MAX_WAIT_MS:
+            raise ValueError(f"RetryLater waits at most 30 days, not {after_ms} ms. Use a delayed job")
         super().__init__("the handler asked to retry later")
-        self.after_ms = math.ceil(min(max(after_ms, 0), MAX_WAIT_MS))
+        self.after_ms = math.ceil(max(after_ms, 0))
         self.hold = hold
 
 
@@ -159,7 +164,7 @@ class Queue:
         """Adds a job, and returns once a majority of the nodes has it on disk.
 
         The options are id, unique, replace, after_ms, at, sequence, tenant, priority and headers.
-        Give the datetime `at` a time zone, or it counts as local time.
+        The datetime `at` needs a time zone.
         """
         return self._add_alone(_new_job(value, options))
 
@@ -168,14 +173,29 @@ class Queue:
     ) -> list[Added]:
         """Adds any number of jobs, in order. `options` returns the options for a value.
 
-        If it fails, some jobs may have been added. If they have ids, simply call it again.
+        It checks all options first. If it fails after that, its error says how many jobs have been
+        added at least. If they have ids, simply call it again.
         """
         if isinstance(values, (str, dict)):
             raise TypeError("add_all takes a list of values")
         jobs = [_new_job(value, options(value) if options else {}) for value in values]
+        for index, job in enumerate(jobs):
+            if flaw := _find_flaw(self._name, job):
+                raise QueueError("JOB_INVALID", f"the job at index {index}: {flaw}. No job was added")
+        added: list[Added] = []
         # The first job goes alone, because only that call declares the queue.
         batches = [jobs[:1], *_batches_of(jobs[1:])]
-        return [added for batch in batches for added in self._add_batch(batch)]
+        try:
+            for batch in batches:
+                self._add_batch(batch, added)
+        except QueueError as error:
+            if not added:
+                raise
+            # The node's hint is about one request, and this call has made others.
+            problem = error.message.replace("Nothing was changed. ", "")
+            count = f"At least {len(added)} of the {len(jobs)} jobs have been added, or were known"
+            raise type(error)(error.code, f"{problem} {count}") from None
+        return added
 
     def status(self, id: str) -> dict:
         """Returns the job's `state`, with details such as its `progress`, `result` or `error`."""
@@ -251,15 +271,16 @@ class Queue:
         answer = self._nodes.write("/jobs", job)
         return Added(answer["id"], answer["is_new"])
 
-    def _add_batch(self, jobs: list[dict]) -> list[Added]:
+    def _add_batch(self, jobs: list[dict], added: list[Added]) -> None:
+        """Extends `added` by the jobs, in order. After a failure, it has those that were added."""
         if len(jobs) < 2:
-            return [self._add_alone(job) for job in jobs]
+            return added.extend(self._add_alone(job) for job in jobs)
         answer = self._nodes.write("/add-many", {"jobs": jobs})
-        known = set(answer["known"])
-        added = [Added(job["id"], place not in known) for place, job in enumerate(jobs)]
-        for place in answer["left_out"]:
-            added[place] = self._add_alone(jobs[place])  # This succeeds, or says what is wrong.
-        return added
+        known, left_out = set(answer["known"]), set(answer["left_out"])
+        start = len(added)
+        added.extend(Added(job["id"], i not in known) for i, job in enumerate(jobs) if i not in left_out)
+        for place in sorted(left_out):
+            added.insert(start + place, self._add_alone(jobs[place]))  # This succeeds, or says why not.
 
 
 def _new_job(value: Any, options: dict) -> dict:
@@ -273,16 +294,41 @@ def _new_job(value: Any, options: dict) -> dict:
 
 def _format_time(at: datetime) -> str:
     if at.utcoffset() is None:
-        _warn_once(
-            "`at` has no time zone, so it counts as local time, even if it comes from utcnow(). "
+        raise ValueError(
+            "`at` has no time zone, so it could be UTC or local time. "
             "Use datetime.now(timezone.utc), or call astimezone() on a local time"
         )
     return at.astimezone(timezone.utc).isoformat(timespec="milliseconds")
 
 
-@functools.cache
-def _warn_once(message: str) -> None:
-    logger.warning(message)
+def _find_flaw(queue: str, job: dict) -> str | None:
+    """Says why the nodes would refuse the job's options. What some node might accept is left to them."""
+
+    def is_text(text: Any, max_bytes: int) -> bool:
+        is_unicode = isinstance(text, str) and not re.search("[\ud800-\udfff]", text)
+        return is_unicode and 0 < len(text.encode()) <= max_bytes
+
+    def is_key(key: Any, folder: str) -> bool:
+        return is_text(key, MAX_NAME_BYTES - len(f"jobs/{queue}/{folder}/"))
+
+    is_valid = {
+        "value": lambda _: True,
+        "id": lambda id: is_key(id, "progress"),
+        "sequence": lambda key: is_key(key, "sequences"),
+        "unique": lambda key: is_text(key, MAX_NAME_BYTES) and "id" not in job,
+        "replace": lambda flag: flag is False or (flag is True and "unique" in job),
+        "tenant": lambda name: is_text(name, 128) and not re.search("[\0-\x1f\x7f-\x9f]", name),
+        "priority": lambda number: type(number) in (int, float) and number in range(1, 6),
+        "after_ms": lambda ms: type(ms) in (int, float) and ms % 1 == 0 and 0 <= ms <= MAX_DELAY_MS,
+        "at": lambda at: re.fullmatch(TIME_PATTERN, str(at)) and "after_ms" not in job,
+        "headers": lambda own: isinstance(own, dict) and all(type(text) is str for text in own.values()),
+    }
+    for name, option in job.items():
+        if name not in is_valid:
+            return f"a job has no option {name!r}"
+        if not is_valid[name](option):
+            return f"its {name} is invalid, or does not go with its other options"
+    return None
 
 
 def _batches_of(jobs: list[dict]) -> Iterator[list[dict]]:
@@ -1478,22 +1524,15 @@ def _parse_token(text: str) -> str:
 
 
 def _parse_urls(texts: Iterable[str]) -> list[str]:
-    """Leaves out an address that is unusable, as long as another one remains.
-
-    No message quotes an address, because one may hold a password, or be a misplaced token.
-    """
+    """No message quotes an address, because one may hold a password, or be a misplaced token."""
     urls = [_parse_url(text) for text in texts]
-    usable = [url for url in urls if url]
     if not urls or None in urls:
         fault = f"address {urls.index(None) + 1} is not" if urls else "there are none"
-        problem = (
+        raise ValueError(
             "urls must be addresses such as http://127.0.0.1:8001, without a space, a user name or "
             f"a password, but {fault}. Check urls or DISTRIBUTED_LOG_URLS"
         )
-        if not usable:
-            raise ValueError(problem)
-        logger.warning("%s. The other addresses are used", problem)
-    return usable
+    return [url for url in urls if url]
 
 
 def _parse_url(text: str) -> str | None:

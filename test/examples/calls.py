@@ -6,7 +6,7 @@ import time
 import traceback
 from datetime import datetime, timezone
 
-from distributed_log import Queue
+from distributed_log import Queue, RetryLater
 from scenario import error_of, logged, queue
 
 url, token = os.environ["DISTRIBUTED_LOG_URLS"], os.environ["API_TOKEN"]
@@ -28,14 +28,24 @@ def times():
         return queue.status(queue.add(1, at=at).id)["until"]
 
     assert due(datetime(2100, 1, 1, 9, tzinfo=timezone.utc)) == "2100-01-01T09:00:00.000Z"
-    assert not logged, logged
-    for _ in range(2):
-        assert due(datetime(2100, 1, 1, 9)) == "2100-01-01T00:00:00.000Z"
-    [warning] = logged
-    assert "no time zone" in warning
+    assert "no time zone" in error_of(due, datetime(2100, 1, 1, 9))
     for vague in ("2100-01-01T09:00:00", "2100-01-01", time.time()):
         assert "JOB_INVALID" in error_of(due, vague), vague
     assert "date is not JSON serializable" in error_of(due, datetime.now().date())
+
+
+def lists():
+    """add_all adds nothing if it can see that an option is invalid, and otherwise counts what it has added."""
+    queue = Queue("lists", url)
+    flaws = [{"priority": 9}, {"tenant": ""}, {"id": 7}, {"id": "x" * 250}, {"delay": 5}, {"after_ms": -1}]
+    for flaw in (*flaws, {"at": "soon"}, {"headers": {"a": 1}}, {"replace": True}, {"unique": "k"}):
+        error = error_of(queue.add_all, range(500), lambda n: {"id": str(n), **(flaw if n == 250 else {})})
+        assert "JOB_INVALID: the job at index 250" in error, (flaw, error)
+    assert "JOB_NOT_FOUND" in error_of(queue.status, "0") or "QUEUE_NOT_FOUND" in error_of(queue.status, "0")
+    # Only the nodes know how long an id is once it has been escaped.
+    error = error_of(queue.add_all, range(500), lambda n: {"id": "/" * 200 if n == 250 else str(n)})
+    assert "At least 499 of the 500" in error and "Nothing was changed" not in error, error
+    assert "at most 30 days" in error_of(RetryLater, 31 * 24 * 3600 * 1000)
 
 
 def tokens():
@@ -60,9 +70,7 @@ def addresses():
     for bad in (token, with_password, f"http://127.0.0.1:{token}", f"{url}/a b", f"{url}/é", "http://a..b"):
         refusal = refusal_of([bad])
         assert "address 1 is not" in refusal and token not in refusal, refusal
-        assert Queue("addresses", [url, bad]).add(1).is_new
-        warning = f"{logged.pop()}"
-        assert "address 2 is not" in warning and token not in warning, warning
+        assert "address 2 is not" in refusal_of([url, bad])
     assert "there are none" in refusal_of([])
 
 

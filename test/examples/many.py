@@ -17,7 +17,7 @@ def code_of(call):
 
 
 # The answer to the first attempt is lost, so the job would be a duplicate of itself without a key.
-first = queue.add("\ud800é", unique="key", at=datetime.datetime(2100, 1, 1))
+first = queue.add("\ud800é", unique="key", at=datetime.datetime(2100, 1, 1).astimezone())
 assert first.is_new
 assert queue.add(2, unique="key") == (first.id, False)
 assert code_of(lambda: queue.result(first.id, timeout_ms=0)) == "TIMEOUT"

@@ -101,7 +101,7 @@ withPython("leaves its deaths for a library's worker with onDead", () =>
 );
 
 withPython('warns of a time without a zone, and mends or refuses tokens and addresses without printing them', () =>
-  withLocalNode(({ url }) => playAll('calls.py', ['times', 'tokens', 'addresses'], url, { TZ: 'JST-9' }), {
+  withLocalNode(({ url }) => playAll('calls.py', ['times', 'lists', 'tokens', 'addresses'], url, { TZ: 'JST-9' }), {
     http: { apiToken: token },
   }),
 );
