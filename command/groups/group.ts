@@ -4,9 +4,12 @@ import { streamsError } from '../../api/mapping/groupSettings.ts';
 import { groupPathOf, objectIn } from '../../client/raw.ts';
 import type { GroupBody, GroupSettingsJson } from '../../client/wire.ts';
 import { defaultSettings, groupLimits } from '../../database/schema/groupRows.ts';
+import { streamsOf } from '../../database/schema/jobNames.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
+import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
+import { confirm } from '../shared/question.ts';
 import { hasCode, orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { actions, planAction } from './groupActions.ts';
 import { changedLimit, type LimitChange, limitChangeIn, limitOptions } from './groupLimits.ts';
@@ -45,8 +48,9 @@ An ACTION applies to the whole group, unless you choose a stream or a letter:
   --discard             permanently give up on dead letters; they keep their disk space until --clean
   --clean               delete the discarded and replayed letters, up to the oldest letter that a group still needs
   --stream STREAM       only this stream
-  --letter OFFSET       only this dead letter`,
-  flags: ['delete', ...actions],
+  --letter OFFSET       only this dead letter
+  --yes                 with --delete or --discard, do not ask for confirmation`,
+  flags: ['delete', 'yes', ...actions],
   values: [...settingOptions, 'stream', 'letter'],
   files: [0, Number.POSITIVE_INFINITY],
   plan: (given) => {
@@ -60,6 +64,10 @@ An ACTION applies to the whole group, unless you choose a stream or a letter:
       given.faults.push('--streams, a setting or --delete: (nothing given)');
     for (const option of action ? [] : ['stream', 'letter'].filter((each) => given.has(each)))
       given.faults.push(`--${option}: needs an action, such as --replay`);
+    if (given.has('yes') && !given.has('delete') && action !== 'discard')
+      given.faults.push('--yes: needs --delete or --discard');
+    if (given.has('from') && !given.has('streams'))
+      given.faults.push('--from: needs --streams, because it does not move an existing group');
     const act = action && planAction(name, action, given);
     const streams = given.text('streams');
     const fault = streams === undefined ? null : streamsError(name, streams);
@@ -77,7 +85,11 @@ An ACTION applies to the whole group, unless you choose a stream or a letter:
     };
     return async (context) => {
       try {
-        const change = act ? act(context) : given.has('delete') ? remove(name, context) : put(name, wanted, context);
+        const change = act
+          ? act(context)
+          : given.has('delete')
+            ? remove(name, given.has('yes'), context)
+            : put(name, wanted, context);
         await orUnsure(change, `${called} groups ${name}`, context);
       } catch (error) {
         if (hasCode(error, 'GROUP_NOT_FOUND'))
@@ -126,13 +138,22 @@ async function put(name: string, wanted: Wanted, context: CommandContext): Promi
   await context.report(settings, words);
 }
 
-async function remove(name: string, context: CommandContext): Promise<void> {
+async function remove(name: string, isSure: boolean, context: CommandContext): Promise<void> {
+  const calls = new StreamCalls(context);
   let deleted = true;
   try {
-    await new StreamCalls(context).write(
-      { method: 'DELETE', path: groupPathOf(name) },
-      ({ status }) => status === 204 || undefined,
+    const { streams, lag } = await calls.describeGroup(name);
+    if (streams === streamsOf(name))
+      throw new ExitError(
+        'failed',
+        `The group ${name} belongs to a queue. To delete that: ${called} jobs ${name} --delete`,
+      );
+    context.warn(
+      `The group ${name} will be permanently deleted, with its positions in ${streams} and a lag of ${counted(lag, 'message')}. ` +
+        'A worker that starts afterwards creates it anew, and may handle all messages again.\n',
     );
+    await confirm(isSure, context);
+    await calls.write({ method: 'DELETE', path: groupPathOf(name) }, ({ status }) => status === 204 || undefined);
   } catch (error) {
     if (!hasCode(error, 'GROUP_NOT_FOUND')) throw error;
     deleted = error.outcome === 'unknown'; // An earlier attempt got no response.

@@ -8,6 +8,7 @@ import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
+import { confirm } from '../shared/question.ts';
 import { StreamCalls } from '../shared/streamCalls.ts';
 import { cleanLetters, findLetterStream, warnOfFinishedLetters } from './cleanLetters.ts';
 
@@ -41,6 +42,14 @@ export function planAction(name: string, action: Action, given: Arguments): (con
       await group[action](options);
       const what = stream === undefined ? `The group ${name}` : `In the group ${name}, ${stream}`;
       return say({ paused: action === 'pause' }, `${what} is ${action}d.`);
+    }
+    if (action === 'discard' && letter === undefined && !given.has('yes')) {
+      const { dead } = await log.describeGroup(name, { signal });
+      const which = stream === undefined ? 'All' : `Those of ${stream}`;
+      context.warn(
+        `The group ${name} has ${counted(dead, 'dead letter')}. ${which} will be discarded, and can never be replayed.\n`,
+      );
+      await confirm(false, context);
     }
     const letters = await group[action]({ ...options, timeoutMs: await timeForLetters(name, context) });
     context.progress.clear();

@@ -22,13 +22,13 @@ export function planAdd(name: string, given: Arguments): Work {
   return async (context) => {
     const queue = context.log.queue(name);
     const value = await readValue(context);
+    await refuseClash(name, context);
     const { unique } = options;
     // The id is chosen first, so that the user can look for the job if the outcome is unknown. A unique job cannot be given one.
     const id = unique === undefined ? (options.id ?? queue.prepare(null).id) : undefined;
     const check = id === undefined ? `${called} jobs ${name} --list` : checkOf({ queue: name, id });
     const adding = queue.add(value, { ...options, id, signal: context.signal });
     const job = await orUnsure(adding, check, context);
-    await warnOfClash(name, context);
     const subject = { queue: name, id: job.id, is_new: job.isNew };
     const reason = unique === undefined ? 'is known already' : 'has this key and has yet to start';
     const words = job.isNew ? `Added the job ${job.id}.` : `The job ${job.id} ${reason}, so nothing was added.`;
@@ -97,11 +97,13 @@ async function cancel(job: Job<unknown>, subject: Subject, context: CommandConte
   throw new ExitError('failed', `There is nothing to cancel. ${words}`);
 }
 
-/** A token that may only add jobs cannot see the group, and gets no warning. */
-async function warnOfClash(name: string, { log, signal, warn }: CommandContext): Promise<void> {
-  const group = await log.describeGroup(name, { signal }).catch(() => undefined);
+/** A token that may only add jobs cannot see the group. After any failure, the job itself has the whole timeout. */
+async function refuseClash(name: string, { log, signal, target }: CommandContext): Promise<void> {
+  const timeoutMs = Math.min(target.timeoutMs, 2_000);
+  const group = await log.describeGroup(name, { signal, timeoutMs }).catch(() => undefined);
   if (group && group.streams !== streamsOf(name))
-    warn(
-      `Warning: no worker can run this job, because a workflow or a consumer has the name ${name}. Give the queue another name.\n`,
+    throw new ExitError(
+      'failed',
+      `Nothing was added: no worker could run this job, because a workflow or a consumer has the name ${name}. Give the queue another name.`,
     );
 }

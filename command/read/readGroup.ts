@@ -11,6 +11,7 @@ import { type GroupStatus, LogError } from '../../client/node.ts';
 import { GroupCalls, type Lease, standardRuntime as runtime, sleep, within } from '../../client/raw.ts';
 import { envelopeOf } from '../../client/stored.ts';
 import { deadLettersOf } from '../../database/schema/groupRows.ts';
+import { streamsOf } from '../../database/schema/jobNames.ts';
 import { checkGroupName } from '../groups/groups.ts';
 import type { Arguments } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
@@ -54,6 +55,12 @@ async function read(name: string, limit: number, follows: boolean, context: Comm
   };
   const worker = `read@${hostname()}:${process.pid}`;
   const before = await throughOutages(() => calls.describeGroup(name, follows ? Number.POSITIVE_INFINITY : undefined));
+  const instead = await throughOutages(() => findCommandOfOwner(before, calls));
+  if (instead)
+    throw new ExitError(
+      'failed',
+      `The group ${name} belongs to a queue or a workflow, and reading it would mark work as done that never ran. Use: ${called} ${instead}`,
+    );
   for (let count = 0; count < limit; signal.throwIfAborted()) {
     const lease = await throughOutages(() => group.claim({ worker, max: Math.min(leaseMessages, limit - count) }));
     if (lease === undefined && !follows) return sayWhatIsLeft(await calls.describeGroup(name), before, context);
@@ -70,6 +77,17 @@ async function read(name: string, limit: number, follows: boolean, context: Comm
       warn(`${text}\n`);
     }
   }
+}
+
+/** If the group belongs to a queue or a workflow, returns the command that shows its work. */
+async function findCommandOfOwner({ group, streams }: GroupStatus, calls: StreamCalls): Promise<string | undefined> {
+  const owner = group.replace(/\.(tasks|died)$/, '');
+  if (streams === streamsOf(group)) return `jobs ${group} --list`;
+  if (group === `${owner}.died` && streams === deadLettersOf(owner)) return `jobs ${owner} --list --state dead`;
+  if (streams !== `${group}/*` && streams !== `tasks/${owner}/*`) return undefined;
+  const groups = await calls.listGroups();
+  const isWorkflow = groups.some((each) => each.group === `${owner}.tasks` && each.streams === `tasks/${owner}/*`);
+  return isWorkflow && (group !== owner || streams === `${group}/*`) ? `workflows ${owner}` : undefined;
 }
 
 /** Renews the lease while `work` runs. Its signal aborts if a renewal is refused. */

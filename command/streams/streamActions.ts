@@ -38,9 +38,19 @@ export function planAction(given: Arguments): Work | undefined {
   if (fault !== null) given.faults.push(`--${action}: ${fault}`);
   const check = `${called} streams ${quoted(stream)}`;
   if (action === 'change') return planChange(stream, check, given);
-  if (action === 'erase') return (context) => erase(stream, context);
+  const ask = async (fate: string, context: CommandContext): Promise<void> => {
+    if (given.has('yes')) return;
+    const [first] = await new StreamCalls(context).listPage({ prefix: stream, limit: 1 });
+    const facts = first?.stream === stream ? `has ${counted(first.messages, 'message')}` : 'does not exist';
+    context.warn(`The stream ${stream} ${facts}. ${fate} will be permanently deleted.\n`);
+    await confirm(false, context);
+  };
+  if (action === 'erase')
+    return (context) =>
+      ask('All of it, with its snapshot and its dead letters,', context).then(() => erase(stream, context));
   if (action === 'delete')
     return async (context) => {
+      await ask('All of it', context);
       const deleted = await orUnsure(new StreamCalls(context).delete(stream), check, context);
       await context.report(
         { stream, deleted },
@@ -51,6 +61,7 @@ export function planAction(given: Arguments): Work | undefined {
   const before = given.matching('before', 'now, or an offset as read --stream NAME --json prints it', isOffset) ?? '';
   if (!given.has('before')) given.faults.push('--truncate: needs --before');
   return async (context) => {
+    await ask(`Its messages before ${before}`, context);
     await orUnsure(new StreamCalls(context).truncate(stream, before), check, context);
     await context.report({ stream, before }, `The messages of ${stream} before ${before} are deleted.`);
   };

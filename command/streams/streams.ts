@@ -19,7 +19,7 @@ export const streams = clientCommand({
   summary: 'list named streams, or change, truncate or delete them',
   usage: '[PREFIX | --change NAME | --truncate NAME | --delete NAME | --erase NAME | --delete-prefix PREFIX]',
   help: `Lists the streams whose names begin with PREFIX, by default all. The counts include messages that have been trimmed, but
-not those that were truncated or that a fork inherits. Only --delete-prefix asks for confirmation.
+not those that were truncated or that a fork inherits. Whatever deletes messages asks for confirmation.
 
   --change NAME         change the settings of this stream:
     --keep yes|no       whether it keeps its messages when the log is trimmed
@@ -32,7 +32,7 @@ not those that were truncated or that a fork inherits. Only --delete-prefix asks
   --erase NAME          also delete its snapshot and its dead letters, and say when the data will have left the disks
   --delete-prefix TEXT  permanently delete all streams whose names begin with this text:
     --idle-days N       only those without a write for N days, timers or unacknowledged messages
-    --yes               do not ask for confirmation
+  --yes                 do not ask for confirmation
   --json                print a line of JSON for each stream, as GET /v1/streams does`,
   flags: ['yes'],
   values: [...actions, 'keep', 'ttl', ...routingOptions, 'before', 'idle-days'],

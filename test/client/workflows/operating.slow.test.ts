@@ -102,7 +102,7 @@ Operating('a mistaken filter or name does not pass for an answer', (user) =>
     assert.match((await user.succeeds('workflows odrers --status failed')).err, 'Check its name');
     assert.match((await user.succeeds('workflows orders --status cancelled')).err, 'has no cancelled instances.');
     assert.match((await user.succeeds('jobs mials --pause')).err, 'Check its name');
-    assert.match((await user.succeeds('jobs orders --add 1')).err, 'no worker can run this job');
+    await user.fails('jobs orders --add 1', /Nothing was added: no worker could run this job/);
   }),
 );
 

@@ -55,8 +55,8 @@ Backup(
       { stream: 's/typed', values: [1], timers, finish },
       { stream: 's/open', values: [1] },
     );
-    await user.succeeds(['streams', '--truncate', 's/cut', '--before', 'now']);
-    await user.succeeds(['streams', '--truncate', 's/cut before', '--before', 'now']);
+    await user.succeeds(['streams', '--yes', '--truncate', 's/cut', '--before', 'now']);
+    await user.succeeds(['streams', '--yes', '--truncate', 's/cut before', '--before', 'now']);
     await append(user, ...['first', 'middle', 'cut before'].map((name) => ({ stream: `s/${name}`, values: [3] })));
     await user.call('POST', 's/closed', { 'Stream-Closed': 'true' });
     assert.match((await user.succeeds('streams s/small')).out, 'finished (deleted after 600 s or 100 newer streams)');

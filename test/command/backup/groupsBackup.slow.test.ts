@@ -249,7 +249,7 @@ Groups('a half-restored group cannot be resumed by hand, unless the restore is g
     );
     const { err } = await other.exits(1, 'group g --resume');
     assert.match(err, 'run it again');
-    await other.succeeds(`streams --delete ${/restore-\w+/.exec(err)}`);
+    await other.succeeds(`streams --delete ${/restore-\w+/.exec(err)} --yes`);
     await other.succeeds('group g --resume');
   })();
 });

@@ -90,10 +90,13 @@ Steps('survives a restore: each parked job runs once, and children report to the
 
 Steps('is erased with its job, and the command names the parent that has a copy of a result', async (user) => {
   await withLog(user, addFamilies);
-  await user.fails('streams --erase jobs/c/of-done', /parent still have a copy.*streams --erase '?jobs\/q\/done/);
-  assert.match((await user.succeeds('streams --erase jobs/q/done')).out, 'Deleted jobs/q/done and jobs/q/steps/done.');
+  await user.fails('streams --erase jobs/c/of-done --yes', /parent still have a copy.*streams --erase '?jobs\/q\/done/);
+  assert.match(
+    (await user.succeeds('streams --erase jobs/q/done --yes')).out,
+    'Deleted jobs/q/done and jobs/q/steps/done.',
+  );
   assert.not.match((await user.succeeds('read --stream *')).out, 'secret');
-  await user.succeeds('streams --erase jobs/c/of-parked');
+  await user.succeeds('streams --erase jobs/c/of-parked --yes');
 });
 
 Steps(

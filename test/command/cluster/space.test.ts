@@ -40,7 +40,7 @@ Space('retention and status name kept data that is over half of the limit, and s
 Space('status reports deleted data in a large log without a limit, if compaction is off', async ({ url, node }) => {
   await write(url, 'gone', true);
   await write(url, 'chat', false);
-  await run([url], ['streams', '--delete', 'gone']);
+  await run([url], ['streams', '--yes', '--delete', 'gone']);
   assert.is((await run([url], ['status'])).err, '');
   node.statusPatch = { logBytes: 2e9 };
   const compacting = await run([url], ['status']);

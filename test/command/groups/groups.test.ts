@@ -47,7 +47,7 @@ Groups(
     );
     await user.node.call('PUT', '/v1/stream/orders/old', [1]);
     await user.exits(0, 'group billing --streams orders/* --from now --lease-ms 600000 --tries 2');
-    const changed = await user.exits(0, 'group billing --backoff-ms 0 --from start --json');
+    const changed = await user.exits(0, 'group billing --streams orders/* --backoff-ms 0 --from start --json');
     assert.equal(JSON.parse(changed.out), {
       group: 'billing',
       streams: 'orders/*',
@@ -96,8 +96,8 @@ orders/1    2         1  w1      no\\x1bgood
     assert.match(idle.err, /More messages wait for a lease or a back-off to end/);
     assert.match((await user.exits(2, 'retention --days 7')).err, /have not handled them: billing \(lag 2\)\n/);
 
-    assert.is((await user.exits(0, 'group billing --delete')).out, 'The group billing is deleted.\n');
-    assert.is((await user.exits(0, 'group billing --delete')).out, 'There is no group billing.\n');
+    assert.is((await user.exits(0, 'group billing --delete --yes')).out, 'The group billing is deleted.\n');
+    assert.is((await user.exits(0, 'group billing --delete --yes')).out, 'There is no group billing.\n');
     assert.match((await user.exits(1, 'read --group billing')).err, /There is no group billing. To create it/);
   },
 );
@@ -211,6 +211,26 @@ Groups('read --group --follow waits while a proxy refuses its calls', async (use
     (url) => run([url], ['read', '--group', 'jobs', '--follow', '--limit', '1']),
   );
   assert.equal([ran, claims], [{ code: 0, out: 'a\n', err: '' }, 2]);
+});
+
+Groups('whatever destroys data asks first, and needs --yes without a terminal', async (user) => {
+  await aGroup(user, ['a', 'b']);
+  const streamLines = ['streams --delete jobs', 'streams --erase jobs', 'streams --truncate jobs --before now'];
+  for (const line of ['group jobs --delete', 'group jobs --discard', ...streamLines])
+    assert.match((await user.exits(2, line)).err, /(2 messages|0 dead letters).*\n.*add --yes/);
+  assert.is((await look(user)).lag, 2);
+  assert.match((await user.exits(2, 'group jobs --from now')).err, 'does not move an existing group');
+  assert.is((await run(user.urls, ['group', 'jobs', '--delete'], { input: 'y\n', isTTY: true })).code, 0);
+});
+
+Groups('the groups of a queue or a workflow cannot be read, and that of a queue cannot be deleted', async (user) => {
+  await user.succeeds('jobs mails --add 1 --id a');
+  const owned = { 'mails.died': 'dead/mails', flow: 'flow/*', 'flow.tasks': 'tasks/flow/*' };
+  for (const [name, streams] of Object.entries(owned)) await user.node.call('PUT', `/v1/groups/${name}`, { streams });
+  for (const name of ['mails', ...Object.keys(owned)])
+    await user.fails(`read --group ${name}`, /never ran. Use: .* (jobs mails --list|workflows flow)/);
+  await user.fails('group mails --delete --yes', /jobs mails --delete/);
+  assert.is(JSON.parse((await user.succeeds('jobs mails a --json')).out).state, 'waiting');
 });
 
 Groups('a refused token is named by the variable that holds it', async (user) => {

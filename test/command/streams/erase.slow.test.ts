@@ -62,15 +62,16 @@ const histories: Readonly<Record<string, (mail: Group, user: User) => Promise<un
   'is open': async () => {},
   'waits for its replay': (mail) => mail.post('replay', { stream: 'c/ann' }),
   'waits for its replay, and whose stream is deleted': async (mail, user) => {
-    await user.succeeds('streams --delete c/ann');
+    await user.succeeds('streams --delete c/ann --yes');
     await mail.post('replay', { stream: 'c/ann' });
   },
   'waits for its replay in a paused group': async (mail, user) => {
-    await user.succeeds('streams --delete c/ann');
+    await user.succeeds('streams --delete c/ann --yes');
     await mail.post('pause');
     await mail.post('replay', { stream: 'c/ann' });
   },
-  'is all that is left of a truncated stream': (_, user) => user.succeeds('streams --truncate c/ann --before now'),
+  'is all that is left of a truncated stream': (_, user) =>
+    user.succeeds('streams --truncate c/ann --before now --yes'),
   'was discarded': (mail) => mail.post('discard', { stream: 'c/ann' }),
   'was replayed and handled': async (mail) => {
     await mail.post('replay', { stream: 'c/ann' });
@@ -81,13 +82,13 @@ for (const [words, history] of Object.entries(histories))
   Erase(`removes a letter that ${words}, and leaves a later one`, async (user) => {
     const mail = await groupWithLetters(user, 'ann', 'bob');
     await history(mail, user);
-    await user.succeeds('streams --erase c/ann');
+    await user.succeeds('streams --erase c/ann --yes');
     await mail.post('resume');
     assert.equal(await mail.drain('ack'), []);
     await assertUnreadable(user);
 
     // A new group of the same name takes all stored letters for open ones.
-    await user.succeeds('group mail --delete');
+    await user.succeeds('group mail --delete --yes');
     await mail.create('c/*');
     await mail.drain('ack');
     await mail.post('replay');
@@ -97,10 +98,10 @@ for (const [words, history] of Object.entries(histories))
 for (const failure of [{ retry_after_ms: 0 }, forGood])
   Erase(`does not let a leased letter come back after the failure ${JSON.stringify(failure)}`, async (user) => {
     const mail = await groupWithLetters(user, 'ann');
-    await user.succeeds('streams --delete c/ann');
+    await user.succeeds('streams --delete c/ann --yes');
     await mail.post('replay');
     const leased = await mail.claim();
-    assert.match((await user.succeeds('streams --erase c/ann')).out, 'Discarded 1 dead letter.');
+    assert.match((await user.succeeds('streams --erase c/ann --yes')).out, 'Discarded 1 dead letter.');
     await mail.post('fail', { receipt: leased?.receipt, ...failure });
     assert.equal(await mail.drain('ack'), []);
     await assertUnreadable(user);
@@ -114,7 +115,7 @@ Erase('removes letters of letters, whether they are open or wait for their repla
   await audit.drain('fail');
   await review.drain('fail');
   await audit.post('replay');
-  assert.match((await user.succeeds('streams --erase c/ann')).out, 'Discarded 3 dead letters.');
+  assert.match((await user.succeeds('streams --erase c/ann --yes')).out, 'Discarded 3 dead letters.');
   await assertUnreadable(user);
   for (const group of [audit, review, idle]) {
     await group.post('replay');
@@ -125,21 +126,21 @@ Erase('removes letters of letters, whether they are open or wait for their repla
 Erase('removes a letter of a letter that is the last write in the log', async (user) => {
   const mail = await groupWithLetters(user, 'ann');
   const audit = await new Group(user, 'audit').create('dead/mail');
-  await user.succeeds('streams --delete c/ann');
+  await user.succeeds('streams --delete c/ann --yes');
   await mail.post('discard');
   await audit.drain('fail');
-  await user.succeeds('streams --erase c/ann');
+  await user.succeeds('streams --erase c/ann --yes');
   await assertUnreadable(user);
 });
 
 Erase('finds a letter that dies again while the command runs', async (user) => {
   const mail = await groupWithLetters(user, 'ann');
-  await user.succeeds('streams --delete c/ann');
+  await user.succeeds('streams --delete c/ann --yes');
   await mail.post('replay');
   const failAgain = async (path: string): Promise<void> => {
     if (path.includes('replaying=true')) await mail.drain('fail');
   };
-  assert.is((await runWith(user, failAgain, ['streams', '--erase', 'c/ann'])).code, 0);
+  assert.is((await runWith(user, failAgain, ['streams', '--yes', '--erase', 'c/ann'])).code, 0);
   await assertUnreadable(user);
 });
 
@@ -147,20 +148,20 @@ for (const isReplaying of [false, true])
   Erase(`fails, and keeps an older letter that ${isReplaying ? 'waits for its replay' : 'is open'}`, async (user) => {
     const mail = await groupWithLetters(user, 'bob', 'ann');
     if (isReplaying) await mail.post('replay', { stream: 'c/bob' });
-    await user.fails('streams --erase c/ann', /dead\/mail still has dead letters of c\/ann, behind .* of c\/bob/);
+    await user.fails('streams --erase c/ann --yes', /dead\/mail still has dead letters of c\/ann, behind .* of c\/bob/);
     await mail.post('replay');
     assert.equal(await mail.drain('ack'), ['bob']);
-    await user.succeeds('streams --erase c/ann');
+    await user.succeeds('streams --erase c/ann --yes');
     await assertUnreadable(user);
   });
 
 Erase('says so if a letter that it cannot remove still waits for its replay', async (user) => {
   const mail = await groupWithLetters(user, 'bob', 'ann');
-  await user.succeeds('streams --delete c/ann');
+  await user.succeeds('streams --delete c/ann --yes');
   await mail.post('replay', { stream: 'c/ann' });
-  await user.fails('streams --erase c/ann', /a worker can still get 1 dead letter .* group mail --pause/);
+  await user.fails('streams --erase c/ann --yes', /a worker can still get 1 dead letter .* group mail --pause/);
   await mail.post('discard');
-  await user.succeeds('streams --erase c/ann');
+  await user.succeeds('streams --erase c/ann --yes');
   assert.equal(await mail.drain('ack'), []);
 });
 
@@ -168,7 +169,7 @@ Erase('fails while a fork shares the letters', async (user) => {
   await groupWithLetters(user, 'ann');
   await user.succeeds('streams --change dead/mail --keep no');
   await user.call('PUT', 'copy', { 'Stream-Forked-From': '/v1/stream/dead/mail' });
-  await user.fails('streams --erase c/ann', /dead\/mail still has dead letters of c\/ann, because it has forks/);
+  await user.fails('streams --erase c/ann --yes', /dead\/mail still has dead letters of c\/ann, because it has forks/);
 });
 
 Erase("removes a job's progress too, but not another stream that only has such a name", async (user) => {
@@ -177,8 +178,8 @@ Erase("removes a job's progress too, but not another stream that only has such a
     { stream: 'jobs/q/progress/1', values: [secret], finish: { keep_seconds: 3_600 } },
   ];
   await user.node.call('POST', '/v1/append', { appends });
-  assert.match((await user.succeeds('streams --erase jobs/q/1')).out, 'Deleted jobs/q/1 and jobs/q/progress/1.');
-  assert.match((await user.succeeds('streams --erase jobs/q/2')).out, 'Deleted jobs/q/2.');
+  assert.match((await user.succeeds('streams --erase jobs/q/1 --yes')).out, 'Deleted jobs/q/1 and jobs/q/progress/1.');
+  assert.match((await user.succeeds('streams --erase jobs/q/2 --yes')).out, 'Deleted jobs/q/2.');
 });
 
 Erase('removes the copy and the dead letter of a job in a sequence, but no job that waits before it', async (user) => {
@@ -186,10 +187,10 @@ Erase('removes the copy and the dead letter of a job in a sequence, but no job t
   for (const [id, value] of Object.entries({ dead: secret, earlier: 'stays', waiting: secret, later: 'stays too' }))
     await user.succeeds(['jobs', 'q', '--id', id, '--sequence', 's', '--add', JSON.stringify(value)]);
   await queue.post('fail', { receipt: (await queue.claim())?.receipt, ...forGood });
-  await user.succeeds('streams --erase jobs/q/dead');
-  await user.fails('streams --erase jobs/q/waiting', /jobs\/q\/sequences\/s still has a copy/);
+  await user.succeeds('streams --erase jobs/q/dead --yes');
+  await user.fails('streams --erase jobs/q/waiting --yes', /jobs\/q\/sequences\/s still has a copy/);
   await queue.post('ack', { receipt: (await queue.claim())?.receipt });
-  await user.succeeds('streams --erase jobs/q/waiting');
+  await user.succeeds('streams --erase jobs/q/waiting --yes');
   assert.not.match((await user.succeeds('read --stream *')).out, secret);
   assert.match(JSON.stringify(await queue.drain('ack')), 'stays too');
 });

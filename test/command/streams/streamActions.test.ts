@@ -21,7 +21,7 @@ Actions('set a time to live, change settings, and truncate', async (user) => {
   assert.is(ttl_seconds, 60);
   const { out } = await user.succeeds('streams --change a --keep yes --ttl none');
   assert.is(out, 'The stream a is kept, and does not expire.\n');
-  await user.succeeds(`streams --truncate a --before ${tail}`);
+  await user.succeeds(`streams --truncate a --before ${tail} --yes`);
   assert.match((await user.succeeds('streams')).out, /\na +1 .* kept, truncated\n$/);
   assert.is((await user.succeeds('read --stream a')).out, 'two\n');
   await user.fails('streams --change b --ttl 5', /does not exist/);
@@ -50,8 +50,8 @@ Actions('--erase removes the snapshot and the dead letters, and says what is lef
     );
   }
   await log.close();
-  await user.succeeds('group former --delete');
-  const { out, err } = await user.exits(1, 'streams --erase c/ann');
+  await user.succeeds('group former --delete --yes');
+  const { out, err } = await user.exits(1, 'streams --erase c/ann --yes');
   assert.is(out, 'Deleted c/ann and snapshots/c/ann.\nDiscarded 1 dead letter.\n');
   assert.match(err, /^Forks still hold the messages of c\/ann.*\ndead\/former still has dead letters of c\/ann/);
   assert.match((await user.succeeds('groups mail --dead')).out, /^letter.*\n\S+ +c\/bob +.*\n$/);
@@ -60,11 +60,11 @@ Actions('--erase removes the snapshot and the dead letters, and says what is lef
   const mentions = () => [...user.node.files().values()].join().split('c/ann').length;
   const before = mentions();
   assert.match(
-    (await user.succeeds('streams --erase c/ann')).out,
+    (await user.succeeds('streams --erase c/ann --yes')).out,
     /^There is no stream.*\n.*\n.* never leave the disks/,
   );
   await user.succeeds('retention --days 7 --yes');
-  assert.match((await user.succeeds('streams --erase c/ann')).out, /within 8 days\.\n$/);
+  assert.match((await user.succeeds('streams --erase c/ann --yes')).out, /within 8 days\.\n$/);
   assert.is(mentions(), before, 'a repeat has logged the name');
 });
 
@@ -74,13 +74,13 @@ Actions(
     const file = join(user.folder, 'backup');
     for (const name of ['cut', 'empty', 'late', 'set']) await user.call('PUT', name, json, '[0,2]');
     await user.succeeds(['backup', file]);
-    await user.succeeds(`streams --truncate cut --before ${(await rowsOf(user))[0].tail}`);
-    await user.succeeds('streams --truncate empty --before now');
+    await user.succeeds(`streams --truncate cut --before ${(await rowsOf(user))[0].tail} --yes`);
+    await user.succeeds('streams --truncate empty --before now --yes');
     await user.succeeds('streams --change set --keep yes --ttl 3600');
     let reads = 0;
     const summarize = async (path: string): Promise<void> => {
       if (!path.startsWith('/v1/stream/late') || ++reads > 1) return;
-      await user.succeeds('streams --truncate late --before now');
+      await user.succeeds('streams --truncate late --before now --yes');
       await user.call('POST', 'late', json, '"summary"');
     };
     assert.equal(await runWith(user, summarize, ['backup', file]).then(({ code, err }) => [code, err]), [0, '']);

@@ -89,8 +89,8 @@ Streams(
       (await user.succeeds(['backup', file])).out,
       /^1 stream with 2 messages, \d+ bytes: .*backup\.streams\n$/,
     );
-    assert.is((await user.succeeds(['streams', '--delete', 'brief'])).out, 'The stream brief is deleted.\n');
-    assert.is((await user.succeeds(['streams', '--delete', 'brief'])).out, 'There is no stream brief.\n');
+    assert.is((await user.succeeds(['streams', '--yes', '--delete', 'brief'])).out, 'The stream brief is deleted.\n');
+    assert.is((await user.succeeds(['streams', '--yes', '--delete', 'brief'])).out, 'There is no stream brief.\n');
     assert.match((await user.succeeds(['backup', file, '--stale'])).out, /\n0 streams with 0 messages/);
     const header = JSON.parse(readFileSync(`${file}.streams`, 'utf8').split('\n')[0] ?? '');
     writeFileSync(`${file}.streams`, JSON.stringify({ ...header, up_to: offsetText(1e12) }));
@@ -192,7 +192,7 @@ Streams('a write follows a 301 to the same call at another address', async (user
   await user.call('PUT', 'moved', json, '[1]');
   const { url } = user.node;
   await withServer(redirecting(301, url), async (old) =>
-    assert.is((await run([old], ['streams', '--delete', 'moved'])).code, 0),
+    assert.is((await run([old], ['streams', '--yes', '--delete', 'moved'])).code, 0),
   );
   assert.is((await fetch(`${url}/v1/stream/moved`)).status, 404);
 });
