@@ -71,7 +71,7 @@ export interface Queue<Value, Result, Delivered = Stored<Value>> {
     options?: (JobOptions & { readonly id?: never }) | ((value: Value, index: number) => JobOptions),
     callOptions?: CallOptions,
   ): Promise<AddedJob<Result>[]>;
-  /** Returns the job as an append, for `appendAll()` or a handler's results. It is added if and only if that write is committed. */
+  /** Returns the job as an append, for `appendAll()` or a handler's results. That write adds it, unless its `id` or `unique` key is taken. */
   prepare(value: Value, options?: JobOptions): PreparedJob;
   /** Runs a job at each time of a schedule, but skips the times at which its last run is unfinished. Setting the same again changes nothing. */
   schedule(name: string, value: Value, options: Schedule & JobSettings & CallOptions): Promise<void>;

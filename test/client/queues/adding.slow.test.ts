@@ -87,8 +87,8 @@ test("a consumer's results and a job's attachments can be jobs, also known ones"
     { stream: 'audit', values: [value] },
   ]);
   await log.advance(0);
-  orders.work(({ value, id, failures, attach }) => {
-    attach(mails.prepare('new', { id: 'known' }), mails.prepare(value), orders.prepare('again', { id }));
+  orders.work(({ value, failures, attach }) => {
+    attach(mails.prepare('new', { id: 'known' }), mails.prepare(value));
     if (failures === 0) throw new Error('once');
   });
   await orders.add('receipt');
