@@ -73,7 +73,12 @@ export class Handler {
       const draft = drafts.draw(process, random.chance(0.5) ? { sequence: options.sequence } : {});
       const prepared = this.#world.queueOf(process).prepare(draft.value, draft.options);
       run.child = { draft, id: prepared.id };
-      job.attach(prepared);
+      try {
+        job.attach(prepared);
+      } catch (error) {
+        // The job's own id is refused. To the model, that is the same as a known id that is left out.
+        if (prepared.id !== job.id) throw error;
+      }
     }
     await this.#work(run, job, entry.draft, kind === 'long' && earlierRuns >= 2 ? 0 : entry.draft.ms);
     if ((kind === 'crashing' && !isFixed) || (kind === 'crashesOnce' && isFirst)) {
