@@ -91,7 +91,9 @@ export class Snapshots<S> {
     const values = [{ version: logic.version, logId, streamId, offset, state: saved, code: hashOfLogic(logic) }];
     const stream = this.#name;
     const expected = this.#tail;
-    const [tail = noOffset] = await appendAll(this.#source, [{ stream, values, expected, ttlSeconds }], {});
+    // An existing stream would refuse another time to live.
+    const append = { stream, values, expected, ttlSeconds: expected === noOffset ? ttlSeconds : undefined };
+    const [tail = noOffset] = await appendAll(this.#source, [append], {});
     this.#tail = tail;
     // Only the newest snapshot is ever read. If this fails, the others just wait for retention.
     if (expected !== noOffset) await truncateStream(this.#source, stream, { before: tail }).catch(() => {});
