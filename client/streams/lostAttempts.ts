@@ -33,8 +33,11 @@ export async function fence(
     // Only an open JSON stream can have timers.
     if (code.startsWith('STREAM_')) throw refusal;
     if (code !== 'KEY_REUSED') throw withOutcome(error as LogError, 'unknown');
-    // The lost attempt has arrived. If it is committed, a repeat gets its offsets.
-    return send().catch(() => Promise.reject(refusal));
+    // A lost attempt has arrived. If it is committed, a repeat gets its offsets. If it is refused, the key is free again.
+    return send().catch((again: LogError) => {
+      if (again.code !== refusal.code && again.code !== 'KEY_REUSED') throw withOutcome(again, 'unknown');
+      return fence(refusal, key, send);
+    });
   }
   throw withOutcome(refusal, 'not_done');
 }
