@@ -2,11 +2,12 @@
  * The idempotency key of one write, and the `Key-Since` that goes with each of its attempts (R116).
  *
  * `Key-Since` is the session's Lamport time before the first attempt, and nodes refuse an unknown key if they have forgotten keys since
- * then (R10d). The time of an idle session is that old even if its key is new. So after such a refusal, a key that the client has made
+ * then (R10d). The time of an idle session is that old even if its key is new. So after such a refusal, the write
  * goes on without the header, but only while nodes are sure to remember any attempt that may have been committed (R10c).
  *
  * That is for five minutes after the first such attempt, by both of the client's clocks. Full disks can make nodes forget keys
- * sooner. So a session that has written in the last five minutes never drops the header after an attempt whose outcome is unknown.
+ * sooner. So a session that has written in the last five minutes never drops the header after an attempt whose outcome is unknown, nor
+ * with a caller's key, which an earlier call may have used.
  */
 import type { LogError } from '../common/errors.ts';
 import { keyYoungMs } from '../common/limits.ts';
@@ -54,7 +55,7 @@ export class WriteKey {
   /** Returns true if the attempt was refused only because of the session's old time, and the next one should follow at once. */
   noteFailure({ code, outcome }: LogError): boolean {
     // If a busy session's time has expired, full disks have made the nodes forget keys early, and perhaps this one too.
-    const mayOmit = this.#isOwn && this.#isYoung && (this.#wasIdle || !this.#isDoubtful);
+    const mayOmit = this.#isYoung && (this.#wasIdle || (this.#isOwn && !this.#isDoubtful));
     const isMended = code === 'KEY_EXPIRED' && mayOmit && !this.#omitsSince;
     if (isMended) this.#omitsSince = true;
     else this.#isDoubtful ||= outcome !== 'not_done';

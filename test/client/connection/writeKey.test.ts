@@ -36,9 +36,11 @@ Keys("goes on without an idle session's time once that is refused, also after an
   assert.equal([fail(expired), nextSince(), fail(expired)], [true, undefined, false]);
 });
 
-Keys("keeps the time if it is the caller's own", () => {
-  const { nextSince, fail } = aKey({ isOwn: false });
-  assert.equal([fail(expired), nextSince()], [false, '7']);
+Keys("keeps the time with a caller's key only if the session is busy, because keys were then forgotten early", () => {
+  const busy = aKey({ isOwn: false, idleMs: 1000 });
+  assert.equal([busy.fail(expired), busy.nextSince()], [false, '7']);
+  const idle = aKey({ isOwn: false });
+  assert.equal([idle.fail(expired), idle.nextSince()], [true, undefined]);
 });
 
 Keys("keeps a busy session's time after an attempt that got no answer, because keys were then forgotten early", () => {

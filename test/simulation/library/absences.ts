@@ -48,6 +48,9 @@ async function callsOf({ log, workflows }: AppProcess): Promise<Record<string, C
   return {
     append: inSession((session) => (mark, options) => session.append(mark, options)),
     'an append to a stream': inSession((session) => (mark, options) => session.stream('notes').append([mark], options)),
+    "an append with the caller's key": inSession(
+      (session) => (key, options) => session.append(key, { key, ...options }),
+    ),
     'a lone add': adding('lone'),
     'an add in a batch': adding('batched'),
     'another add in a batch': adding('batched'),
