@@ -26,6 +26,8 @@ export interface JobMessage {
 /** The timer of a job that is too large for one appends this instead. The nodes then take the job from its record. */
 export interface WakeMessage {
   readonly wake: true;
+  /** Only a job with a sequence has this. */
+  readonly id?: string | undefined;
   readonly priority?: number | undefined;
 }
 

@@ -69,7 +69,10 @@ export function* jobOfLease(
   return record ? { kind: 'job', first } : { kind: 'noJob', appends: joiningSequence(group.row.name, first) };
 }
 
-/** A delayed job of a sequence that was too large for its timer has become due. Returns null if no stream can have its sequence's name. */
+/**
+ * Release 0.13.0 set the timer of a large job on its record, even if it had a sequence. So such a job joins that when it is first claimed.
+ * Returns null if no stream can have its sequence's name.
+ */
 function joiningSequence(queue: string, { row, value }: StreamMessage): Step<StreamRequest>[] | null {
   const line = streamOf(queue, textOf(objectIn(value).sequence) ?? '', 'sequences');
   if (nameError(line)) return null;

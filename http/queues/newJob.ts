@@ -60,7 +60,9 @@ function appendsOf(queue: string, id: string, job: NewJob): readonly Append[] {
   const message = Buffer.from(text);
   const delayMs = job.at ?? job.after_ms;
   const isDelayed = delayMs !== undefined;
-  const timer = (name: string, value: string): readonly TimerRequest[] =>
+  const fitsInTimer = message.length <= timerLimits.valueBytes;
+  const value = fitsInTimer ? text : JSON.stringify({ wake: true, id: sequence && id, priority });
+  const timer = (name: string): readonly TimerRequest[] =>
     isDelayed ? [{ name, value, ms: delayMs, isDelay: job.at === undefined }] : noTimers;
   const record: AppendRequest = {
     ...headFor(stream, job),
@@ -68,16 +70,14 @@ function appendsOf(queue: string, id: string, job: NewJob): readonly Append[] {
     ...((isDelayed || sequence) && { finish: { keepSeconds: null, keepStreams: null } }),
     ...(unique && { unique: { key: unique, replaces: replace } }),
   };
-  const fitsInTimer = message.length <= timerLimits.valueBytes;
-  if (sequence && (!isDelayed || fitsInTimer)) {
-    const line = { ...headFor(streamOf(queue, sequence, 'sequences'), job), timers: timer(lastPartOf(stream), text) };
+  if (sequence) {
+    const line = { ...headFor(streamOf(queue, sequence, 'sequences'), job), timers: timer(lastPartOf(stream)) };
     return [
       { head: record, messages: [message] },
       { head: line, messages: isDelayed ? [] : [message] },
     ];
   }
-  const timers = timer(ownTimer, fitsInTimer ? text : JSON.stringify({ wake: true, priority }));
-  return [{ head: { ...record, timers }, messages: [message] }];
+  return [{ head: { ...record, timers: timer(ownTimer) }, messages: [message] }];
 }
 
 function messageOf(id: string, { value, sequence, at, after_ms, unique, headers, parent, detached }: NewJob): string {

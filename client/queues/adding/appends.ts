@@ -40,14 +40,11 @@ export function jobAppend(layout: Layout, value: unknown, options: JobOptions, n
   if (at === undefined && afterMs === undefined)
     return sequence ? { ...record, finish: {}, also: [copyOf(layout, id, job, options)] } : record;
 
-  const due = { at, afterMs } as Due;
-  const fits = byteLength(JSON.stringify(job)) <= maxTimerBytes;
-  if (sequence && fits) {
-    const timers = { [stream.slice(layout.prefix.length)]: { ...due, value: job } };
-    return { ...record, finish: {}, also: [{ ...copyOf(layout, id, job, options), values: [], timers }] };
-  }
-  const wake: WakeMessage = { wake: true, priority };
-  return { ...record, finish: {}, timers: { [ownTimer]: { ...due, value: fits ? job : wake } } };
+  const wake: WakeMessage = { wake: true, id: job.id, priority };
+  const timer = { ...({ at, afterMs } as Due), value: byteLength(JSON.stringify(job)) <= maxTimerBytes ? job : wake };
+  if (!sequence) return { ...record, finish: {}, timers: { [ownTimer]: timer } };
+  const timers = { [stream.slice(layout.prefix.length)]: timer };
+  return { ...record, finish: {}, also: [{ ...copyOf(layout, id, job, options), values: [], timers }] };
 }
 
 function uniqueOf({ id, unique: key, replace = false }: JobOptions): Pick<Append, 'unique'> | undefined {

@@ -22,4 +22,19 @@ for (const isRetried of [false, true])
     assert.equal(joined, [...values.slice(7), ...values.slice(0, 7)]);
   });
 
+test('does not depend on their size, and a large job keeps its value through a retry and a replay', async (log) => {
+  const queue = log.queue<string>('q');
+  const large = 'x'.repeat(5_000);
+  const ran: string[] = [];
+  await queue.addAll([large, 'second', 'third'], { sequence: 's', afterMs: hourMs });
+  const handle = ({ value }: { readonly value: string }): void => {
+    if (ran.push(value) <= 2) throw new Error('not yet');
+  };
+  queue.work(handle, { tries: 2, onFailed: () => {} });
+  await log.advance(2 * hourMs);
+  assert.is(await queue.retry({ state: 'dead' }), 1);
+  await log.advance(hourMs);
+  assert.equal(ran, [large, large, 'second', 'third', large]);
+});
+
 Order.run();

@@ -130,7 +130,8 @@ export class Ledger {
     else if (head.finish) this.lingering.delete(name);
     if (head.settings && !head.settings.keep) this.#journal.report('L26', `retention may remove ${head.name}`);
     if (folder === 'sequences')
-      for (const { value } of messages.filter(({ state }) => !state)) this.#released(value?.n, head.time, key);
+      for (const { value, id = '' } of messages.filter(({ state }) => !state))
+        this.#released((value ?? this.entryOf(id)?.draft)?.n, head.time, key);
     else if (key === undefined && !name.includes('@'))
       for (const message of messages) this.#recorded(name, message, head);
     return messages.flatMap(({ result }) => result ?? []);
@@ -167,7 +168,7 @@ export class Ledger {
     if (!finish && !earlier) this.#released(draft.n, time);
   }
 
-  /** Without a sequence, the nodes deliver a large job in place of its wake. */
+  /** The nodes deliver a large job in place of its wake. The last release also wakes the record of a job with a sequence. */
   #woken(entry: Entry, time: number): void {
     if (!entry.isWoken) this.#checkDue(entry, time);
     entry.isWoken = true;

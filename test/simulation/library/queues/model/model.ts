@@ -177,7 +177,8 @@ export class Model {
     this.#touched.add(stream.name);
     for (const content of contents) {
       const owner = isRecord ? (this.#owners.get(stream) ?? this.#recorded(stream, content, head.time)) : undefined;
-      const key = owner?.key ?? content.value?.n ?? runId(head.time);
+      const woken = content.wake && this.jobs.values().find(({ name, record }) => name === content.id && record);
+      const key = (owner ?? woken)?.key ?? content.value?.n ?? runId(head.time);
       stream.deliveries.push(content.value || content.wake ? key : undefined);
       if (owner && content.state) this.#ended(owner, content as Outcome);
     }

@@ -20,6 +20,7 @@ export interface Outcome {
 export interface Content extends Partial<Outcome> {
   readonly value?: Value;
   readonly wake?: true;
+  readonly id?: string;
   readonly replay_of?: string;
 }
 
