@@ -9,7 +9,7 @@ import type { Layout } from '../layout.ts';
 import type { JobOptions, PreparedJob } from '../types.ts';
 import { addBatch, addOne, appendPrepared, batchesOf, distinctOf, freeze, inRounds, partly } from './adding.ts';
 import { jobAppend } from './appends.ts';
-import { inOrder } from './order.ts';
+import { inOrder, orderKeysOf, streamKeysOf } from './order.ts';
 
 /** What a call of `add` or `addAll` has besides its jobs. */
 export interface AddCall {
@@ -40,7 +40,7 @@ export const directAdder: Adder<PreparedJob> = {
 
   add({ source, options, checking, duplicates }, job) {
     const bounds = withOneDeadline(source, options);
-    return inOrder(source, [job], bounds, () => addOne(source, job, bounds, duplicates), checking);
+    return inOrder(source, orderKeysOf([job]), bounds, () => addOne(source, job, bounds, duplicates), checking);
   },
 
   async addAll({ context, source, options, checking, duplicates }, jobs) {
@@ -52,7 +52,7 @@ export const directAdder: Adder<PreparedJob> = {
           throw batches.length > 1 || added.size > 0 ? partly(error, added.size, jobs.length) : error;
         },
       );
-    await inOrder(source, jobs, options, write, checking);
+    await inOrder(source, orderKeysOf(jobs), options, write, checking);
     return jobs.map((job) => added.has(job));
   },
 
@@ -60,6 +60,8 @@ export const directAdder: Adder<PreparedJob> = {
     const frozen = freeze(appends);
     // The key may be inherited, so a spread of the options would lose it.
     const bounds = { ...withOneDeadline(source, options), key: options.key } as AppendOptions;
-    return inOrder(source, appends, bounds, () => appendPrepared(source, frozen, bounds));
+    return inOrder(source, [...orderKeysOf(appends), ...streamKeysOf(appends)], bounds, () =>
+      appendPrepared(source, frozen, bounds),
+    );
   },
 };

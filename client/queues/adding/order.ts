@@ -1,6 +1,6 @@
 /**
- * Keeps the order in which a client adds jobs to one sequence, or replaces one unique key. Concurrent writes may be committed in any
- * order, so such calls wait for each other, whichever session, handle and method they use.
+ * Keeps the order in which a client appends to one stream, adds jobs to one sequence, or replaces one unique key. Concurrent writes may be
+ * committed in any order, so such calls wait for each other, whichever session, handle and method they use.
  */
 
 import { asRecord } from '../../../protocol/unknown.ts';
@@ -11,7 +11,7 @@ import type { Append, AppendOptions } from '../../types.ts';
 
 const ofClient = /* @__PURE__ */ new WeakMap<Nodes, Turns>();
 
-export const newOrder = (): Turns => new Turns('an earlier job of the sequence or key is pending');
+export const newOrder = (): Turns => new Turns('an earlier write to the stream, sequence or key is pending');
 
 /** Names the sequences and the replaced keys of the prepared jobs among these appends, each after its `jobs/QUEUE`. */
 export function orderKeysOf(appends: readonly Append[]): string[] {
@@ -24,19 +24,28 @@ export function orderKeysOf(appends: readonly Append[]): string[] {
   return keys;
 }
 
+/** Names the streams and the timers that these appends change. The timers of one stream are independent of each other. */
+export function streamKeysOf(appends: readonly Append[]): string[] {
+  const keys: string[] = [];
+  for (const { stream, values, timers } of appends) {
+    if (values || !timers) keys.push(stream);
+    for (const name in timers) keys.push(`${stream} timer ${name}`);
+  }
+  return keys;
+}
+
 /**
- * For a client without an outbox. Calls `send` after the earlier writes that share a sequence or a replaced key with these appends, and
+ * For a client without an outbox. Calls `send` after the earlier writes that share one of these keys, and
  * after an asynchronous schema has accepted them.
  */
 export function inOrder<R>(
   source: StreamSource,
-  appends: readonly Append[],
+  keys: readonly string[],
   options: AppendOptions,
   send: () => Promise<R>,
   checking?: Promise<unknown>,
 ): Promise<R> {
   const write = (): Promise<R> => checking?.then(send) ?? send();
-  const keys = orderKeysOf(appends);
   if (keys.length === 0) return write();
   const turns = ofClient.get(source.nodes) ?? newOrder();
   ofClient.set(source.nodes, turns);

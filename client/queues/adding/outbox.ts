@@ -1,14 +1,14 @@
 /**
- * A client's outbox. It decides when the calls that add jobs are sent, and submit.ts says what they are (R125, R127, R130).
+ * A client's outbox. It decides when the calls that add jobs or append to streams are sent, and submit.ts says what they are (R125, R127, R130).
  *
- *   submitted --> blocked, by earlier calls of its sequence or by its schema --> in line --> in flight
+ *   submitted --> blocked, by earlier calls of its stream or sequence, or by its schema --> in line --> in flight
  *
  * - If nothing is in flight, the line is sent at the end of the tick, so a lone call waits for nothing. Otherwise it is sent once the
  *   event loop has read all that has arrived, because each request of a web server has a tick of its own.
  * - Only a window of the calls is in flight. The others stay in line, where an abort or a timeout leaves them `not_done`.
  * - A call that leaves takes along those that wait only for it.
  *
- * To keep the order of the calls, only one write is in flight for each sequence or replaced key. A job that waits takes about 2 KB of
+ * To keep the order of the calls, only one write is in flight for each stream, sequence or replaced key. A job that waits takes about 2 KB of
  * memory besides its value.
  */
 import { shortestTryMs } from '../../common/limits.ts';
@@ -66,15 +66,18 @@ export class Outbox implements Busy, Sender {
   submit<R>(submission: Submission<R>): Promise<R> {
     return new Promise((resolve, reject) => {
       const call = new PendingCall(submission, resolve, reject);
-      const { orderKeys, checking, shareable } = submission;
+      const { orderKeys, checking, shareable, skipsLine } = submission;
       if (this.#size++ === 0) this.#client.busy.add(this);
-      call.stretch = shareable ? this.#stretch : this.#stretch++;
+      call.stretch = shareable || skipsLine ? this.#stretch : this.#stretch++;
       for (const key of orderKeys) this.#follow(call, key);
       if (checking) this.#awaitCheck(call, checking);
+      if (skipsLine && call.blockers === 0) return void this.sendAlone(call).then(() => this.#land([call], 0));
+      call.behind = this.#places.get(submission.source.memory) ?? 0;
       if (call.blockers > 0) this.#blocked.add(call);
       else this.#enter(call);
       this.#noteTimeout(call.timeoutMs);
       if (shareable) this.#schedule();
+      else if (skipsLine) this.#setTimer();
       else this.#send();
     });
   }
@@ -152,7 +155,8 @@ export class Outbox implements Busy, Sender {
     if (this.#last) this.#last.next = call;
     else this.#first = call;
     this.#last = call;
-    this.#places.set(call.submission.source.memory, ++this.#entered);
+    this.#entered++;
+    if (!call.submission.skipsLine) this.#places.set(call.submission.source.memory, this.#entered);
   }
 
   #leave(call: PendingCall): void {
@@ -202,12 +206,15 @@ export class Outbox implements Busy, Sender {
     };
     for (let call = this.#first; call && this.#weightInFlight < maxWeightInFlight; call = this.#first) {
       this.#leave(call);
-      const { shareable, source, options, weight } = call.submission;
+      const { shareable, mergeable, source, options, weight } = call.submission;
       if (!this.#hasTime(call)) this.#release(call);
       else if (shareable) {
         // A bookmark may be made up, and must not make the calls of other sessions fail.
         const key = `${shareable.queue} ${options.timeoutMs} ${source.memory.sharingKey}`;
         open.set(key, this.#join(call, open.get(key)));
+      } else if (mergeable) {
+        sendOpen();
+        this.#launch(this.#join(call, undefined));
       } else {
         sendOpen();
         const total = weight && weight + requestWeight;
@@ -234,7 +241,9 @@ export class Outbox implements Busy, Sender {
   }
 
   #takeFollower({ followers }: PendingCall, write: SharedWrite): PendingCall | undefined {
-    const follower = followers?.find((call) => call.blockers === 1 && this.#hasTime(call) && write.accepts(call));
+    const isFree = ({ blockers, behind, submission }: PendingCall): boolean =>
+      blockers === 1 && !(submission.mergeable && behind > this.#left);
+    const follower = followers?.find((call) => isFree(call) && this.#hasTime(call) && write.accepts(call));
     if (follower) this.#blocked.delete(follower);
     return follower;
   }

@@ -6,12 +6,13 @@ import { type Bounded, type Deadline, deadlineKey, deadlineOf, type StepOptions 
 import { whenAborted } from '../../runtime/waiting.ts';
 import type { Duplicates, StreamSource } from '../../streams/calls.ts';
 import type { AppendOptions } from '../../types.ts';
+import type { FrozenAppends } from './merge.ts';
 import type { OutgoingJob } from './outgoingJob.ts';
 
 export interface Submission<R> {
   readonly source: StreamSource;
   readonly options: AppendOptions & StepOptions;
-  /** The sequences and replaced keys for which it must follow the earlier calls. */
+  /** The streams, sequences and replaced keys for which it must follow the earlier calls. */
   readonly orderKeys: readonly string[];
   /** Its share of the window. It is 0 for a call that submits its writes one by one. */
   readonly weight: number;
@@ -21,6 +22,10 @@ export interface Submission<R> {
   readonly write: (bounds: Bounded) => Promise<R>;
   /** Only an `add` has this. Its result says whether the job is new. */
   readonly shareable?: Shareable;
+  /** The appends of an `appendAll` that can be merged with those before it. Its result is their offsets. */
+  readonly mergeable?: FrozenAppends | undefined;
+  /** It need not follow any jobs, so it waits in line only if it has been blocked. */
+  readonly skipsLine?: boolean;
 }
 
 export interface Shareable {
@@ -29,7 +34,7 @@ export interface Shareable {
   readonly duplicates: Duplicates;
 }
 
-const lateText = 'the call timed out behind earlier jobs of this client';
+const lateText = 'the call timed out behind earlier writes of this client';
 const outageText = `${lateText}, and the nodes have confirmed none of them lately; check that they are up, reachable and have a leader`;
 
 export class PendingCall {
@@ -47,6 +52,8 @@ export class PendingCall {
   followers: PendingCall[] | undefined;
   /** How many calls that cannot share a request were submitted before it. It must not overtake any of those. */
   stretch = 0;
+  /** The place in line of its session's latest call before it. */
+  behind = 0;
   /** The next call in the outbox's line. */
   next: PendingCall | undefined;
   /** Is called if it aborts while it is `shared`. */

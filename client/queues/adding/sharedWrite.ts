@@ -1,5 +1,5 @@
 /**
- * One write for several calls of `add`, which may come from several sessions (R125).
+ * One write for several calls of `add`, or for several appends that have waited for each other. They may come from several sessions (R125).
  *
  * - A job takes another route only once it is certain that this write has not added it.
  * - A caller who aborts cannot take its job out of a write that has been sent, so its outcome is unknown.
@@ -14,6 +14,7 @@ import { appendAll, type Duplicates, type StreamSource } from '../../streams/cal
 import { flatten } from '../../streams/conditional.ts';
 import type { CallOptions } from '../../types.ts';
 import type { AddMany, Verdict } from './addMany.ts';
+import { Merge } from './merge.ts';
 import { newOrder } from './order.ts';
 import type { PendingCall, Shareable } from './pendingCall.ts';
 import { Batch } from './routes.ts';
@@ -31,10 +32,13 @@ export interface Sender {
 const codesOfOneJob = /^(PARAMETER_INVALID|RIGHT_MISSING|OFFSET_CONFLICT|(STREAM|TIMER|JOB)_.*|.*_TOO_LARGE)$/;
 
 const refusedInDoubt = (cause: unknown): LogError =>
-  new LogError('OUTCOME_UNKNOWN', 'a write that this job shared got no response, and the nodes refused its repeat', {
+  new LogError('OUTCOME_UNKNOWN', 'a write that this call shared got no response, and the nodes refused its repeat', {
     outcome: 'unknown',
     cause,
   });
+
+/** The verdict on a job, or the offsets of merged appends. */
+type Result = Verdict | string[];
 
 const shareOf = ({ submission }: PendingCall): Shareable => submission.shareable as Shareable;
 
@@ -42,6 +46,8 @@ export class SharedWrite {
   readonly calls: PendingCall[] = [];
   readonly #sender: Sender;
   readonly #batch: Batch;
+  /** A write of appends has this, and its batch stays empty. */
+  #merge: Merge | undefined;
 
   constructor(sender: Sender, hasAddMany: boolean) {
     this.#sender = sender;
@@ -54,24 +60,27 @@ export class SharedWrite {
 
   /** The write must have a call already. */
   accepts(call: PendingCall): boolean {
-    const { shareable, source, options } = call.submission;
+    const { shareable, mergeable, source, options } = call.submission;
     const first = this.#first;
-    if (!shareable || call.stretch !== first.stretch || options.timeoutMs !== first.submission.options.timeoutMs)
-      return false;
+    if (options.timeoutMs !== first.submission.options.timeoutMs) return false;
     if (source.memory.sharingKey !== first.submission.source.memory.sharingKey) return false;
     // The write ends at the earliest of its calls' deadlines, which must not cost the others much of their time.
     const gapMs = Math.abs(this.#sender.deadlineFor(call).leftMs - this.#sender.deadlineFor(first).leftMs);
-    return !(gapMs > call.timeoutMs / 10) && this.#batch.accepts(shareable.job);
+    if (gapMs > call.timeoutMs / 10) return false;
+    if (this.#merge) return !!mergeable && this.#merge.accepts(mergeable);
+    return !!shareable && call.stretch === first.stretch && this.#batch.accepts(shareable.job);
   }
 
   add(call: PendingCall): void {
+    const { mergeable } = call.submission;
     this.calls.push(call);
-    this.#batch.add(shareOf(call).job);
+    if (mergeable) this.#merge = (this.#merge ?? new Merge()).add(mergeable);
+    else this.#batch.add(shareOf(call).job);
   }
 
   /** Resolves when all calls have their outcome, and never rejects. */
   send(): Promise<void> {
-    if (this.#batch.route === 'alone') return this.#sender.sendAlone(this.#first);
+    if (this.calls.length === 1) return this.#sender.sendAlone(this.#first);
     return this.#first.submission.source.nodes.detached(() => this.#sendTogether());
   }
 
@@ -81,7 +90,7 @@ export class SharedWrite {
     const deadlines = calls.map((call) => this.#sender.deadlineFor(call));
     const deadline = deadlines.reduce((one, other) => (other !== one && other.leftMs < one.leftMs ? other : one));
     const bounds = withOneDeadline(source, { signal: signalOfAll(calls), [deadlineKey]: deadline });
-    const isAddMany = this.#batch.route === 'add-many';
+    const isAddMany = !this.#merge && this.#batch.route === 'add-many';
     for (const call of calls) if (call.state === 'waiting') call.state = 'shared';
     try {
       const verdicts = await (isAddMany
@@ -102,13 +111,9 @@ export class SharedWrite {
   }
 
   /** Resolves with undefined if the write has certainly been refused. One job is enough for that. */
-  async #appendJointly(source: StreamSource, bounds: CallOptions, deadline: Deadline): Promise<Verdict[] | undefined> {
-    const shares = this.calls.map(shareOf);
-    const jobs = shares.map(({ job }) => job.append);
-    const appends = flatten(jobs, new Set());
-    const dropped: Duplicates = {};
+  async #appendJointly(source: StreamSource, bounds: CallOptions, deadline: Deadline): Promise<Result[] | undefined> {
     try {
-      await appendAll(source, appends, bounds, dropped);
+      return await (this.#merge?.send(source, bounds) ?? this.#appendJobs(source, bounds));
     } catch (error) {
       const code = errorCode(error);
       const { outcome } = asRecord(error);
@@ -117,6 +122,13 @@ export class SharedWrite {
       if (outcome === 'not_done' && (mayBeOfOneJob || hasTime)) return undefined;
       throw mayBeOfOneJob ? refusedInDoubt(error) : error;
     }
+  }
+
+  async #appendJobs(source: StreamSource, bounds: CallOptions): Promise<Verdict[]> {
+    const shares = this.calls.map(shareOf);
+    const jobs = shares.map(({ job }) => job.append);
+    const dropped: Duplicates = {};
+    await appendAll(source, flatten(jobs, new Set()), bounds, dropped);
     return shares.map(({ job, duplicates }) => {
       const existing = dropped[job.stream];
       if (existing) duplicates[job.stream] = existing;
@@ -124,7 +136,7 @@ export class SharedWrite {
     });
   }
 
-  #settle(verdicts: readonly Verdict[], position: SessionPosition): void {
+  #settle(results: readonly Result[], position: SessionPosition): void {
     this.#sender.noteSuccess();
     const headers = new Headers(position.headers);
     let memory: SessionPosition | undefined;
@@ -134,7 +146,8 @@ export class SharedWrite {
         memory.noteResponse(headers);
         memory.wroteAt = position.wroteAt;
       }
-      if (verdicts[place] !== 'left out') call.resolve(verdicts[place] === 'added');
+      const result = results[place];
+      if (result !== 'left out') call.resolve(Array.isArray(result) ? result : result === 'added');
     }
   }
 
@@ -148,7 +161,7 @@ export class SharedWrite {
     return Promise.all(writes.map((write) => write.send()));
   }
 
-  /** Each job finds its own outcome. Those of one sequence go one after another. */
+  /** Each call finds its own outcome. Those of one stream or sequence go one after another. */
   #sendEach(calls: readonly PendingCall[]): Promise<unknown> {
     const order = newOrder();
     const send = (call: PendingCall): Promise<void> => {

@@ -30,7 +30,8 @@ import {
   type WriteEach,
 } from './adding.ts';
 import { checkList } from './listChecks.ts';
-import { newOrder, orderKeysOf } from './order.ts';
+import { isMergeable, lengthOfValues } from './merge.ts';
+import { newOrder, orderKeysOf, streamKeysOf } from './order.ts';
 import { Outbox, weightOf } from './outbox.ts';
 import { bytesOf, type OutgoingJob, outgoingJob } from './outgoingJob.ts';
 import { chooseRoute, lengthOf, nextPart } from './routes.ts';
@@ -193,18 +194,18 @@ function splitIntoAppends(jobs: readonly OutgoingJob[]): PreparedJob[][] {
 export const flushJobs = ({ nodes, memory }: Pick<StreamSource, 'nodes' | 'memory'>): boolean =>
   outboxes.get(nodes)?.flush(memory) ?? true;
 
-/** A session's `appendAll` waits behind the jobs that the session has in line, and behind the earlier ones of its sequences (R127). */
+/** A session's `appendAll` waits behind the jobs that the session has in line, and behind the earlier writes to its streams and sequences (R127). */
 function appendAll(source: StreamSource, appends: readonly Append[], options: AppendOptions): Promise<string[]> {
-  const orderKeys = orderKeysOf(appends);
+  const jobKeys = orderKeysOf(appends);
   const frozen = freeze(appends);
-  if (flushJobs(source) && orderKeys.length === 0) return appendPrepared(source, frozen, options);
-  const length = frozen.flatMap(({ encoded }) => encoded.items).reduce((sum, item) => sum + item.length, 0);
   const { key } = options;
   return outboxOf(source).submit({
     source,
     options: { ...fixed(options), ...(key !== undefined && { key }) },
-    orderKeys,
-    weight: weightOf(Math.max(appends.length, 1), length),
+    orderKeys: jobKeys.concat(streamKeysOf(appends)),
+    skipsLine: flushJobs(source) && jobKeys.length === 0,
+    mergeable: key === undefined && isMergeable(appends) ? frozen : undefined,
+    weight: weightOf(Math.max(appends.length, 1), lengthOfValues(frozen)),
     write: (bounds) => appendPrepared(source, frozen, { ...bounds, ...(key !== undefined && { key }) }),
   });
 }

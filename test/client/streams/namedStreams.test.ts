@@ -16,6 +16,34 @@ const valuesOf = async <V>(messages: AsyncIterable<Envelope<V>>): Promise<V[]> =
   (await all(messages)).map(({ value }) => value);
 const numbers = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i);
 
+test('appends that are not awaited keep their order, share a write, and fail one by one', async ({
+  client,
+  values,
+}) => {
+  let writes = 0;
+  const counting: typeof fetch = (url, init) => {
+    if (`${url}`.includes('/v1/append')) writes++;
+    return fetch(url, init);
+  };
+  const { log } = client({ fetch: counting });
+  const stream = log.stream<unknown>('unawaited');
+  const burst = ['x'.repeat(200_000), ...numbers(0, 500)];
+  const offsets = await Promise.all(burst.map((value) => log.session().stream('unawaited').append([value])));
+  assert.equal(await values('unawaited'), burst);
+  assert.equal([writes, offsets], [2, (await all(stream.read())).map(({ offset }) => offset)]);
+
+  const refused = { stream: 'no/*', values: ['refused'] };
+  const outcomes = await Promise.allSettled([
+    stream.append(['a']),
+    stream.append(['b']),
+    log.appendAll([{ stream: 'unawaited', values: ['refused'] }, refused]),
+    stream.append(['aborted'], { signal: AbortSignal.abort() }),
+    stream.append(['c']),
+  ]);
+  assert.is(`${outcomes.map(({ status }) => status)}`, 'fulfilled,fulfilled,rejected,rejected,fulfilled');
+  assert.equal((await values('unawaited')).slice(burst.length), ['a', 'b', 'c']);
+});
+
 test('appends and reads JSON and bytes, alone and by prefix', async ({ log, cluster }) => {
   const name = 'mixed/té ?#%&';
   const values = [null, false, 0, '', [1, [2]], { text: 'two\nlines 🍵' }];
