@@ -4,6 +4,7 @@
  */
 import { type AsyncContexts, contextsOf, type InContext } from './asyncContext.ts';
 import { isWorker } from './cloudflare.ts';
+import { fetchOverHttp1 } from './http1.ts';
 import { type Process, processOfNode, soon } from './soon.ts';
 import { type OpenSocket, openWebSocket } from './webSocket.ts';
 
@@ -82,6 +83,7 @@ function withTurnsOfNode(runtime: Runtime): Runtime {
     hasTurns: atEndOfTurn !== soon,
   };
 }
+const withFetchOfNode = (runtime: Runtime): Runtime => ({ ...runtime, fetch: fetchOverHttp1 });
 /** Bun, Deno and Cloudflare Workers offer Node's module too. An import of it would fail on the platforms that do not. */
 function withContextsOfNode(runtime: Runtime): Runtime {
   // The `process` of a Worker with an older compatibility date names no version of Node.
@@ -90,7 +92,7 @@ function withContextsOfNode(runtime: Runtime): Runtime {
   return hooks ? { ...runtime, ...contextsOf(hooks) } : runtime;
 }
 export const standardRuntime: Runtime = /* @__PURE__ */ withContextsOfNode(
-  /* @__PURE__ */ withTurnsOfNode(pageRuntime),
+  /* @__PURE__ */ withTurnsOfNode(/* @__PURE__ */ withFetchOfNode(pageRuntime)),
 );
 
 /** The same as `toString(36)` for a whole number, but V8 converts small numbers much faster than large ones. */
