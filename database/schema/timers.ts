@@ -66,6 +66,22 @@ function queueEntryOf(timer: Timer): QueueEntry {
   return { key: order + timerKeyOf(timer), timerAt: order.length };
 }
 
+/** What the key of a place in the queue says. The keys sort as their timers fire. */
+export interface TimerPlace extends Omit<Timer, 'value' | 'repeats'> {
+  readonly key: string;
+}
+export const placeOfTimer = (timer: Timer): TimerPlace => parsePlace(queueEntryOf(timer).key);
+
+export function parsePlace(key: string): TimerPlace {
+  let end = 0;
+  const nextNumber = (): number => {
+    const start = end + 1;
+    end = start + Number.parseInt(key[end] as string, 36);
+    return Number.parseInt(key.slice(start, end), 36);
+  };
+  return { key, dueAt: nextNumber(), setAt: nextNumber(), stream: nextNumber(), name: key.slice(end) };
+}
+
 const timerPacking: Packing<string, Timer> = {
   keyOf: timerKeyOf,
   keyAt: textAt,
@@ -152,6 +168,17 @@ export class TimerTable {
   *inTurn(first?: Pick<Timer, 'dueAt' | 'setAt'>): Iterable<Timer> {
     for (const { key, timerAt } of this.#queue.from(first ? sortable(first.dueAt) + sortable(first.setAt) : ''))
       yield this.all.get(key.slice(timerAt)) as Timer;
+  }
+  /** The places in the same order, from the first that is not tied with `last`. This decodes no timer. */
+  *placesAfter(last?: TimerPlace): Iterable<TimerPlace> {
+    for (const { key } of this.#queue.from(last ? sortable(last.dueAt) + sortable(last.setAt + 1) : ''))
+      yield parsePlace(key);
+  }
+  /** The timer that has the place with this key, unless it has been removed or set again. */
+  at(key: string): Timer | undefined {
+    const { stream, name, setAt } = parsePlace(key);
+    const timer = this.get(stream, name);
+    return timer?.setAt === setAt ? timer : undefined;
   }
 
   set(timer: Timer): void {

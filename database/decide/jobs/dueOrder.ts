@@ -21,8 +21,10 @@ export function jobDelayedBy(table: Table, timer: Timer): JobRow | undefined {
   return record && (record.id === timer.stream || record.job.line === timer.stream) ? record : undefined;
 }
 
+type Times = Pick<Timer, 'dueAt' | 'setAt'>;
+
 /** One append has set both timers for the same time. The table has such timers in the order of their names. */
-export const areTied = (a: Timer, b: Timer | undefined): boolean => a.dueAt === b?.dueAt && a.setAt === b.setAt;
+export const areTied = (a: Times, b: Times | undefined): boolean => a.dueAt === b?.dueAt && a.setAt === b.setAt;
 
 /** Sorts timers as they fire. Those of jobs that are tied go in the order in which the jobs were added. */
 export function inDueOrder(table: Table, timers: readonly Timer[]): Timer[] {

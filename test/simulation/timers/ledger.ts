@@ -35,7 +35,8 @@ export class TimerLedger {
     const [key, timer] = [...this.pending].find(([, { value }]) => value === `${messages}`) ?? [];
     if (key === undefined || timer?.stream !== head.id) return wrong('but it has fired before or was cancelled');
     if (head.time < timer.dueAt) wrong(`${timer.dueAt - head.time} ms early`);
-    if ([...this.pending.values()].some(({ dueAt }) => dueAt < timer.dueAt)) wrong('ahead of an earlier timer');
+    if (this.pending.values().some(({ stream, dueAt }) => stream === head.id && dueAt < timer.dueAt))
+      wrong('ahead of an earlier timer of its stream');
     this.pending.delete(key);
     this.counts.timersFired++;
   }

@@ -12,7 +12,7 @@ import { decideForGroup } from '../../../../database/decide/groups/decide.ts';
 import { claimBytes, expectedBytesIn } from '../../../../database/decide/groups/delivery.ts';
 import { charged } from '../../../../database/decide/groups/leases.ts';
 import { decideWithJobs } from '../../../../database/decide/jobs/decide.ts';
-import { areTied, inDueOrder, recordDelayedBy } from '../../../../database/decide/jobs/dueOrder.ts';
+import { DueTimers } from '../../../../database/decide/jobs/dueTimers.ts';
 import { consequencesOf, type FollowUp, logWithFollowUps } from '../../../../database/decide/jobs/followUps.ts';
 import { encodedWriteOf, FollowUps } from '../../../../database/decide/jobs/followUpWrites.ts';
 import { markAppends } from '../../../../database/decide/jobs/marking.ts';
@@ -32,7 +32,6 @@ import type { Operation } from '../../../../database/schema/operations.ts';
 import type { StreamRequest } from '../../../../database/schema/requests.ts';
 import type { StreamId, StreamRow } from '../../../../database/schema/rows.ts';
 import type { Step } from '../../../../database/schema/steps.ts';
-import type { Timer } from '../../../../database/schema/timers.ts';
 import { afterDeadline } from '../../../../database/table/groups/failures.ts';
 import type { Group } from '../../../../database/table/groups/group.ts';
 import type { StreamTable } from '../../../../database/table/table.ts';
@@ -52,8 +51,6 @@ const wholeMs = (time: number): number => Math.max(1, Math.floor(time));
 const maxOwnWrites = 1_000;
 /** A node applies all that one commit covers at once. With thousands of timers in flight, its peers would take it for dead. */
 const maxFirings = 250;
-/** Finding the next match of a cron pattern takes as long as firing this many timers. */
-const firingsPerCron = 5;
 const maxBurstsInFlight = 2;
 
 /** A write of the leader's own. Its operation is computed once its time is known and the previous one has been applied. */
@@ -70,6 +67,7 @@ export class StreamWriter {
   readonly garbage: Garbage;
   #table: StreamTable | undefined;
   #expirer: Expirer | undefined;
+  #dueTimers: DueTimers | undefined;
   readonly #deadlines = new Deadlines(
     () => this.#core.wallClock.now(),
     (lease) => this.#core.applier.leaseHolders?.graceMsOf(lease) ?? 0,
@@ -309,24 +307,14 @@ export class StreamWriter {
   }
 
   #firings(): OwnWrite[] {
-    const due: Timer[] = [];
-    const { log, wallClock } = this.#core;
+    const { log, wallClock, applier } = this.#core;
     this.#bursts = this.#bursts.filter((index) => index > log.commit);
     if (this.#bursts.length >= maxBurstsInFlight) return [];
-    const wallNow = wallClock.now();
-    let bytes = 0;
-    let cost = 0;
-    for (const timer of this.table.timers.size > 0 ? this.table.timers.inTurn() : []) {
-      const isFull = cost >= maxFirings || bytes >= this.#core.applier.streamSizes.partBytes;
-      // Jobs that are tied must be sorted together.
-      if (timer.dueAt > wallNow || (isFull && !(areTied(timer, due.at(-1)) && recordDelayedBy(this.table, timer))))
-        break;
-      due.push(timer);
-      bytes += Buffer.byteLength(timer.value);
-      cost += timer.repeats && 'cron' in timer.repeats.schedule ? firingsPerCron : 1;
-    }
-    if (cost >= maxFirings) this.#bursts.push(log.last.index + 1);
-    return inDueOrder(this.table, due).map((timer) => ({
+    this.#dueTimers ??= new DueTimers(this.table);
+    const limits = { firings: maxFirings, bytes: applier.streamSizes.partBytes };
+    const { timers, isFull } = this.#dueTimers.take(wallClock.now(), limits);
+    if (isFull) this.#bursts.push(log.last.index + 1);
+    return timers.map((timer) => ({
       head: (moment) => firingOf(this.table, timer, moment),
       messages: [Buffer.from(timer.value)],
     }));
@@ -346,6 +334,7 @@ export class StreamWriter {
       if (group) this.#deadlines.replace(group.row, head.position, clock.now());
       if (head.kind === 'append' && head.finish) this.#restartRevoked(head.id, head.name);
       this.#expiry.logged(head);
+      if (head.kind === 'append') for (const { name } of head.timers) this.#dueTimers?.noteSet(head.id, name);
       if (head.kind === 'append' && head.producer) this.#produced.add(head.id);
     }
   };
