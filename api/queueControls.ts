@@ -14,6 +14,7 @@ const declaringErrors: readonly ErrorCode[] = ['GROUP_DIFFERS', 'GROUP_LIMIT', '
 
 const newQueue = field.object('A queue. An existing one keeps the settings that are left out.', {
   keep_finished: field.nullish(keepFinished),
+  keep_at_least: field.optional(field.nullable(keepFinished)),
   ...settingFields,
 });
 
@@ -27,10 +28,12 @@ export const putQueue = call({
   summary: { en: 'Declare or change a queue', es: 'Declarar o cambiar una cola' },
   description:
     'Declares that the streams below `jobs/NAME/` are jobs, and creates the consumer group `NAME` for them. Without settings, it ' +
-    'needs only `write:jobs/NAME/`. With settings, it needs the rights of a worker.',
+    'needs only `write:jobs/NAME/`. With settings, it needs the rights of a worker, unless they are only the limits `keep_at_least`. ' +
+    'With those, a producer raises `keep_finished`, which then cannot be set lower until `keep_at_least` is set to null.',
   body: jsonBody(shape.named('NewQueue', newQueue)),
   needs: ({ name }) => [`write:${prefixOf(name)}`],
-  needsForInput: ({ params, body }) => (hasSettings(body) ? needsToWork(params) : []),
+  needsForInput: ({ params, body: { keep_at_least: minimum, ...settings } }) =>
+    minimum === null || hasSettings(settings) ? needsToWork(params) : [],
   isRepeatable: true,
   answers: [jsonAnswer(200, 'The queue exists, and has these settings.', queue, 'Lamport-Time', 'Log-Format')],
   errors: declaringErrors,

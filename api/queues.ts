@@ -1,7 +1,7 @@
 /** What all calls to a job queue share, and the reads of a queue as a whole. */
 
-import type { FinishLimits } from '../database/schema/finish.ts';
 import { deadLettersOf } from '../database/schema/groupRows.ts';
+import type { JobLimits } from '../database/schema/jobMetadata.ts';
 import { defaultKeep, type JobState, jobStates, prefixOf, queueNamePattern } from '../database/schema/jobNames.ts';
 import { type ActivityRange, activityRanges, maxRecentFailures } from '../database/table/jobs/activity.ts';
 import { type Call, call, type Need } from './call.ts';
@@ -39,13 +39,13 @@ export const jobErrors: readonly ErrorCode[] = [...queueErrors, 'OFFSET_GONE', '
 // ------------------------------------------------------------------------------------------------------- settings
 
 /** Neither limit may be null, because that is how `Infinity` arrives, and it must not turn into the default. */
-const keepLimits = field.object('When a finished job is deleted. It replaces the previous limits as a whole.', {
+const keepLimits = field.object('When a finished job is deleted. A limit that is left out has its default.', {
   seconds: field.optional(
     field.integer(`Deletes it after this time. The default is ${defaultKeep.keepSeconds}.`, 0, maxKeepSeconds),
   ),
   count: field.optional(
     field.integer(
-      `Deletes it once this many jobs have finished after it. The default is ${defaultKeep.keepStreams}.`,
+      `Deletes it once this many jobs have finished after it. The default is ${defaultKeep.keepStreams}, which a job outlasts if its caller has chosen its id.`,
       0,
       maxKeepStreams,
     ),
@@ -56,9 +56,9 @@ export const keepFinished = shape.named(
   'KeepFinished',
   field.converted(
     keepLimits,
-    ({ seconds, count }): FinishLimits => ({
-      keepSeconds: seconds ?? defaultKeep.keepSeconds,
-      keepStreams: count ?? defaultKeep.keepStreams,
+    ({ seconds, count }): JobLimits => ({
+      keep: { keepSeconds: seconds ?? defaultKeep.keepSeconds, keepStreams: count ?? defaultKeep.keepStreams },
+      ...(count === defaultKeep.keepStreams && { hasSetCount: true }),
     }),
   ),
 );
@@ -68,6 +68,10 @@ const queueFields = {
     'False during a restore or a deletion, and while the leader reads the jobs that were added before the queue was declared.',
   ),
   keep_finished: keepFinished,
+  count_is_set: shape.optional(
+    shape.flag('It is there, and true, if the count is the default number, but a program has set it.'),
+  ),
+  keep_at_least: shape.optional(keepFinished),
   deleting: shape.optional(shape.flag('It is there, and true, while a deletion is running or has been interrupted.')),
 };
 

@@ -52,6 +52,7 @@ const restoredQueue = field.object('A queue whose restore begins or ends.', {
     'With true, the leader leaves the streams of the queue alone. With false, it reads them, and the queue becomes ready.',
   ),
   keep_finished: field.nullish(keepFinished),
+  keep_at_least: field.nullish(keepFinished),
 });
 
 /** A list in which no two elements are about the same thing. Here `null` counts as an empty list, and not as left out. */

@@ -9,8 +9,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ListedGroup } from '../../api/groupStatus.ts';
-import type { QueueJson } from '../../client/wire.ts';
-import { placeOf, prefixOf, queueNamePattern } from '../../database/schema/jobNames.ts';
+import type { QueueBody, QueueJson } from '../../client/wire.ts';
+import { defaultKeep, placeOf, prefixOf, queueNamePattern } from '../../database/schema/jobNames.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { listQueues } from '../shared/queueCalls.ts';
 import type { Restoration, StreamCalls } from '../shared/streamCalls.ts';
@@ -23,6 +23,14 @@ const maxPollMs = 500;
 function isQueue({ group, streams, queue }: ListedGroup, all: readonly ListedGroup[]): boolean {
   if (!queueNamePattern.test(group) || streams !== `${prefixOf(group)}*`) return false;
   return queue !== undefined || all.some((other) => isDeadGroupOf(group, other));
+}
+
+/** A listing shows the default count as a number, but a count that is sent would also hold for the callers' own ids. */
+function limitsIn(saved: ListedGroup['queue']): Pick<QueueBody, 'keep_finished' | 'keep_at_least'> {
+  if (!saved) return {};
+  const { keep_finished: limits, count_is_set, keep_at_least } = saved;
+  const isDefault = limits.count === defaultKeep.keepStreams && !count_is_set;
+  return { keep_finished: isDefault ? { seconds: limits.seconds } : limits, keep_at_least };
 }
 
 export class QueuesRestore {
@@ -72,9 +80,7 @@ export class QueuesRestore {
   }
 
   suspend(): Promise<void> {
-    return this.#send(
-      this.#names.map((queue) => ({ queue, keep_finished: this.saved.get(queue)?.keep_finished, restoring: true })),
-    );
+    return this.#send(this.#names.map((queue) => ({ queue, ...limitsIn(this.saved.get(queue)), restoring: true })));
   }
 
   async release(): Promise<void> {

@@ -10,8 +10,9 @@
 import type { Lamport } from '../../protocol/epoch.ts';
 import { type FinishLimits, finishOf } from '../schema/finish.ts';
 import { type DecisionTime, deadLettersOf } from '../schema/groupRows.ts';
-import { hasTies, maxRaises, type QueueSettings, type Raise } from '../schema/jobMetadata.ts';
+import { hasTies, type JobLimits, maxRaises, type QueueSettings, type Raise } from '../schema/jobMetadata.ts';
 import { folderOf, queueNameOf } from '../schema/jobNames.ts';
+import type { PutQueueRequest } from '../schema/jobRequests.ts';
 import type { StreamRow } from '../schema/rows.ts';
 import { type JobRow, openLetterOf, queueNamed, type Table } from './jobState.ts';
 
@@ -27,7 +28,29 @@ const higherLimits = (a: FinishLimits, b: FinishLimits): FinishLimits => ({
 const exceeds = (a: FinishLimits, b: FinishLimits): boolean =>
   higher(a.keepSeconds, b.keepSeconds) !== b.keepSeconds || higher(a.keepStreams, b.keepStreams) !== b.keepStreams;
 
-/** A queue's settings once it has been given these limits. */
+/** The default count keeps more jobs than the same number does if a program has set it. */
+function higherJobLimits(a: JobLimits, b: JobLimits = a): JobLimits {
+  const keep = higherLimits(a.keep, b.keep);
+  const isSet = [a, b].every((each) => each.hasSetCount || each.keep.keepStreams !== keep.keepStreams);
+  return isSet ? { keep, hasSetCount: true } : { keep };
+}
+
+/** A queue's settings after a request. A producer can only raise its limits, and a worker cannot lower them below a producer's. */
+export function withRequest(
+  queue: QueueSettings,
+  { keep, hasSetCount, isMinimum }: Pick<PutQueueRequest, 'keep' | 'hasSetCount' | 'isMinimum'>,
+  decisionTime: DecisionTime,
+): QueueSettings {
+  const { minimum: before, ...withoutMinimum } = queue;
+  if (!keep) return isMinimum ? withoutMinimum : queue;
+  const asked = { keep, ...(hasSetCount && { hasSetCount }) };
+  const minimum = isMinimum ? higherJobLimits(asked, before) : before;
+  const limits = higherJobLimits(isMinimum ? queue : asked, minimum);
+  const { hasSetCount: _, ...others } = withLimits(queue, limits.keep, decisionTime);
+  return { ...others, ...limits, ...(minimum && { minimum }) };
+}
+
+/** A queue's settings once it has these limits. */
 export function withLimits(queue: QueueSettings, keep: FinishLimits, { at }: DecisionTime): QueueSettings {
   if (!exceeds(keep, queue.keep)) return { ...queue, keep };
   const stillHigher = queue.raises?.filter((raise) => exceeds(raise.keep, keep)) ?? [];

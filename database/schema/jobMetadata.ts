@@ -108,14 +108,21 @@ export function stepFieldsOf(metadata: JobMetadata | null | undefined): Omit<Job
 const queuePhases = ['active', 'sweeping', 'restored', 'suspended', 'linked'] as const;
 export type QueuePhase = (typeof queuePhases)[number];
 
+/** The limits for a queue's finished jobs. */
+export interface JobLimits {
+  readonly keep: FinishLimits;
+  /** A program has set the count to the number that is the default. So it also holds for the ids that callers have chosen (R103). */
+  readonly hasSetCount?: true;
+}
+
 /** The row of a queue's group has these. */
-export interface QueueSettings {
+export interface QueueSettings extends JobLimits {
   readonly phase: QueuePhase;
   /** When the phase began. */
   readonly since: Lamport;
-  /** The limits for finished jobs. */
-  readonly keep: FinishLimits;
-  /** The times at which they were raised, oldest first (R103). It is never empty. */
+  /** The highest limits that producers have asked for. The queue's own are never lower. */
+  readonly minimum?: JobLimits;
+  /** The times at which the limits were raised, oldest first (R103). It is never empty. */
   readonly raises?: readonly Raise[];
   /** A worker with steps has asked for a job. From then on, the names below `steps/` are reserved (R157). */
   readonly usesSteps?: true;
@@ -225,17 +232,30 @@ export const readMetadata = (from: ByteReader): JobMetadata => readMetadataField
 /** The lowest three bits of the first byte are the phase, and the next is `usesSteps`. The others are the number of raises. */
 const usesStepsBit = 8;
 const phaseCodes = 16;
+/** From log format 11, the settings may begin with this byte, which is no phase, and two more fields. */
+const extendedCode = 7;
 
 export function writeQueueSettings(
   out: ByteWriter,
-  { phase, since, keep, raises = [], usesSteps }: QueueSettings,
+  { phase, since, keep, raises = [], usesSteps, hasSetCount, minimum }: QueueSettings,
 ): void {
+  if (hasSetCount || minimum) out.u8(extendedCode).bool(!!hasSetCount).bool(!!minimum);
+  if (minimum) writeFinishLimits(out.bool(!!minimum.hasSetCount), minimum.keep);
   const code = queuePhases.indexOf(phase) + (usesSteps ? usesStepsBit : 0) + phaseCodes * raises.length;
   writeFinishLimits(out.u8(code).varint(since), keep);
   for (const raise of raises) writeFinishLimits(out.varint(raise.at), raise.keep);
 }
+const readSetCount = (from: ByteReader): Pick<JobLimits, 'hasSetCount'> => (from.bool() ? { hasSetCount: true } : {});
+
 export function readQueueSettings(from: ByteReader): QueueSettings {
   const code = from.u8();
+  if (code !== extendedCode) return readSettingsAfter(code, from);
+  const own = readSetCount(from);
+  const minimum = from.bool() && { ...readSetCount(from), keep: readFinishLimits(from) };
+  if (!own.hasSetCount && !minimum) from.fail();
+  return { ...readSettingsAfter(from.u8(), from), ...own, ...(minimum && { minimum }) };
+}
+function readSettingsAfter(code: number, from: ByteReader): QueueSettings {
   const phase = queuePhases[code % usesStepsBit];
   if (!phase) from.fail();
   const settings = {

@@ -32,6 +32,17 @@ export const choicesFor = (action: keyof typeof statesFor): readonly JobState[] 
 /** The limits for finished jobs, unless a queue sets its own. */
 export const defaultKeep = { keepSeconds: 86_400, keepStreams: 100_000 } as const;
 
+/** The id of a job whose caller has given none. Both parts are digits of base 36, at most 8 and 12 of them. */
+export const generatedId = (time: string, random: string): string =>
+  `${time.padStart(8, '0')}--${random.padStart(12, '0')}`;
+
+const generatedEnd = /\/[\da-z]{8}--[\da-z]{12}$/y;
+/** Nobody adds a job with such an id again, so it need not outlast the default count (R103). Only its form tells it from a caller's. */
+export function hasGeneratedId(record: string): boolean {
+  generatedEnd.lastIndex = record.lastIndexOf('/');
+  return generatedEnd.test(record);
+}
+
 /** A parked job without a timer is delayed until this time, the end of the year 9999. */
 export const endOfTime = 253_402_300_799_999;
 

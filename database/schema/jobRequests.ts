@@ -24,6 +24,9 @@ export interface PutQueueRequest {
   readonly kind: 'putQueue';
   readonly name: string;
   readonly keep: FinishLimits | null;
+  readonly hasSetCount?: true;
+  /** The limits are a producer's, so they only raise the queue's minimum. Without limits, this removes that minimum. */
+  readonly isMinimum?: true;
   /** A restore suspends the queue while it writes its streams. */
   readonly isRestoring: boolean | null;
 }
@@ -100,19 +103,31 @@ function readOneOf<T>(from: ByteReader, values: readonly T[]): T {
   return value ?? (values[0] as T);
 }
 
+/** Before log format 11, only the first can be set. */
+const keepFlags = { hasLimits: 1, hasSetCount: 2, isMinimum: 4 };
+
 export const jobRequestCodecs: HeadCodecs<JobRequest> = {
   putQueue: {
     code: 122,
-    write: (out, { name, keep, isRestoring }) => {
-      writeOptional(out.text(name), keep, writeFinishLimits);
+    write: (out, { name, keep, hasSetCount, isMinimum, isRestoring }) => {
+      const flags = (hasSetCount ? keepFlags.hasSetCount : 0) | (isMinimum ? keepFlags.isMinimum : 0);
+      out.text(name).u8(flags | (keep ? keepFlags.hasLimits : 0));
+      if (keep) writeFinishLimits(out, keep);
       writeOptional(out, isRestoring, (_, value) => out.bool(value));
     },
-    read: (from) => ({
-      kind: 'putQueue',
-      name: readText(from),
-      keep: readOptional(from, readFinishLimits),
-      isRestoring: readOptional(from, () => from.bool()),
-    }),
+    read: (from) => {
+      const name = readText(from);
+      const flags = from.u8();
+      if (flags >= 2 * keepFlags.isMinimum) from.fail();
+      return {
+        kind: 'putQueue',
+        name,
+        keep: flags & keepFlags.hasLimits ? readFinishLimits(from) : null,
+        ...(flags & keepFlags.hasSetCount && { hasSetCount: true as const }),
+        ...(flags & keepFlags.isMinimum && { isMinimum: true as const }),
+        isRestoring: readOptional(from, () => from.bool()),
+      };
+    },
   },
   actOnJobs: {
     code: 123,

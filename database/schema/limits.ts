@@ -1,3 +1,5 @@
+import { defaultKeep } from './jobNames.ts';
+
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;
 /** Cuts a text to that limit, without splitting a character, and marks the cut. */
@@ -18,6 +20,8 @@ export interface StreamLimits {
   readonly keptBytes: number;
   readonly producersInStream: number;
   readonly producers: number;
+  /** The count for finished jobs that a caller's own id outlasts (R103). */
+  readonly defaultCount: number;
   readonly timers: number;
 }
 export const streamLimits: StreamLimits = {
@@ -26,6 +30,7 @@ export const streamLimits: StreamLimits = {
   keptBytes: 2 ** 30,
   producersInStream: 1_000,
   producers: 100_000,
+  defaultCount: defaultKeep.keepStreams,
   timers: 1_000_000,
 };
 

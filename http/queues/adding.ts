@@ -2,7 +2,8 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { orThrow } from '../../api/errors.ts';
 import * as api from '../../api/jobs.ts';
-import { keyOf, streamOf } from '../../database/schema/jobNames.ts';
+import { generatedId, keyOf, streamOf } from '../../database/schema/jobNames.ts';
+import { formatOfLastingIds } from '../../protocol/formats/logFormats.ts';
 import type { Edge } from '../edge.ts';
 import { errorFor } from '../groups/calls.ts';
 import type { Write } from '../request/writes.ts';
@@ -30,8 +31,16 @@ export const addJob = route(api.addJob, async ({ edge, ctx, params: { name }, bo
 
 /** A repeat with an idempotency key must make the same write at any node, so its id follows from the call. Other ids sort by time. */
 export function newIdFor({ node }: Pick<Edge, 'node'>, { key, body }: Write): string {
-  if (key !== undefined) return createHash('sha256').update(`${key}\n`).update(body).digest('hex').slice(0, 24);
   const view = node.streams.view();
+  if (key !== undefined) {
+    const hash = createHash('sha256').update(`${key}\n`).update(body).digest();
+    // The repeat may reach a node of the previous release.
+    if (view.kind !== 'view' || view.format < formatOfLastingIds) return hash.toString('hex', 0, 12);
+    return generatedId(hash.readUIntBE(8, 5).toString(36), digitsOf(hash));
+  }
   const now = view.kind === 'view' ? view.wallClock.now() : Date.now(); // This node's own clock may be wrong (R101).
-  return `${Math.floor(now).toString(36)}-${randomBytes(8).toString('hex')}`;
+  return generatedId(Math.floor(now).toString(36), digitsOf(randomBytes(8)));
 }
+
+/** Twelve digits of base 36 hold 62 bits. */
+const digitsOf = (bytes: Buffer): string => (bytes.readBigUInt64BE() >> 2n).toString(36);

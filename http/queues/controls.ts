@@ -1,5 +1,6 @@
 /** Declaring, changing, pausing and resuming a queue. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { BodyOf } from '../../api/call.ts';
 import { invalid } from '../../api/errors.ts';
 import { backoffError, putRequestOf } from '../../api/mapping/groupSettings.ts';
@@ -11,14 +12,15 @@ import { control } from '../groups/writes.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import { route } from '../routing/route.ts';
 import { setFormatHeader, setHeaders } from '../streams/answers.ts';
-import { changeQueue, declareQueue, findQueue } from './calls.ts';
+import { changeQueue, declareQueue, findQueue, type Queue } from './calls.ts';
+import { limitChangesOf } from './limitChanges.ts';
 
 export const putQueue = route(api.putQueue, async ({ edge, ctx, params: { name }, body, write }) => {
   try {
     const error = backoffError(body);
     if (error) throw invalid(error);
     let queue = await declareQueue(edge, ctx, name, write, true);
-    for (const change of changesOf(name, body)) queue = await changeQueue(edge, name, change, write);
+    for (const change of changesOf(queue, body)) queue = await changeQueue(edge, name, change, write);
     setHeaders(ctx, { 'Lamport-Time': nextToken(write.lamportTime, queue.view.commit) });
     return queueSettingsOf(queue.group.row);
   } finally {
@@ -27,11 +29,13 @@ export const putQueue = route(api.putQueue, async ({ edge, ctx, params: { name }
 });
 
 /** Each change takes a write of its own, because no two requests of a write may change the same group. */
-function changesOf(name: string, { keep_finished: keep, ...settings }: BodyOf<typeof api.putQueue>): StreamRequest[] {
-  const changes: StreamRequest[] = [];
-  if (api.hasSettings(settings)) changes.push(putRequestOf(name, `${prefixOf(name)}*`, settings));
-  if (keep) changes.push({ kind: 'putQueue', name, keep, isRestoring: null });
-  return changes;
+function changesOf({ view, group }: Queue, body: BodyOf<typeof api.putQueue>): StreamRequest[] {
+  const { keep_finished: _, keep_at_least: minimum, ...settings } = body;
+  const { name, queue } = group.row;
+  // A producer repeats its limits every few minutes, which takes no write.
+  const isKnown = !!minimum && isDeepStrictEqual(minimum, queue?.minimum);
+  const limits = limitChangesOf(name, isKnown ? { ...body, keep_at_least: undefined } : body, view.format);
+  return api.hasSettings(settings) ? [putRequestOf(name, `${prefixOf(name)}*`, settings), ...limits] : limits;
 }
 
 export const pauseQueue = route(api.pauseQueue, async ({ edge, ctx, params: { name }, write }) => {

@@ -11,6 +11,7 @@ import type { RefusalReason } from '../../database/schema/operations.ts';
 import { refusalIn } from '../cluster/clusterRoutes.ts';
 import type { Exchange } from '../exchange.ts';
 import { denialToUse, groupFailureOf } from '../groups/calls.ts';
+import { limitChangesOf } from '../queues/limitChanges.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import { route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
@@ -34,14 +35,11 @@ export const restoreGroups = route(api.restoreGroups, async ({ edge, ctx, body, 
   ];
   setHeaders(ctx, { 'Lamport-Time': nextToken(write.lamportTime, view.commit) });
 
-  const queueChanges = (queues ?? []).map(
-    ({ queue, keep_finished: keep = null, restoring }): PutQueueRequest => ({
-      kind: 'putQueue',
-      name: queue,
-      keep,
-      isRestoring: restoring,
-    }),
-  );
+  const queueChanges = (queues ?? []).flatMap(({ queue: name, restoring: isRestoring, ...limits }) => {
+    const [first, ...others] = limitChangesOf(name, limits, view.format);
+    const change: PutQueueRequest = { kind: 'putQueue', name, keep: null, ...first, isRestoring };
+    return [change, ...others];
+  });
   await putQueues(edge, ctx, queueChanges, write);
   if (requests.length === 0) return undefined;
   const steps = requests.map((head) => ({ head, messages: [] }));

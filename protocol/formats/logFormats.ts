@@ -23,3 +23,6 @@ export const formatOfSightings = 11;
 
 /** The leader refuses an append that asks an existing stream for another time to live, or an existing schedule for another first run. */
 export const formatOfConflicts = 11;
+
+/** A caller's own job id outlasts the default count, and a queue holds the limits that its producers need (R103). */
+export const formatOfLastingIds = 11;

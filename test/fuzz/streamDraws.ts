@@ -92,10 +92,13 @@ const mark = sometimes(
 );
 const queueSettings = { phase: fc.constantFrom('active', 'suspended'), since: number, keep: record(finishLimits) };
 const raises = fc.array(record({ at: number, keep: record(finishLimits) }), { minLength: 1, maxLength: 8 });
+const setCount = { hasSetCount: fc.constant(true as const) };
 const queue = fc.oneof(
   record(queueSettings),
   record({ ...queueSettings, raises }),
   record({ ...queueSettings, raises, usesSteps: fc.constant(true) }),
+  record({ ...queueSettings, ...setCount }),
+  record({ ...queueSettings, raises, minimum: sometimes(record({ keep: record(finishLimits) }), record(setCount)) }),
 );
 const row = record({
   id: number,
@@ -381,7 +384,10 @@ const requests: Draws<StreamRequest> = {
       sometimes(record({ tries: number }), record({ thrown: fc.constant('"no"') })),
     ),
   ),
-  putQueue: record({ kind: kind('putQueue'), name: text, keep: maybe(record(finishLimits)), isRestoring: maybe(flag) }),
+  putQueue: sometimes(
+    record({ kind: kind('putQueue'), name: text, keep: maybe(record(finishLimits)), isRestoring: maybe(flag) }),
+    fc.oneof(record(setCount), record({ isMinimum: fc.constant(true) })),
+  ),
   complete: record({ kind: kind('complete') }),
   addJobs: record({ kind: kind('addJobs'), jobs: list(record({ name: text, routing: maybe(routing) })) }),
   completeJobs: record({ kind: kind('completeJobs'), queue: text, receipts: list(receipt) }),

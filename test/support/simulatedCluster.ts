@@ -16,7 +16,12 @@ import type { HistoryRead } from '../../actors/runtime/archiveEvents.ts';
 import type { CommitAdvanced, Mailboxes } from '../../actors/runtime/events.ts';
 import { tell } from '../../actors/runtime/system.ts';
 import { openSurvivor } from '../../actors/store/survivor.ts';
-import { streamSizes as realStreamSizes, type StreamSizes } from '../../database/schema/limits.ts';
+import {
+  streamSizes as realStreamSizes,
+  type StreamLimits,
+  type StreamSizes,
+  streamLimits,
+} from '../../database/schema/limits.ts';
 import type { ArchiveSizes } from '../../protocol/archive/sizes.ts';
 import type { KeyMemory } from '../../protocol/dedup/keyTable.ts';
 import { maxCooldownMs } from '../../protocol/election/fitness.ts';
@@ -49,6 +54,7 @@ export interface ClusterOptions extends WireShape {
   readonly tailBytes?: number;
   readonly keyMemory?: KeyMemory;
   readonly streamSizes?: Partial<StreamSizes>;
+  readonly streamLimits?: Partial<StreamLimits>;
   /** Gives the nodes an ARCHIVE_URL. `objects` are the bucket's contents, which another cluster may share. */
   readonly archive?: { readonly sizes?: Partial<ArchiveSizes>; readonly objects?: Map<string, Buffer> };
   /** The log format in which the cluster begins. Default: the newest. */
@@ -316,6 +322,9 @@ export class SimulatedCluster {
   hasWholeTable(id: NodeId): boolean {
     return this.invariants.durableEnd(id) >= this.compaction.asOfAt(id);
   }
+  get streamLimits(): StreamLimits {
+    return { ...streamLimits, ...this.#options.streamLimits };
+  }
   get segmentBytes(): number {
     return this.#options.segmentBytes ?? 1024 * 1024;
   }
@@ -396,6 +405,7 @@ export class SimulatedCluster {
         keyEntryBytes: Math.min(realStreamSizes.keyEntryBytes, (segmentBytes ?? Infinity) / 2),
         ...streamSizes,
       },
+      streamLimits: this.streamLimits,
       archiveSizes: { ...smallArchiveSizes, ...archive?.sizes },
       foundingFormat: this.#options.format ?? newestFormat,
       memory,

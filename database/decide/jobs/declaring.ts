@@ -1,11 +1,10 @@
 /** How a group becomes a queue, and how that changes its phase (R93). A stream's name alone never makes it a job. */
 import type { Lamport } from '../../../protocol/epoch.ts';
-import { withLimits } from '../../reading/jobCleanup.ts';
-import type { FinishLimits } from '../../schema/finish.ts';
+import { withRequest } from '../../reading/jobCleanup.ts';
 import type { GroupOperation, GroupRefusalReason } from '../../schema/groupOperations.ts';
 import type { PutGroupRequest } from '../../schema/groupRequests.ts';
 import { type DecisionTime, deadLettersOf, type GroupRow } from '../../schema/groupRows.ts';
-import type { QueuePhase } from '../../schema/jobMetadata.ts';
+import type { QueuePhase, QueueSettings } from '../../schema/jobMetadata.ts';
 import { defaultKeep, prefixOf, queueNamePattern } from '../../schema/jobNames.ts';
 import type { PutQueueRequest } from '../../schema/jobRequests.ts';
 import type { Group } from '../../table/groups/group.ts';
@@ -37,12 +36,10 @@ const withPhase = (row: GroupRow, phase: QueuePhase, since: Lamport): GroupRow =
   ...row,
   queue: { keep: defaultKeep, ...row.queue, phase, since },
 });
-const withKeep = (row: GroupRow, keep: FinishLimits | null, decisionTime: DecisionTime): GroupRow =>
-  keep && row.queue ? { ...row, queue: withLimits(row.queue, keep, decisionTime) } : row;
 
 export function declarationOf(
   table: StreamTable,
-  { name, keep, isRestoring }: Omit<PutQueueRequest, 'kind'>,
+  { name, isRestoring, ...limits }: Omit<PutQueueRequest, 'kind'>,
   decisionTime: DecisionTime,
 ): GroupOperation | GroupRefusalReason {
   if (!queueNamePattern.test(name)) return 'groupDiffers';
@@ -54,10 +51,8 @@ export function declarationOf(
   const known = put.row.queue?.phase;
   const isReleased = isRestoring === false && (known ?? 'suspended') === 'suspended';
   const phase = isRestoring ? 'suspended' : isReleased ? 'restored' : (known ?? firstPhaseOf(table, name));
-  return {
-    ...put,
-    row: withKeep(phase === known ? put.row : withPhase(put.row, phase, decisionTime.at), keep, decisionTime),
-  };
+  const row = phase === known ? put.row : withPhase(put.row, phase, decisionTime.at);
+  return { ...put, row: { ...row, queue: withRequest(row.queue as QueueSettings, limits, decisionTime) } };
 }
 
 /** Beginning a sweep ends one that is under way. */

@@ -20,7 +20,8 @@ import type { Stream } from '../../schema/packing.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
 import { type NameRange, type PlainJob, rangeBelow } from '../../table/streams/streamMap.ts';
 import type { StreamTable } from '../../table/table.ts';
-import { type Clocks, type Counted, Surplus } from './surplus.ts';
+import type { SparedJobs } from './sparedJobs.ts';
+import { type Clocks, Surplus } from './surplus.ts';
 
 /** A node reports reads at most this often. The leader adds the same time to each deadline, so that no read is overlooked. */
 export const slackMsOf = (ttlSeconds: number): number => Math.min(60_000, ttlSeconds * 250);
@@ -57,6 +58,8 @@ const minRestMs = 10_000;
 const restMsAfter = (sweepMs: number): number => Math.max(minRestMs, Math.min(9 * sweepMs, horizonMs - 2 * sweepMs));
 /** When streams expire all the time, those of this long share an entry. Otherwise every client's batch would wait for one. */
 const gatherMs = 100;
+/** Sparing a job takes no write, and must keep up with a sweep that finds them all again. */
+const maxSeenPerDeletion = 4;
 const minRecheckMs = 1_000;
 
 const keptMsOf = (limits: FinishLimits | null | undefined): number =>
@@ -76,6 +79,7 @@ export class Expiry {
     (check) => this.#checks.get(check.id) === check,
   );
   readonly #surplus = new Surplus();
+  readonly #spared: SparedJobs | undefined;
   #unswept: NameRange | null = null;
   #stepAt = 0;
   #sweepBeganAt = 0;
@@ -84,27 +88,33 @@ export class Expiry {
   #seesTtl = true;
   #sawTtl = true;
 
-  constructor(table: StreamTable, sweepRows: number) {
+  constructor(table: StreamTable, sweepRows: number, spared?: SparedJobs) {
     this.#table = table;
+    this.#spared = spared;
     this.#sweepRows = sweepRows;
   }
 
   /** The stream was created, changed or finished. */
   used(row: StreamRow, clocks: Clocks): void {
+    this.#spared?.forget(row.id);
     this.#watch(row, clocks);
   }
   /** This is `used` for a plain job that has got its outcome. */
-  ended({ id, prefix, time, tail, keep }: PlainJob, clocks: Clocks): void {
+  ended({ id, prefix, time, tail, keep }: PlainJob, name: string, clocks: Clocks): void {
     this.#checkIn(id, keptMsOf(keep) + time - clocks.wallNow, clocks.clock);
-    this.#surplus.note({ id, name: prefix, time, job: null }, tail, keep?.keepStreams, clocks.clock);
+    this.#surplus.note({ id, name: prefix, time, job: null }, tail, keep?.keepStreams, clocks.clock, name);
   }
   /** The stream got an append that does not finish it. If that had no message, the next sweep counts the stream again. */
   appended(id: StreamId): void {
-    this.#surplus.forget(id);
+    this.#uncount(id);
   }
   deleted(id: StreamId): void {
     this.#checks.delete(id);
+    this.#uncount(id);
+  }
+  #uncount(id: StreamId): void {
     this.#surplus.forget(id);
+    this.#spared?.forget(id);
   }
 
   /** Only a time to live runs on the stream clock. Finished streams and fixed expiry times go by the wall clock. */
@@ -122,7 +132,7 @@ export class Expiry {
   isDue(clocks: Clocks): boolean {
     const { clock } = clocks;
     if (this.#table.expiring === 0 || clock < this.#gathersUntil) return false;
-    if (this.#surplus.firstAt(clocks) !== undefined) return true;
+    if (this.#surplus.firstAt(clocks) !== undefined || this.#spared?.excess) return true;
     return clock >= Math.min(this.#stepAt, this.#heap.first?.at ?? this.#stepAt);
   }
 
@@ -143,11 +153,12 @@ export class Expiry {
       if (this.#leftMsOf(row, clocks) > 0) this.#watch(row, clocks);
       else if (waitsForLag ? isBusy(table, stream) : isPinned(table, row)) this.#checkAgain(row, clock);
       else {
-        this.#surplus.forget(id);
+        this.#uncount(id);
         expired.push(id);
       }
     }
     this.#takeSurplus(expired, clocks, max);
+    this.#takeSpared(expired, max);
     if (expired.length > 0 && !this.isDue(clocks)) this.#gathersUntil = clock + gatherMs;
     return expired;
   }
@@ -159,24 +170,35 @@ export class Expiry {
 
   /** If a stream stays, the next sweep counts it again. */
   #takeSurplus(expired: StreamId[], clocks: Clocks, max: number): void {
-    for (let seen = expired.length; seen < max; seen++) {
+    for (let seen = 0; seen < maxSeenPerDeletion * max && expired.length < max; seen++) {
       const first = this.#surplus.firstAt(clocks);
       if (!first) return;
-      this.#surplus.forget(first.id);
-      if (this.#mayDelete(first)) expired.push(first.id);
+      const { id, list, mayBeSpared } = first;
+      this.#surplus.forget(id);
+      if (mayBeSpared && this.#isSpared(list.folder, list.max)) this.#spared?.add(id);
+      else if (this.#mayDelete(id, list.folder, list.max)) expired.push(id);
     }
   }
-  /** It must be idle, and its queue must not have raised the limit since it was counted. */
-  #mayDelete({ id, list }: Counted): boolean {
+  #isSpared(name: string, count: number | null | undefined): boolean {
+    return this.#spared?.outlasts(queueOfRecord(this.#table, name), count) === true;
+  }
+  #takeSpared(expired: StreamId[], max: number): void {
+    const spared = this.#spared;
+    if (!spared) return;
+    for (const id of spared.takeOldest(Math.min(spared.excess, max) - expired.length))
+      if (this.#mayDelete(id, this.#table.get(id)?.name ?? '', spared.defaultCount)) expired.push(id);
+  }
+  /** It must be idle, and its queue must not have raised the limit since it was counted. `name` is its own, or its folder's. */
+  #mayDelete(id: StreamId, name: string, count: number): boolean {
     const table = this.#table;
-    const queue = queueOfRecord(table, list.folder);
+    const queue = queueOfRecord(table, name);
     // Without their metadata, the runs of schedules cannot be told from the other jobs.
     if (isBeingRestored(queue)) return false;
     const job = table.streams.plainJob(id);
     if (job?.keep && table.groups.soleReaderOf(job.prefix)?.letters.countWaitingIn(id) === 0)
-      return raisedLimits(queue, job.keep, job.tail).keepStreams === list.max;
+      return raisedLimits(queue, job.keep, job.tail).keepStreams === count;
     const stream = table.streams.get(id);
-    return !!stream && limitsOf(table, stream.row)?.keepStreams === list.max && !isBusy(table, stream);
+    return !!stream && limitsOf(table, stream.row)?.keepStreams === count && !isBusy(table, stream);
   }
 
   #sweep(clocks: Clocks): void {
@@ -206,8 +228,11 @@ export class Expiry {
     // A stream stays while it has a timer, and the end of that is a use. So its time to live is not running.
     if (canExpire(row) && row.settings.ttlSeconds !== null && !this.#table.timers.hasAny(row.id)) this.#seesTtl = true;
     this.#checkIn(row.id, this.#leftMsOf(row, clocks), clock);
-    if (row.finish && !row.isDeleted)
-      this.#surplus.note(row, row.finish.at, limitsOf(this.#table, row)?.keepStreams, clock);
+    if (!row.finish || row.isDeleted) return;
+    const count = limitsOf(this.#table, row)?.keepStreams;
+    if (this.#spared?.has(row.id) && this.#isSpared(row.name, count)) return;
+    this.#spared?.forget(row.id);
+    this.#surplus.note(row, row.finish.at, count, clock);
   }
   /** A check that comes too early does no harm, so an earlier one stays. */
   #checkIn(id: StreamId, ms: number, clock: number): void {

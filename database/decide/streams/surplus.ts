@@ -9,6 +9,7 @@
 import type { Lamport } from '../../../protocol/epoch.ts';
 import { Heap } from '../../collections/heap.ts';
 import { finishGraceMs } from '../../schema/finish.ts';
+import { hasGeneratedId } from '../../schema/jobNames.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
 
 /** The stream clock and the wall clock. */
@@ -21,6 +22,8 @@ export interface Clocks {
 export interface Counted {
   readonly id: StreamId;
   readonly list: { readonly folder: string; readonly max: number };
+  /** If it is a job's record, a caller has chosen its id. */
+  readonly mayBeSpared: boolean;
 }
 
 interface Entry extends Counted {
@@ -52,12 +55,16 @@ export class Surplus {
   /** Plain jobs often finish together, and only name their folder. */
   #lastList: List | undefined;
 
-  /** Call this when a stream may have become finished, or may have ceased to be. Only one that is finished has a `max`. */
+  /**
+   * Call this when a stream may have become finished, or may have ceased to be. Only one that is finished has a `max`.
+   * Pass `name` if the row names only its folder.
+   */
   note(
     row: Pick<StreamRow, 'id' | 'name' | 'time' | 'job'>,
     finishedAt: Lamport,
     max: number | null | undefined,
     clock: number,
+    name = row.name,
   ): void {
     if (max == null) return this.forget(row.id);
     const known = this.#entries.get(row.id);
@@ -65,7 +72,8 @@ export class Surplus {
     if (known?.finishedAt === finishedAt && known.list.max === max && known.list.hasRuns === isRun) return;
     if (known) this.forget(row.id);
     const list = this.#listFor(row.name, max, isRun);
-    const entry = { id: row.id, finishedAt, writtenAt: row.time, notedAt: clock, list };
+    const mayBeSpared = !isRun && !hasGeneratedId(name);
+    const entry = { id: row.id, finishedAt, writtenAt: row.time, notedAt: clock, list, mayBeSpared };
     this.#entries.set(row.id, entry);
     list.oldest.add(entry);
     if (++list.size > list.max) this.#overfull.add(list);

@@ -231,4 +231,18 @@ Backup('waiting jobs keep their order', async (user) => {
   })();
 });
 
+Backup("a default count stays a default, a set one stays set, and producers' limits stay in force", async (user) => {
+  const bodies = { a: {}, b: { keep_finished: { count: 100_000 } }, c: { keep_at_least: { seconds: 200_000 } } };
+  const putAll = ({ node }: User, isEmpty: boolean) =>
+    Promise.all(
+      Object.entries(bodies).map(([name, body]) => new QueueCalls(node.cluster.leader, name).put(isEmpty ? {} : body)),
+    );
+  const saved = await putAll(user, false);
+  const file = await backUp(user);
+  await asUser(async (other) => {
+    await other.succeeds(['restore', file]);
+    assert.equal(await putAll(other, true), saved);
+  });
+});
+
 Backup.run();

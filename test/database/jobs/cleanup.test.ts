@@ -3,8 +3,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { raisedLimits, withLimits } from '../../../database/reading/jobCleanup.ts';
 import { maxRaises, type QueueSettings } from '../../../database/schema/jobMetadata.ts';
+import { generatedId } from '../../../database/schema/jobNames.ts';
 import { keptAppend } from '../../../database/schema/requests.ts';
 import { rangeBelow } from '../../../database/table/streams/streamMap.ts';
+import { floorFormat, newestFormat } from '../../../protocol/formats/logFormats.ts';
 import { jobSteps, QueueWorld, step } from '../../simulation/jobs/queueWorld.ts';
 
 const Cleanup = suite('the cleanup of finished jobs');
@@ -16,7 +18,7 @@ class CleanupWorld extends QueueWorld {
     return this.ask(step({ kind: 'putQueue', name: 'q', keep: limits(seconds, count), isRestoring }));
   }
   /** A job in a sequence is a row, and any other is a slot. */
-  async finish(ids: string, sequence?: string): Promise<void> {
+  async finish(ids: Iterable<string>, sequence?: string): Promise<void> {
     for (const id of ids) {
       await this.ask(...jobSteps(id, id, { sequence }));
       await this.complete((await this.claim())!);
@@ -95,6 +97,49 @@ Cleanup('a queue remembers few raises, and forgets none that matters', () => {
     [limits(20, 99), limits(20, 81), limits(0, 0)],
   );
   assert.equal(withLimits(queue, limits(20, 99), moment(21)).raises, [{ at: 21, keep: limits(20, 99) }]);
+});
+
+const defaultCount = 2;
+
+Cleanup('own ids outlast the default count once the log has been upgraded, and generated ids do not', async () => {
+  const world = new CleanupWorld(1, { format: floorFormat, streamLimits: { defaultCount } });
+  await world.setLimits(3_600, defaultCount);
+  await world.finish('abc');
+  assert.is(await world.leftAfter(6_000), 'bc');
+  world.scenario.ordered(world.at, { format: newestFormat });
+  await world.finish([generatedId('0', '1'), 'd', 'e', 'f']);
+  assert.is(await world.leftAfter(6_000), 'bcdef');
+});
+
+Cleanup('own ids do not outlast a count that a program has set, even to the same number', async () => {
+  const world = new CleanupWorld(1, { streamLimits: { defaultCount } });
+  await world.setLimits(3_600, defaultCount);
+  await world.finish('abcd');
+  assert.is(await world.leftAfter(6_000), 'abcd');
+  const keep = limits(3_600, defaultCount);
+  await world.ask(step({ kind: 'putQueue', name: 'q', keep, hasSetCount: true, isRestoring: null }));
+  assert.is(await world.leftAfter(12_000), 'cd');
+});
+
+Cleanup('the oldest own ids give way before the limit on streams would refuse a job', async () => {
+  const world = new CleanupWorld(1, { streamLimits: { defaultCount, streams: 6 } });
+  await world.setLimits(3_600, defaultCount);
+  await world.finish('abcde');
+  assert.is(await world.leftAfter(6_000), 'abcde');
+  await world.finish('f');
+  assert.is(await world.leftAfter(500), 'bcdef');
+  await world.restartAll();
+  await world.finish('g');
+  assert.is(await world.leftAfter(6_000), 'cdefg');
+});
+
+Cleanup('own ids beyond the default count give way when the disks are short of space', async () => {
+  const world = new CleanupWorld(1, { streamLimits: { defaultCount } });
+  await world.setLimits(3_600, defaultCount);
+  await world.finish('abcd');
+  assert.is(await world.leftAfter(6_000), 'abcd');
+  world.cluster.disk(2).faults.freeBytes = 0;
+  assert.is(await world.leftAfter(12_000), 'cd');
 });
 
 Cleanup.run();

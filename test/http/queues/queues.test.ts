@@ -2,6 +2,7 @@
 import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { generatedId, hasGeneratedId } from '../../../database/schema/jobNames.ts';
 import { floorFormat } from '../../../protocol/formats/logFormats.ts';
 import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { get, post, put } from '../jobCalls.ts';
@@ -30,6 +31,32 @@ test('a queue keeps its settings, and declaring it again writes nothing', async 
   const group = bodyOf(await queue.call('GET', '', undefined, 'groups'));
   assert.equal([group.queue, group.tries, group.lease_ms], [own, 3, 5_000]);
   assert.is(errorOf(await new QueueCalls(node, 'x'.repeat(60)).call('PUT', '', {})), '400 PARAMETER_INVALID');
+});
+
+test('keep_at_least holds up the limits until it is removed, and repeating it writes nothing', async ([node]) => {
+  const queue = new QueueCalls(node, 'least');
+  const limitsAfter = async (body: object) => {
+    const { keep_finished, count_is_set, keep_at_least } = await queue.put(body);
+    return [keep_finished, count_is_set, keep_at_least];
+  };
+  const set = { seconds: 5, count: 100_000 };
+  const raised = [{ seconds: 60, count: 100_000 }, undefined, { seconds: 60 }];
+  assert.equal(await limitsAfter({ keep_finished: set }), [set, true, undefined]);
+  assert.equal(await limitsAfter({ keep_at_least: { seconds: 60 } }), raised);
+  assert.equal(await limitsAfter({ keep_at_least: { seconds: 1, count: 1 } }), raised);
+  assert.equal(await limitsAfter({ keep_finished: set }), raised);
+  const repeat = async () => (await queue.call('PUT', '', { keep_at_least: { seconds: 60 } })).headers['lamport-time'];
+  assert.is(await repeat(), await repeat());
+  assert.equal(await limitsAfter({ keep_finished: set, keep_at_least: null }), [set, true, undefined]);
+});
+
+test("the id that a node generates has the form that tells it from a caller's own", async ([node]) => {
+  for (const headers of [{}, { 'Idempotency-Key': 'generated' }]) {
+    const { id } = bodyOf(await new QueueCalls(node, 'ids', headers).call('POST', '/jobs', { value: 1 }));
+    assert.ok(hasGeneratedId(`jobs/ids/${id}`), `${id}`);
+  }
+  for (const id of ['customer-123456789012', '507f1f77bcf86cd799439011', `x${generatedId('1', '2')}`])
+    assert.not(hasGeneratedId(`jobs/ids/${id}`), id);
 });
 
 test('a queue is not ready during its restore, and then counts the restored jobs', async ([node]) => {

@@ -16,7 +16,7 @@ export const detailsIn = ({ body }: Answer): string =>
 const replacements: readonly (readonly [pattern: RegExp, replacement: string])[] = [
   [detailPattern, ''],
   [/127\.0\.0\.1:\d+/g, 'ADDRESS'],
-  [/\b[\da-z]{8}-[\da-f]{16}\b/g, 'JOB_ID'],
+  [/\b(?:[\da-z]{8}-(?:[\da-f]{16}|-[\da-z]{12})|[\da-f]{24})\b/g, 'JOB_ID'],
   [/\b[\da-f]{16}-\d+\b/g, 'LOG_ID'],
   [/2030-02-(?:0[5-9]|10)T[\d:.]+Z/g, 'END_OF_BACK_OFF'], // The ten days of scenes.ts, less a random part.
   [/("disk":)"\w+"/g, '$1"DISK"'],

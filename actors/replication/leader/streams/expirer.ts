@@ -5,9 +5,11 @@
  * restarts forgets that moment, so the leader logs a reading now and then for as long as any time to live is running, or a rate or a hold depends on the clock (R84).
  */
 import { Expiry } from '../../../../database/decide/streams/expiry.ts';
+import { SparedJobs } from '../../../../database/decide/streams/sparedJobs.ts';
 import type { Operation } from '../../../../database/schema/operations.ts';
 import type { StreamId } from '../../../../database/schema/rows.ts';
 import type { StreamTable } from '../../../../database/table/table.ts';
+import { formatOfLastingIds } from '../../../../protocol/formats/logFormats.ts';
 import type { Core } from '../../core.ts';
 
 /** A restart of all nodes forgets at most an eighth of the leader's term, within these bounds. */
@@ -23,8 +25,13 @@ export class Expirer {
   constructor(core: Core, table: StreamTable) {
     this.#core = core;
     this.#table = table;
-    const { streamSizes, streamClockSeenAt } = core.applier;
-    this.#expiry = new Expiry(table, streamSizes.sweepRows);
+    const { streamSizes, streamLimits, streamClockSeenAt } = core.applier;
+    const spared = new SparedJobs(table, {
+      limits: streamLimits,
+      isEnabled: () => core.configuration.format >= formatOfLastingIds,
+      isShortOfDisk: () => core.diskFull || core.room.isShort,
+    });
+    this.#expiry = new Expiry(table, streamSizes.sweepRows, spared);
     this.#origin = table.clock > 0 ? streamClockSeenAt - table.clock : core.clock.now();
     this.#firstReading = this.clock;
   }
@@ -64,7 +71,7 @@ export class Expirer {
     if (head.kind === 'append' && !head.finish) this.#expiry.appended(head.id);
     if (this.#table.expiring === 0) return;
     const job = head.kind === 'append' && head.finish ? this.#table.streams.plainJob(head.id) : undefined;
-    if (job) return this.#expiry.ended(job, this.#clocks);
+    if (job && head.kind === 'append') return this.#expiry.ended(job, head.name, this.#clocks);
     // A plain append to an existing stream cannot bring its end closer.
     const setsEnd = head.kind === 'change' || (head.kind === 'append' && (head.settings || head.finish));
     // A restored run of a schedule was counted with the other jobs until it got its mark.

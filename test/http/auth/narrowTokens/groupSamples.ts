@@ -141,7 +141,9 @@ function operatorSamples({ letters, offsets }: Scene): readonly Sample[] {
     }),
     ...(['paused', 'halted.dead'] as const).map((group) => restore(rightsTo[group], { resume: [group] })),
     restore(toManage('restoring'), { queues: [{ queue: 'restoring', restoring: false }] }),
-    restore(rightsTo.mail, { queues: [{ queue: 'mail', restoring: true, keep_finished: keepFinished }] }),
+    restore(rightsTo.mail, {
+      queues: [{ queue: 'mail', restoring: true, keep_finished: keepFinished, keep_at_least: keepFinished }],
+    }),
     restore(['write'], { first_offset: 1 }),
   ];
 }

@@ -29,6 +29,8 @@ function writeSamples({ receipts: { job: receipt } }: Scene): readonly Sample[] 
     sample(managing, `PUT ${mail}`, { keep_finished: keepFinished, ...settings }),
     sample(toAddJobs('fresh'), 'PUT /v1/queues/fresh', {}),
     sample(toAddJobs('render'), 'PUT /v1/queues/render', {}),
+    sample(toAddJobs('mail'), `PUT ${mail}`, { keep_at_least: keepFinished }),
+    sample(managing, `PUT ${mail}`, { keep_at_least: null }),
     sample(['write=jobs/mail/fresh'], `POST ${mail}/jobs`, { id: 'fresh', value: 1, after_ms: hourMs, ...options }),
     sample(['write=jobs/mail/job-done'], `POST ${mail}/jobs`, { id: 'job-done', value: 1 }),
     sample(producing, `POST ${mail}/jobs`, { id: 'fresh', value: 1, sequence: 'line' }),
