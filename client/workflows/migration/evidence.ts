@@ -32,9 +32,10 @@ export async function adopt(
   history: History,
   messages: readonly Envelope<Message>[],
 ): Promise<void> {
+  const { signal, timeoutMs } = bounds();
   const [state, timers] = await Promise.all([
     reportedStateOf(source, stream, bounds),
-    listings.listTimers<Message>(source, stream, bounds()),
+    listings.listTimers<Message>(source, stream, { signal, timeoutMs }),
   ]);
   const newer = await readAll<Message>(source, stream, { ...bounds(), after: history.offset });
   for (const message of newer) history.add(message);

@@ -23,11 +23,11 @@ test('a charge that succeeds while its instance has failed comes before the dead
     began.open();
     await bank.opened;
   });
-  const audit = async (): Promise<unknown> => isFixed || began.opened.then(() => Promise.reject(new Error('a bug')));
+  const audit = async (): Promise<unknown> => isFixed || Promise.reject(new Error('a bug'));
   const machine = setup({ actors: { charge }, actions: { audit } }).createMachine({
     initial: 'charging',
     states: {
-      charging: { entry: 'audit', invoke: { src: 'charge', onDone: 'paid' }, on: { deadline: 'expired' } },
+      charging: { invoke: { src: 'charge', onDone: 'paid' }, on: { audit: { actions: 'audit' }, deadline: 'expired' } },
       paid: final,
       expired: final,
     },
@@ -35,6 +35,8 @@ test('a charge that succeeds while its instance has failed comes before the dead
   const orders = workflows(log, 'orders', machine, { version });
   orders.work();
   await orders.start('1');
+  await began.opened;
+  await orders.send('1', { type: 'audit' });
   await untilTrue('the failure', async () => (await orders.describe('1')).status === 'failed');
   bank.open();
   const events = log.stream<{ type?: string }>('orders/1');
