@@ -9,13 +9,15 @@ interface Dispatcher {
 /** Undici's documented place for the dispatcher that `fetch` uses, which has the program's proxy and certificates. */
 const globalDispatcher = /* @__PURE__ */ Symbol.for('undici.globalDispatcher.2');
 
-export const fetchOverHttp1: typeof fetch = (url, init) => {
-  if (!`${url}`.startsWith('https:')) return fetch(url, init);
-  const headers = new Headers(init?.headers); // This also makes Node load undici, which sets the dispatcher.
-  const shared: Dispatcher | undefined = Reflect.get(globalThis, globalDispatcher);
-  if (!shared) return fetch(url, init);
-  const dispatcher: Dispatcher = {
-    dispatch: (options, handler) => shared.dispatch({ ...options, allowH2: false }, handler),
+export const overHttp1 =
+  (send: typeof fetch): typeof fetch =>
+  (url, init) => {
+    if (!`${url}`.startsWith('https:')) return send(url, init);
+    const headers = new Headers(init?.headers); // This also makes Node load undici, which sets the dispatcher.
+    const shared: Dispatcher | undefined = Reflect.get(globalThis, globalDispatcher);
+    if (!shared) return send(url, init);
+    const dispatcher: Dispatcher = {
+      dispatch: (options, handler) => shared.dispatch({ ...options, allowH2: false }, handler),
+    };
+    return send(url, { ...init, headers, dispatcher } as RequestInit);
   };
-  return fetch(url, { ...init, headers, dispatcher } as RequestInit);
-};

@@ -4,7 +4,7 @@
  */
 import { type AsyncContexts, contextsOf, type InContext } from './asyncContext.ts';
 import { isWorker } from './cloudflare.ts';
-import { fetchOverHttp1 } from './http1.ts';
+import { overHttp1 } from './http1.ts';
 import { type Process, processOfNode, soon } from './soon.ts';
 import { type OpenSocket, openWebSocket } from './webSocket.ts';
 
@@ -83,7 +83,7 @@ function withTurnsOfNode(runtime: Runtime): Runtime {
     hasTurns: atEndOfTurn !== soon,
   };
 }
-const withFetchOfNode = (runtime: Runtime): Runtime => ({ ...runtime, fetch: fetchOverHttp1 });
+const withFetchOfNode = (runtime: Runtime): Runtime => ({ ...runtime, fetch: overHttp1(runtime.fetch) });
 /** Bun, Deno and Cloudflare Workers offer Node's module too. An import of it would fail on the platforms that do not. */
 function withContextsOfNode(runtime: Runtime): Runtime {
   // The `process` of a Worker with an older compatibility date names no version of Node.
