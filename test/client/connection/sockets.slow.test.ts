@@ -36,8 +36,8 @@ test('one socket carries the appends, reads and follows of all sessions, and a l
   const replicas = await Promise.all(numbers(20).map((i) => log.state(`shared/${i}`, account)));
   assert.equal(await Promise.all(replicas.map((replica) => replica.send(1))), Array(20).fill(2));
   const texts = numbers(10).map((i) => `${i}€`.repeat(10_000));
-  await Promise.all(texts.map((text) => log.stream('split').append([text])));
-  assert.equal([(await values('split')).sort(), sockets.length, paths], [texts, 1, []]);
+  await Promise.all(texts.map((text, i) => log.stream(`split/${i}`).append([text])));
+  assert.equal([(await values('split/*')).sort(), sockets.length, paths], [texts, 1, []]);
   await log.stream('split').append(['€'.repeat(100_000)]);
   assert.equal([sockets.length, paths], [1, ['/v1/append']]);
 });
@@ -64,8 +64,7 @@ test('a call that is repeated after the client has closed opens no socket', asyn
 });
 
 test('the appends of one tick are one joint write, and each ends by itself', async ({ log, cluster, values }) => {
-  const stream = log.stream('joined');
-  await stream.append([0]);
+  await log.stream('joined/3').append([0]);
   const sizes: number[] = [];
   for (const { streams } of cluster.nodes.map(({ parts }) => parts.facade)) {
     const { writeJointly } = streams;
@@ -76,15 +75,15 @@ test('the appends of one tick are one joint write, and each ends by itself', asy
   }
   const stop = new AbortController();
   const calls = [
-    stream.append([1], { signal: stop.signal }),
-    stream.append([2]),
-    stream.append([3], { expected: '-1' }),
-    stream.append([4]),
+    log.stream('joined/1').append([1], { signal: stop.signal }),
+    log.stream('joined/2').append([2]),
+    log.stream('joined/3').append([3], { expected: '-1' }),
+    log.stream('joined/4').append([4]),
   ];
   stop.abort();
   const outcomes = await Promise.all(calls.map((call) => call.then(() => 'done').catch(({ code }) => code)));
   assert.equal(outcomes, ['ABORTED', 'done', 'OFFSET_CONFLICT', 'done']);
-  assert.equal([sizes, await values('joined')], [[3], [0, 2, 4]]);
+  assert.equal([sizes, await values('joined/*')], [[3], [0, 2, 4]]);
 });
 
 test('calls go over HTTP behind a proxy that passes no WebSocket, without a notice', ({ cluster }) =>

@@ -52,9 +52,10 @@ export class JointWrites {
     const earlier = this.#parts.slice(-40).filter(({ key }) => key);
     if (kind === 'repeat' && earlier.length > 0) return random.pick(earlier);
     const value = this.#parts.length;
-    const append = { stream: `parts/${random.int(4)}`, values: [value] };
+    // A client's appends to one stream wait for each other, so most parts need a stream to themselves.
+    const append = { stream: `parts/${random.int(100)}`, values: [value] };
     const appends: Partial<Record<Kind, Append[]>> = {
-      pair: [append, { stream: 'parts/pairs', values: [value] }],
+      pair: [append, { stream: `parts/pairs/${value}`, values: [value] }],
       racing: [{ stream: `parts/race/${round}`, values: [value], expected: '-1' }],
       stale: [append, { stream: 'parts/all', values: [value], expected: '-1' }],
       invalid: [{ stream: 'parts/*', values: [value] }],
